@@ -1,8 +1,13 @@
-//! Combines all tests of the package into one executable. This saves time, because linking an executable takes seconds.
-//! The tests also run in parallel.
+//! Combines all tests of the package into one executable. This saves time, because linking an
+//! executable takes seconds. The tests also run in parallel.
 //!
 //! `cargo test syntax::` runs the tests of `syntax.rs`.
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout, clippy::print_stderr)]
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stdout,
+    clippy::print_stderr
+)]
 
 mod analysis;
 mod answer_sets;

@@ -1,7 +1,8 @@
-//! Compares the runs of a program from three sources: an answer-set solver, the reference evaluator, and the transition
-//! system that Watershed searches (semantics §2).
+//! Compares the runs of a program from three sources: an answer-set solver, the reference
+//! evaluator, and the transition system that Watershed searches (semantics §2).
 //!
-//! The solver is clingo, which `make setup` installs into `.venv`. Without it, these tests are skipped with a message.
+//! The solver is clingo, which `make setup` installs into `.venv`. Without it, these tests are
+//! skipped with a message.
 
 mod asp;
 mod cases;
@@ -24,8 +25,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use walk::Trace;
 
-/// The maximum length of runs, and the maximum number of runs of a program. If there are more runs, shorter ones are
-/// compared.
+/// The maximum length of runs, and the maximum number of runs of a program. If there are more runs,
+/// shorter ones are compared.
 const LIMITS: (usize, usize) = (6, 200);
 
 fn load_program(input: Input) -> Program {
@@ -52,16 +53,28 @@ struct Tally {
 }
 
 fn show(trace: Option<&Trace>) -> String {
-    trace.map_or("none".to_string(), |trace| trace.iter().map(|atom| format!("\n    {atom}")).collect())
+    trace.map_or("none".to_string(), |trace| {
+        trace.iter().map(|atom| format!("\n    {atom}")).collect()
+    })
 }
 
 fn assert_same(what: &str, name: &str, one: &BTreeSet<Trace>, other: &BTreeSet<Trace>) {
     let (missing, excess) = (one.difference(other).next(), other.difference(one).next());
-    assert!(one == other, "{name}\n{what}\n  missing: {}\n  too many: {}", show(missing), show(excess));
+    assert!(
+        one == other,
+        "{name}\n{what}\n  missing: {}\n  too many: {}",
+        show(missing),
+        show(excess)
+    );
 }
 
 /// Checks that all three sources give the same runs of a program, and returns them.
-fn compare(solver: &mut Solver, name: &str, program: &Program, tally: &mut Tally) -> BTreeSet<Trace> {
+fn compare(
+    solver: &mut Solver,
+    name: &str,
+    program: &Program,
+    tally: &mut Tally,
+) -> BTreeSet<Trace> {
     let asp = to_asp(program).unwrap_or_else(|error| panic!("{name}: {error}"));
     let (horizon, explored) = walk::by_explorer(program, LIMITS);
     let (length, defined) = walk::by_definition(program, LIMITS);
@@ -81,14 +94,23 @@ fn compare(solver: &mut Solver, name: &str, program: &Program, tally: &mut Tally
 fn corpus() -> Vec<PathBuf> {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs");
     let mut files = Vec::new();
-    for family in std::fs::read_dir(corpus).expect("the corpus").flatten().filter(|entry| entry.path().is_dir()) {
+    for family in std::fs::read_dir(corpus)
+        .expect("the corpus")
+        .flatten()
+        .filter(|entry| entry.path().is_dir())
+    {
         files.extend(
-            std::fs::read_dir(family.path()).expect("a family of the corpus").flatten().map(|file| file.path()),
+            std::fs::read_dir(family.path())
+                .expect("a family of the corpus")
+                .flatten()
+                .map(|file| file.path()),
         );
     }
     // A program with unknown inputs stands for many instances.
     let is_known = |path: &PathBuf| !path.components().any(|part| part.as_os_str() == "unknown");
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "ded") && is_known(path));
+    files.retain(|path| {
+        path.extension().is_some_and(|extension| extension == "ded") && is_known(path)
+    });
     files.sort();
     files
 }
@@ -111,7 +133,9 @@ fn answer_sets_are_the_runs_of_programs_feature_by_feature() {
     for (name, text) in cases::CASES {
         let program = program(&format!("{}{text}", cases::HASH));
         let runs = compare(&mut solver, name, &program, &mut tally);
-        for relation in program.relations.iter().map(|r| r.name.as_str()).filter(|r| !cases::HASH.contains(r)) {
+        for relation in
+            program.relations.iter().map(|r| r.name.as_str()).filter(|r| !cases::HASH.contains(r))
+        {
             let expected = !cases::NEVER_HOLD.contains(&(name, relation));
             assert_eq!(some_holds(&runs, relation), expected, "{name}: {relation}");
         }
@@ -126,13 +150,19 @@ fn answer_sets_are_the_runs_of_the_corpus() {
     let mut tally = Tally::default();
     for path in seeds::sample(corpus(), 7) {
         let program = load_program(Input::Path(path.clone()));
-        // The translation does not support restrictions on deliveries and steps, and only has integers and symbols.
-        // It knows no timers, inputs or history either.
-        if !program.is_restricted() && program.first_compound().is_none() && program.environment.words.is_empty() {
+        // The translation does not support restrictions on deliveries and steps, and only has
+        // integers and symbols. It knows no timers, inputs or history either.
+        if !program.is_restricted()
+            && program.first_compound().is_none()
+            && program.environment.words.is_empty()
+        {
             compare(&mut solver, &path.display().to_string(), &program, &mut tally);
         }
     }
-    assert!(tally.programs > seeds::size(12, 100) && tally.delivering * 3 > tally.programs * 2, "{tally:?}");
+    assert!(
+        tally.programs > seeds::size(12, 100) && tally.delivering * 3 > tally.programs * 2,
+        "{tally:?}"
+    );
 }
 
 #[test]
@@ -144,7 +174,8 @@ fn answer_sets_are_the_runs_of_random_selections() {
         let text = pool::program(seed);
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    seeds::share("delivering", tally.delivering as u64, tally.programs as u64).at_least(seeds::size(9, 26), size);
+    seeds::share("delivering", tally.delivering as u64, tally.programs as u64)
+        .at_least(seeds::size(9, 26), size);
     assert!(!seeds::is_fixed() || tally.runs > seeds::size(600, 2000), "{tally:?}");
 }
 
@@ -157,6 +188,7 @@ fn answer_sets_are_the_runs_of_random_programs() {
         let text = generator::program(seed, Fragment::Dedalus).text();
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
-    seeds::share("delivering", tally.delivering as u64, tally.programs as u64).at_least(seeds::size(13, 61), size);
+    seeds::share("delivering", tally.delivering as u64, tally.programs as u64)
+        .at_least(seeds::size(13, 61), size);
     assert!(!seeds::is_fixed() || tally.runs > seeds::size(1000, 5000), "{tally:?}");
 }

@@ -1,7 +1,9 @@
-//! Runs the rows of all artifacts again, and checks that the generated files are up to date. Rows that are marked
-//! `slow` only run if `WATERSHED_SLOW` is set. `watershed reproduce` always runs them.
+//! Runs the rows of all artifacts again, and checks that the generated files are up to date. Rows
+//! that are marked `slow` only run if `WATERSHED_SLOW` is set. `watershed reproduce` always runs
+//! them.
 //!
-//! `make test` checks a sample: nearly all published results, and one in five of our own expectations.
+//! `make test` checks a sample: nearly all published results, and one in five of our own
+//! expectations.
 
 use crate::seeds::{is_full, sample};
 use dedalus::source::SourceMap;
@@ -63,14 +65,18 @@ fn chosen(artifact: &Artifact) -> Vec<String> {
 fn every_row_stands_as_results_say() {
     let artifacts = artifacts();
     for name in SLOW {
-        assert!(artifacts.iter().flat_map(|artifact| &artifact.rows).any(|row| row.name == name), "no row `{name}`");
+        assert!(
+            artifacts.iter().flat_map(|artifact| &artifact.rows).any(|row| row.name == name),
+            "no row `{name}`"
+        );
     }
     let executable = executable();
     let mut wrong = Vec::new();
     for artifact in artifacts {
         let chosen = chosen(&artifact);
         let kept = std::fs::read_to_string(artifact.folder.join("results.md")).unwrap_or_default();
-        let judged = run_rows(&artifact, &executable, |row| chosen.contains(&row.name)).expect("nobody interrupts");
+        let judged = run_rows(&artifact, &executable, |row| chosen.contains(&row.name))
+            .expect("nobody interrupts");
         for (row, judged) in artifact.rows.iter().zip(&judged) {
             let Some(judged) = judged else { continue };
             let about = format!("{}, {}", artifact.name, row.name);
@@ -82,14 +88,21 @@ fn every_row_stands_as_results_say() {
             }
         }
         // `results.md` has only the published rows.
-        let is_complete =
-            artifact.rows.iter().zip(&judged).all(|(row, judged)| judged.is_some() || !row.is_published());
+        let is_complete = artifact
+            .rows
+            .iter()
+            .zip(&judged)
+            .all(|(row, judged)| judged.is_some() || !row.is_published());
         let reproduced = Reproduced { artifact, judged };
-        for (file, text) in reproduced.files().into_iter().filter(|&(file, _)| is_complete || file != "results.md") {
+        for (file, text) in
+            reproduced.files().into_iter().filter(|&(file, _)| is_complete || file != "results.md")
+        {
             let found = std::fs::read_to_string(reproduced.artifact.folder.join(file)).ok();
             if found != text.clone().ok() || text.is_err() {
                 let name = &reproduced.artifact.name;
-                wrong.push(format!("{name}/{file}: `watershed reproduce {name} --own --write` writes it anew"));
+                wrong.push(format!(
+                    "{name}/{file}: `watershed reproduce {name} --own --write` writes it anew"
+                ));
             }
         }
     }
@@ -102,7 +115,8 @@ fn every_published_result_has_a_place_and_counts_once() {
         let (mut claims, mut questions) = (BTreeSet::new(), BTreeSet::new());
         for row in artifact.rows.iter().filter(|row| row.is_published()) {
             assert!(!row.place.is_empty() && !row.claim.is_empty(), "`{}` cites nothing", row.name);
-            let is_new = claims.insert((&row.place, &row.claim)) && questions.insert((&row.command, &row.value));
+            let is_new = claims.insert((&row.place, &row.claim))
+                && questions.insert((&row.command, &row.value));
             assert!(is_new, "`{}` repeats another row of {}", row.name, artifact.name);
         }
     }
@@ -110,7 +124,11 @@ fn every_published_result_has_a_place_and_counts_once() {
 
 #[test]
 fn the_citation_names_this_version() {
-    assert!(include_str!("../docs/CITATION.cff").contains(concat!("\nversion: ", env!("CARGO_PKG_VERSION"), "\n")));
+    assert!(include_str!("../docs/CITATION.cff").contains(concat!(
+        "\nversion: ",
+        env!("CARGO_PKG_VERSION"),
+        "\n"
+    )));
 }
 
 #[test]
@@ -119,9 +137,15 @@ fn every_artifact_says_what_it_is() {
         let readme = std::fs::read_to_string(artifact.folder.join("README.md")).unwrap_or_default();
         assert!(readme.starts_with("# "), "{} has no README.md", artifact.name);
         for figure in &artifact.figures {
-            let kept = std::fs::read_to_string(artifact.folder.join(&figure.file)).unwrap_or_default();
+            let kept =
+                std::fs::read_to_string(artifact.folder.join(&figure.file)).unwrap_or_default();
             let drawn = run_figure(&artifact.folder, &figure.command, &executable());
-            assert!(drawn.as_ref() == Ok(&kept), "{}/{} is not what is drawn", artifact.name, figure.file);
+            assert!(
+                drawn.as_ref() == Ok(&kept),
+                "{}/{} is not what is drawn",
+                artifact.name,
+                figure.file
+            );
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Tests the searches that are attempted beside large searches for fair runs, and states without snapshots. Their answers
-//! must be those of the search without reductions.
+//! Tests the searches that are attempted beside large searches for fair runs, and states without
+//! snapshots. Their answers must be those of the search without reductions.
 
 use crate::seeds;
 use dedalus::program::resolve;
@@ -14,7 +14,8 @@ use verify::instance::Options;
 use verify::plan::Until;
 use verify::{Goal, Plan, Problem};
 
-/// With these options, all attempts take place before the first state is expanded, or as soon as a message is pumped.
+/// With these options, all attempts take place before the first state is expanded, or as soon as a
+/// message is pumped.
 const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
 
 fn answer(text: &str, options: Options) -> Option<Answer> {
@@ -26,7 +27,8 @@ fn answer(text: &str, options: Options) -> Option<Answer> {
 }
 
 fn verdict(text: &str, mutation: Option<Mutation>) -> Verdict {
-    let options = Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..Options::DEFAULT };
+    let options =
+        Options { reductions: Reductions { mutation, ..Reductions::ALL }, ..Options::DEFAULT };
     answer(text, options).expect("an answer").verdict
 }
 
@@ -48,7 +50,11 @@ fn none_or_some_copies_decide_heartbeats() {
         last(I)@next :- entry(I), last(L), I == L + 1;
         behind(#F) :- last(#F, I), last(#leader, L), I < L;";
     let found = answer(text, Options::DEFAULT).expect("an answer");
-    assert!(found.verdict == Verdict::Holds && found.known.statistics.states < 2_000, "{:?}", found.known.statistics);
+    assert!(
+        found.verdict == Verdict::Holds && found.known.statistics.states < 2_000,
+        "{:?}",
+        found.known.statistics
+    );
 }
 
 #[test]
@@ -61,7 +67,8 @@ fn states_with_some_copies_are_expanded() {
 /// The message changes nothing but an output.
 #[test]
 fn a_message_that_outputs_show_is_not_dead() {
-    let text = "output busy; serial; nodes a, b; on(#a); beat(#b)@async :- on(#a); busy() :- beat();";
+    let text =
+        "output busy; serial; nodes a, b; on(#a); beat(#b)@async :- on(#a); busy() :- beat();";
     assert_detects(text, Verdict::Diffluent, Mutation::DeadOutputs);
 }
 
@@ -82,7 +89,8 @@ fn counterexamples_get_the_dropped_deliveries() {
     assert_eq!((found.verdict, found.basis), (Verdict::Diffluent, Basis::Explored));
 }
 
-/// Each of `ping` and `pong` holds in a step of its node again and again. They meet unless nodes answer a step later.
+/// Each of `ping` and `pong` holds in a step of its node again and again. They meet unless nodes
+/// answer a step later.
 #[test]
 fn only_snapshots_that_a_run_has_count() {
     let text = |rules: &str| {
@@ -90,20 +98,28 @@ fn only_snapshots_that_a_run_has_count() {
             "finally never both; nodes a, b; go(#a)@1; ping(#b)@async :- go(#a); both(#a) :- pong(#a), ping(#b); {rules}"
         )
     };
-    assert_eq!(verdict(&text("pong(#a)@async :- ping(#b); ping(#b)@async :- pong(#a);"), None), Verdict::Violated);
+    assert_eq!(
+        verdict(&text("pong(#a)@async :- ping(#b); ping(#b)@async :- pong(#a);"), None),
+        Verdict::Violated
+    );
     let later = "rest()@next :- ping(); rest()@next :- pong(); pong(#a)@async :- rest(#b); ping(#b)@async :- rest(#a);";
     assert_eq!(verdict(&text(later), None), Verdict::Holds);
 }
 
 #[test]
 fn restrictions_do_not_hide_a_small_search() {
-    let text = "output answer; fifo; nodes leader, a, b, c; voter(a); voter(b); voter(c); keep answer;
+    let text =
+        "output answer; fifo; nodes leader, a, b, c; voter(a); voter(b); voter(c); keep answer;
         order(#leader, 1)@1; order(#leader, 2)@2; order(#leader, 3)@3;
         ask(#V, Id)@async :- order(Id), voter(V); vote(#leader, V, Id)@async :- ask(#V, Id);
         got(V, Id) :- vote(V, Id); got(V, Id)@next :- got(V, Id), notin answer(Id);
         answer(Id) :- got(a, Id), got(b, Id), got(c, Id);";
     let found = answer(text, AT_ONCE).expect("an answer");
-    assert!(found.verdict == Verdict::Confluent && found.known.statistics.states < 200, "{:?}", found.known.statistics);
+    assert!(
+        found.verdict == Verdict::Confluent && found.known.statistics.states < 200,
+        "{:?}",
+        found.known.statistics
+    );
 }
 
 #[test]
@@ -113,7 +129,11 @@ fn messages_that_no_output_depends_on_do_not_hide_a_small_search() {
         load(#a, 1); load(#a, 2); load(#a, 3); load(#a, 4); load(#a, 5); load(#a, 6); load(#a, 7); load(#a, 8);
         report(#b, X)@async :- load(X); latest(X)@next :- report(X), notin latest(X);";
     let found = answer(text, AT_ONCE).expect("an answer");
-    assert!(found.verdict == Verdict::Confluent && found.known.statistics.states < 10, "{:?}", found.known.statistics);
+    assert!(
+        found.verdict == Verdict::Confluent && found.known.statistics.states < 10,
+        "{:?}",
+        found.known.statistics
+    );
 }
 
 #[test]
@@ -124,7 +144,9 @@ fn an_answer_says_which_job_decided_each_goal() {
             m(#b, X)@async :- go(X); n(#a, X)@async :- m(X); got(X) :- n(X);"
         );
         let jobs = answer(&text, options).expect("an answer").jobs;
-        Vec::from_iter(jobs.into_iter().filter(|job| job.decided == [Goal::Outcome]).map(|job| job.name))
+        Vec::from_iter(
+            jobs.into_iter().filter(|job| job.decided == [Goal::Outcome]).map(|job| job.name),
+        )
     };
     assert_eq!(deciders("fifo;", Options::DEFAULT), ["search"]);
     assert_eq!(deciders("fifo;", AT_ONCE), ["relaxed search"]);
@@ -134,11 +156,14 @@ fn an_answer_says_which_job_decided_each_goal() {
 #[test]
 fn resending_ever_more_facts_counts_as_work() {
     let text = "nodes a; output n; keep n; n(#a, 1)@1; n(#a, X + 1)@async :- n(#a, X), X < 1000;";
-    assert_eq!(answer(text, Options::DEFAULT).expect("an answer").basis, Basis::Bound(Bound::Transitions));
+    assert_eq!(
+        answer(text, Options::DEFAULT).expect("an answer").basis,
+        Basis::Bound(Bound::Transitions)
+    );
 }
 
-/// A relaxed search decides the outcome, and then a limit cuts the search with a greater cap on copies. That search has a
-/// counterexample only above its cap, which is no real run.
+/// A relaxed search decides the outcome, and then a limit cuts the search with a greater cap on
+/// copies. That search has a counterexample only above its cap, which is no real run.
 #[test]
 fn a_cut_search_reports_only_runs_with_exact_counts() {
     let text = "nodes a, b; finally never g; serial; fifo; keep p, q, r;
@@ -155,20 +180,31 @@ fn a_cut_search_reports_only_runs_with_exact_counts() {
 /// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
 fn random_program(seed: u64) -> String {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let pick = |random: &mut ChaCha8Rng, options: &[&'static str]| *options.choose(random).expect("an option");
-    let goals = ["output p;", "output o;", "finally never o;", "finally o;", "finally never g;", "never g; finally p;"];
+    let pick = |random: &mut ChaCha8Rng, options: &[&'static str]| {
+        *options.choose(random).expect("an option")
+    };
+    let goals = [
+        "output p;",
+        "output o;",
+        "finally never o;",
+        "finally o;",
+        "finally never g;",
+        "never g; finally p;",
+    ];
     let network = ["serial;", "serial;", "serial;", "", "fifo;", "serial; fifo;", "serial a;"];
     let mut text = format!("nodes a, b; {} {}\n", pick(random, &goals), pick(random, &network));
     text += "peer(#a, b); peer(#b, a); go(#a)@1; go(#b)@1; on(#a); keep p;
         m(#P)@async :- go(), peer(P); tick(#N)@async :- go(#N), on(#N); tick(#N)@async :- tick(#N);\n";
-    let (causes, flags) = (["m()", "m()", "n()", "n()", "k()", "tick()", "go()"], ["p()", "q()", "r()", "on()"]);
+    let (causes, flags) =
+        (["m()", "m()", "n()", "n()", "k()", "tick()", "go()"], ["p()", "q()", "r()", "on()"]);
     let guard = |random: &mut ChaCha8Rng| match random.random_range(0..3) {
         0 => String::new(),
         1 => format!(", {}", pick(random, &flags)),
         _ => format!(", notin {}", pick(random, &flags)),
     };
     for head in ["n", "k", pick(random, &["m", "n", "k"])] {
-        text += &format!("{head}(#P)@async :- {}, peer(P){};\n", pick(random, &causes), guard(random));
+        text +=
+            &format!("{head}(#P)@async :- {}, peer(P){};\n", pick(random, &causes), guard(random));
     }
     for flag in ["p", "q", "r"] {
         text += &format!("{flag}()@next :- {}{};\n", pick(random, &causes), guard(random));
@@ -176,7 +212,11 @@ fn random_program(seed: u64) -> String {
     text += pick(random, &["keep q;", "q()@next :- q(), notin k();", "keep q, r;"]);
     let shown = ["p()", "q()", "r()", "n()", "k()"];
     text += &format!("\no() :- {}{};\n", pick(random, &shown), guard(random));
-    text + &format!("g(#a) :- {}(#a), {}(#b);", pick(random, &["o", "q", "n"]), pick(random, &["o", "r", "k"]))
+    text + &format!(
+        "g(#a) :- {}(#a), {}(#b);",
+        pick(random, &["o", "q", "n"]),
+        pick(random, &["o", "r", "k"])
+    )
 }
 
 #[test]
@@ -186,10 +226,16 @@ fn random_programs_have_the_answers_of_the_search_without_reductions() {
     for seed in seeds::range(count) {
         let text = random_program(seed);
         let plain = Options { reductions: Reductions::NONE, ..Options::DEFAULT };
-        let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options)) else { continue };
+        let [Some(plain), Some(found)] = [plain, AT_ONCE].map(|options| answer(&text, options))
+        else {
+            continue;
+        };
         for goal in plain.goals.iter() {
             let [right, given] = [&plain, &found].map(|answer| answer.goal_status(goal).holds());
-            assert!(right.is_none() || given.is_none() || right == given, "seed {seed}: {goal:?}\n{text}");
+            assert!(
+                right.is_none() || given.is_none() || right == given,
+                "seed {seed}: {goal:?}\n{text}"
+            );
             if given.is_none() && right.is_some() && plain.known.cut.is_none() {
                 assert!(found.known.bound().is_some(), "seed {seed}: open without a limit\n{text}");
                 println!("seed {seed}: {goal:?} is open");

@@ -1,12 +1,13 @@
-//! Checks the book in docs/book: it runs every command, reads every program, and follows every link.
+//! Checks the book in docs/book: it runs every command, reads every program, and follows every
+//! link.
 //!
-//! The commands of a chapter run one after the other in their own directory. It contains the project's `benchmarks` and
-//! the files that the chapter shows. If the first line of a listing names a file, such as `// kvs.ded`, the commands
-//! below it can use this file. With `WATERSHED_BLESS=1`, the output is written into the chapters instead
-//! (docs/readme.sh).
+//! The commands of a chapter run one after the other in their own directory. It contains the
+//! project's `benchmarks` and the files that the chapter shows. If the first line of a listing
+//! names a file, such as `// kvs.ded`, the commands below it can use this file. With
+//! `WATERSHED_BLESS=1`, the output is written into the chapters instead (docs/readme.sh).
 //!
-//! `classify` must accept every `dedalus` listing. A listing with a mark such as `dedalus,refused=E0401` must be
-//! refused with these codes.
+//! `classify` must accept every `dedalus` listing. A listing with a mark such as
+//! `dedalus,refused=E0401` must be refused with these codes.
 
 #![cfg(unix)]
 
@@ -18,7 +19,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The chapters whose commands `make test` does not run, because their proofs take longer than the rest of the book.
+/// The chapters whose commands `make test` does not run, because their proofs take longer than the
+/// rest of the book.
 const SLOW: [&str; 1] = ["proofs.md"];
 
 fn root() -> PathBuf {
@@ -32,7 +34,11 @@ fn source() -> PathBuf {
 /// Returns the chapters in the order of SUMMARY.md.
 fn chapters() -> Vec<PathBuf> {
     let summary = fs::read_to_string(source().join("SUMMARY.md")).expect("SUMMARY.md");
-    let files = summary.lines().flat_map(links::targets).map(|file| source().join(file)).collect::<Vec<_>>();
+    let files = summary
+        .lines()
+        .flat_map(links::targets)
+        .map(|file| source().join(file))
+        .collect::<Vec<_>>();
     assert!(files.len() >= 8, "SUMMARY.md lists {} chapters", files.len());
     files
 }
@@ -40,13 +46,16 @@ fn chapters() -> Vec<PathBuf> {
 fn blocks(page: &Path) -> Vec<Block> {
     let text = fs::read_to_string(page).expect("a chapter");
     let blocks = commands::pieces(&text).into_iter();
-    blocks.filter_map(|piece| if let Piece::Block(block) = piece { Some(block) } else { None }).collect()
+    blocks
+        .filter_map(|piece| if let Piece::Block(block) = piece { Some(block) } else { None })
+        .collect()
 }
 
 /// Creates a directory that contains only the project's `benchmarks`.
 fn directory() -> tempfile::TempDir {
     let directory = tempfile::tempdir().expect("a directory for the commands");
-    std::os::unix::fs::symlink(root().join("benchmarks"), directory.path().join("benchmarks")).expect("a link");
+    std::os::unix::fs::symlink(root().join("benchmarks"), directory.path().join("benchmarks"))
+        .expect("a link");
     directory
 }
 
@@ -65,11 +74,14 @@ fn chapters_show_what_their_commands_print() {
     }
     let (mut differences, mut commands) = (Vec::new(), 0);
     for (chapter, written, printed, run) in chosen.into_par_iter().map(run).collect::<Vec<_>>() {
-        let silent = printed
-            .lines()
-            .zip(printed.lines().skip(1))
-            .find(|(line, next)| line.starts_with("$ ") && (next.starts_with("$ ") || *next == "```"));
-        assert!(silent.is_none(), "{}: a command that prints nothing: {silent:?}", chapter.display());
+        let silent = printed.lines().zip(printed.lines().skip(1)).find(|(line, next)| {
+            line.starts_with("$ ") && (next.starts_with("$ ") || *next == "```")
+        });
+        assert!(
+            silent.is_none(),
+            "{}: a command that prints nothing: {silent:?}",
+            chapter.display()
+        );
         differences.extend(commands::compare(&chapter, &written, &printed).err());
         commands += run;
     }
@@ -88,9 +100,13 @@ fn programs_are_what_the_book_says_of_them() {
             }
             let name = block.file().map_or_else(|| format!("listing-{number}.ded"), str::to_string);
             fs::write(directory.path().join(&name), &block.text).expect("a listing can be written");
-            let (printed, exit) = commands::run(&format!("watershed classify --quiet {name}"), 0, directory.path());
-            let refused =
-                block.info.split(',').filter_map(|word| word.strip_prefix("refused=")).collect::<BTreeSet<_>>();
+            let (printed, exit) =
+                commands::run(&format!("watershed classify --quiet {name}"), 0, directory.path());
+            let refused = block
+                .info
+                .split(',')
+                .filter_map(|word| word.strip_prefix("refused="))
+                .collect::<BTreeSet<_>>();
             let codes = printed
                 .lines()
                 .filter_map(|line| line.strip_prefix("error[")?.split(']').next())
@@ -111,7 +127,8 @@ fn programs_are_what_the_book_says_of_them() {
 fn blocks_are_of_kinds_that_are_tested() {
     for chapter in chapters() {
         let text = fs::read_to_string(&chapter).expect("a chapter");
-        let indented = text.lines().find(|line| line.starts_with(' ') && line.trim_start().starts_with("```"));
+        let indented =
+            text.lines().find(|line| line.starts_with(' ') && line.trim_start().starts_with("```"));
         assert!(indented.is_none(), "{}: blocks in lists are not run", chapter.display());
         let blocks = blocks(&chapter);
         let shown = blocks.iter().flat_map(Block::commands).collect::<BTreeSet<_>>();
@@ -119,21 +136,38 @@ fn blocks_are_of_kinds_that_are_tested() {
             let page = chapter.display();
             match block.language() {
                 "console" | "dedalus" | "toml" => {}
-                "rust" => assert!(include_str!("library/election.rs").contains(&block.text), "{page}: untested code"),
+                "rust" => assert!(
+                    include_str!("library/election.rs").contains(&block.text),
+                    "{page}: untested code"
+                ),
                 // These blocks set up editors, which tests do not have.
                 "lisp" | "lua" | "sh" => {
-                    assert!(!block.text.contains("watershed "), "{page}: a command that nothing runs:\n{}", block.text)
+                    assert!(
+                        !block.text.contains("watershed "),
+                        "{page}: a command that nothing runs:\n{}",
+                        block.text
+                    )
                 }
-                // The steps of a workflow are commands that the chapter shows in a `console` block, too.
+                // The steps of a workflow are commands that the chapter shows in a `console` block,
+                // too.
                 "yaml" => {
-                    for step in block.text.lines().filter_map(|line| line.trim_start().strip_prefix("run: ")) {
-                        let is_shown = shown.iter().any(|command| command.split(';').next() == Some(step));
+                    for step in block
+                        .text
+                        .lines()
+                        .filter_map(|line| line.trim_start().strip_prefix("run: "))
+                    {
+                        let is_shown =
+                            shown.iter().any(|command| command.split(';').next() == Some(step));
                         assert!(is_shown, "{page}: the step `{step}` is run nowhere");
                     }
                 }
                 // These blocks contain grammar.
                 "text" => {
-                    assert!(!block.text.contains("watershed "), "{page}: a command that nothing runs:\n{}", block.text)
+                    assert!(
+                        !block.text.contains("watershed "),
+                        "{page}: a command that nothing runs:\n{}",
+                        block.text
+                    )
                 }
                 other => panic!("{page}: nothing is known of blocks of `{other}`"),
             }
@@ -158,31 +192,44 @@ fn rows<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
 #[test]
 fn figures_are_those_of_the_benchmarks() {
     let _pages = FIGURES.lock();
-    let measured = fs::read_to_string(root().join("benchmarks/README.md")).expect("benchmarks/README.md");
+    let measured =
+        fs::read_to_string(root().join("benchmarks/README.md")).expect("benchmarks/README.md");
     let chapter = fs::read_to_string(source().join("comparison.md")).expect("comparison.md");
     let readme = fs::read_to_string(root().join("README.md")).expect("README.md");
-    for (page, heading) in [(&chapter, "| system | n | tool |"), (&chapter, BESIDE_TLC), (&readme, BESIDE_TLC)] {
+    for (page, heading) in
+        [(&chapter, "| system | n | tool |"), (&chapter, BESIDE_TLC), (&readme, BESIDE_TLC)]
+    {
         let measured = rows(&measured, heading);
         for row in rows(page, heading) {
             // A page may leave out the last columns.
-            assert!(measured.iter().any(|full| full.starts_with(row)), "benchmarks/README.md lacks the row\n{row}");
+            assert!(
+                measured.iter().any(|full| full.starts_with(row)),
+                "benchmarks/README.md lacks the row\n{row}"
+            );
         }
     }
 }
 
-/// Searches again for a row of the table beside TLC, and returns its old and new text up to Watershed's states. Skips
-/// rows without an answer, and in `make test` those that took a second or more.
+/// Searches again for a row of the table beside TLC, and returns its old and new text up to
+/// Watershed's states. Skips rows without an answer, and in `make test` those that took a second or
+/// more.
 fn recount(row: &str) -> Option<(String, String)> {
     let cells = row.split(" | ").collect::<Vec<_>>();
-    let [_, _, _, seconds, _, written, _, _, arguments] = cells[..] else { panic!("unexpected columns in {row}") };
+    let [_, _, _, seconds, _, written, _, _, arguments] = cells[..] else {
+        panic!("unexpected columns in {row}")
+    };
     if written == "no answer" || (!is_full() && seconds.parse::<f64>().expect("seconds") >= 1.0) {
         return None;
     }
     let arguments = arguments.trim_matches(['`', ' ', '|']);
-    let command = format!("watershed check {arguments} --no-theorems --threads 1 --format json 2> /dev/null");
+    let command =
+        format!("watershed check {arguments} --no-theorems --threads 1 --format json 2> /dev/null");
     let (printed, exit) = commands::run(&command, 0, &root().join("benchmarks"));
     let answer: serde_json::Value = serde_json::from_str(&printed).expect("JSON");
-    assert!(exit == 0 && answer["basis"] == "explored", "no search confirms {arguments}:\n{printed}");
+    assert!(
+        exit == 0 && answer["basis"] == "explored",
+        "no search confirms {arguments}:\n{printed}"
+    );
     let mut states = answer["statistics"]["states"].to_string();
     for at in (1..states.len()).rev().skip(2).step_by(3) {
         states.insert(at, ',');
@@ -195,13 +242,16 @@ fn recount(row: &str) -> Option<(String, String)> {
 fn state_counts_beside_tlc_are_current() {
     let pages = [root().join("benchmarks/README.md"), source().join("comparison.md")];
     let measured = fs::read_to_string(&pages[0]).expect("benchmarks/README.md");
-    let counts = rows(&measured, BESIDE_TLC).into_par_iter().skip(2).filter_map(recount).collect::<Vec<_>>();
+    let counts =
+        rows(&measured, BESIDE_TLC).into_par_iter().skip(2).filter_map(recount).collect::<Vec<_>>();
     assert!(counts.len() >= 3, "only {} rows were searched", counts.len());
     let _pages = FIGURES.lock();
     for page in pages {
         let written = fs::read_to_string(&page).expect("a page");
-        let current = counts.iter().fold(written.clone(), |text, (old, new)| text.replace(old, new));
-        commands::compare(&page, &written, &current).unwrap_or_else(|difference| panic!("{difference}"));
+        let current =
+            counts.iter().fold(written.clone(), |text, (old, new)| text.replace(old, new));
+        commands::compare(&page, &written, &current)
+            .unwrap_or_else(|difference| panic!("{difference}"));
     }
 }
 
@@ -218,7 +268,11 @@ fn every_chapter_is_in_the_summary() {
     let listed = chapters().into_iter().collect::<BTreeSet<_>>();
     for entry in fs::read_dir(source()).expect("docs/book/src") {
         let page = entry.expect("an entry").path();
-        assert!(page.ends_with("SUMMARY.md") || listed.contains(&page), "SUMMARY.md does not list {}", page.display());
+        assert!(
+            page.ends_with("SUMMARY.md") || listed.contains(&page),
+            "SUMMARY.md does not list {}",
+            page.display()
+        );
     }
 }
 
@@ -235,13 +289,18 @@ fn broken_pages_would_be_noticed() {
     let (printed, commands) = commands::run_all(page, directory.path());
     assert_eq!(commands, 2);
     assert!(
-        printed.contains("error[E0201]") && printed.contains("$ echo $?\n0\n") && !printed.contains("old"),
+        printed.contains("error[E0201]")
+            && printed.contains("$ echo $?\n0\n")
+            && !printed.contains("old"),
         "{printed}"
     );
 }
 
 #[test]
 fn headings_are_named_as_mdbook_names_them() {
-    assert_eq!(links::slug("3. Ultimate models and confluence [C, §2–3]"), "3-ultimate-models-and-confluence-c-23");
+    assert_eq!(
+        links::slug("3. Ultimate models and confluence [C, §2–3]"),
+        "3-ultimate-models-and-confluence-c-23"
+    );
     assert_eq!(links::slug("`check --why`"), "check---why");
 }

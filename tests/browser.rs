@@ -1,9 +1,11 @@
-//! Opens the web pages in a browser, and tests them with `browser/pages.py`. No text may overlap or be cut,
-//! and no symbol of a program runs as a script. `browser/serve.py` tests the page of `serve`.
+//! Opens the web pages in a browser, and tests them with `browser/pages.py`. No text may overlap or
+//! be cut, and no symbol of a program runs as a script. `browser/serve.py` tests the page of
+//! `serve`.
 //!
-//! `make browser` installs Chromium and Playwright. Without them, this test is skipped. If `WATERSHED_SCREENSHOTS`
-//! names a directory, the pages and screenshots are saved there. `make browser` runs all checks, whereas `make test`
-//! runs a sample: the basic use of each page, and the attacks on it.
+//! `make browser` installs Chromium and Playwright. Without them, this test is skipped. If
+//! `WATERSHED_SCREENSHOTS` names a directory, the pages and screenshots are saved there.
+//! `make browser` runs all checks, whereas `make test` runs a sample: the basic use of each page,
+//! and the attacks on it.
 
 #![cfg(unix)]
 
@@ -20,22 +22,27 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the Python interpreter with Playwright. Returns `None`, and prints a message, if Playwright or Chromium is
-/// missing.
+/// Returns the Python interpreter with Playwright. Returns `None`, and prints a message, if
+/// Playwright or Chromium is missing.
 fn driver() -> Option<PathBuf> {
     let python = root().join(".venv/bin/python");
-    let script = "import shutil, playwright; raise SystemExit(0 if shutil.which('chromium') else 1)";
+    let script =
+        "import shutil, playwright; raise SystemExit(0 if shutil.which('chromium') else 1)";
     let mut command = Command::new(&python);
     command.args(["-c", script]).stdout(Stdio::null()).stderr(Stdio::null());
     if command.status().is_ok_and(|status| status.success()) {
         return Some(python);
     }
-    assert!(env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, and there is no Chromium or no playwright in .venv");
+    assert!(
+        env::var_os(REQUIRE).is_none(),
+        "{REQUIRE} is set, and there is no Chromium or no playwright in .venv"
+    );
     eprintln!("skipped: no Chromium, or no playwright in .venv (make browser)");
     None
 }
 
-/// Writes the answer of a command as a web page, and returns the page. `exit` is the expected exit code.
+/// Writes the answer of a command as a web page, and returns the page. `exit` is the expected exit
+/// code.
 fn page(directory: &Path, name: &str, arguments: &[&str], exit: i32) -> Vec<u8> {
     let output = Command::new(env!("CARGO_BIN_EXE_watershed"))
         .args(arguments)
@@ -51,7 +58,8 @@ fn page(directory: &Path, name: &str, arguments: &[&str], exit: i32) -> Vec<u8> 
 
 /// Returns the directory for pages and screenshots.
 fn directory(temporary: &Path) -> PathBuf {
-    let directory = env::var_os("WATERSHED_SCREENSHOTS").map_or_else(|| temporary.to_path_buf(), PathBuf::from);
+    let directory =
+        env::var_os("WATERSHED_SCREENSHOTS").map_or_else(|| temporary.to_path_buf(), PathBuf::from);
     fs::create_dir_all(&directory).expect("a directory for pages");
     directory
 }
@@ -71,28 +79,66 @@ fn pages_in_a_browser() {
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
     let kafka = "benchmarks/programs/faults/kafka.ded";
-    page(&directory, "faults.html", &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"], 1);
+    page(
+        &directory,
+        "faults.html",
+        &["faults", kafka, "--eot", "6", "--eff", "4", "--crashes", "1"],
+        1,
+    );
     if is_full() {
-        page(&directory, "raft.html", &["check", "benchmarks/protocols/raft-mutant-any-log.ded"], 1);
+        page(
+            &directory,
+            "raft.html",
+            &["check", "benchmarks/protocols/raft-mutant-any-log.ded"],
+            1,
+        );
         page(&directory, "convergence.html", &["check", "tests/cases/bugs/04-two-deletes.ded"], 1);
-        page(&directory, "divergence.html", &["check", "tests/cases/bugs/09-stale-informer.ded"], 1);
+        page(
+            &directory,
+            "divergence.html",
+            &["check", "tests/cases/bugs/09-stale-informer.ded"],
+            1,
+        );
         let limbo = "benchmarks/protocols/snapshot-limbo.ded";
         page(&directory, "restart.html", &["check", limbo, "--restarts", "1", "--faulty", "f2"], 1);
         if cfg!(feature = "z3") {
-            page(&directory, "proof.html", &["prove", "benchmarks/proofs/replicas/register.ded"], 0);
+            page(
+                &directory,
+                "proof.html",
+                &["prove", "benchmarks/proofs/replicas/register.ded"],
+                0,
+            );
         }
         page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
         page(&directory, "coordinate.html", &["coordinate", marriage], 0);
         page(&directory, "wide.html", &["check", "tests/report/wide.ded", "-v"], 1);
-        page(&directory, "violated.html", &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"], 1);
+        page(
+            &directory,
+            "violated.html",
+            &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"],
+            1,
+        );
         let takeover = "benchmarks/programs/paxos/takeover.ded";
         page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
-        page(&directory, "bound.html", &["explore", takeover, "--no-reduction", "--max-states", "300"], 3);
+        page(
+            &directory,
+            "bound.html",
+            &["explore", takeover, "--no-reduction", "--max-states", "300"],
+            3,
+        );
     }
 
-    let sample =
-        ["two_runs_and_their_reasons", "rounds_with_and_without_faults", "symbols_are_text", "nothing_else_may_run"];
-    passes(Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory), &sample, 12);
+    let sample = [
+        "two_runs_and_their_reasons",
+        "rounds_with_and_without_faults",
+        "symbols_are_text",
+        "nothing_else_may_run",
+    ];
+    passes(
+        Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory),
+        &sample,
+        12,
+    );
 }
 
 #[test]
@@ -103,12 +149,13 @@ fn serve_in_a_browser() {
     let marriage = Served::new(&["--timeout=100", "benchmarks/programs/papers/marriage.ded"]);
     let mut script = Command::new(python);
     script.arg("-B").arg(root().join("tests/browser/serve.py")).arg(directory(temporary.path()));
-    let sample = ["edit_and_check", "programs_and_links_inject_nothing", "other_origins_are_refused"];
+    let sample =
+        ["edit_and_check", "programs_and_links_inject_nothing", "other_origins_are_refused"];
     passes(script.args([&example.host, &marriage.host]), &sample, 8);
 }
 
-/// Runs the checks of a script that `sample` names, or in a full run all of them, which must be at least `full`. Each
-/// check must pass.
+/// Runs the checks of a script that `sample` names, or in a full run all of them, which must be at
+/// least `full`. Each check must pass.
 fn passes(script: &mut Command, sample: &[&str], full: usize) {
     if !is_full() {
         script.args(sample);

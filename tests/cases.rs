@@ -1,7 +1,9 @@
-//! Runs the commands of each `.out` file in `tests/cases/`, and compares all that they print, and their exit codes.
+//! Runs the commands of each `.out` file in `tests/cases/`, and compares all that they print, and
+//! their exit codes.
 //!
-//! A line that starts with `$ ` is a command. It runs in a copy of the folder of its file. To add a test, write the
-//! program and the commands, run the test with `WATERSHED_BLESS=1`, and read what it has written.
+//! A line that starts with `$ ` is a command. It runs in a copy of the folder of its file. To add a
+//! test, write the program and the commands, run the test with `WATERSHED_BLESS=1`, and read what
+//! it has written.
 
 #![cfg(all(unix, feature = "z3"))]
 
@@ -11,7 +13,8 @@ use rayon::prelude::*;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The files that `make test` leaves out, because each takes seconds. Together they take longer than all the others.
+/// The files that `make test` leaves out, because each takes seconds. Together they take longer
+/// than all the others.
 const SLOW: [&str; 15] = [
     "answers/cap-is-a-symbol.out",
     "answers/dead-rule-in-large-search.out",
@@ -37,8 +40,12 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 fn check(file: &Path) -> Result<(), String> {
     let copy = tempfile::tempdir().expect("a directory");
     let folder = file.parent().expect("a folder");
-    assert_eq!(run(&format!("cp -R '{}/.' .", folder.display()), 0, copy.path()), (String::new(), 0));
-    let (written, mut printed) = (fs::read_to_string(file).expect("a readable file"), String::new());
+    assert_eq!(
+        run(&format!("cp -R '{}/.' .", folder.display()), 0, copy.path()),
+        (String::new(), 0)
+    );
+    let (written, mut printed) =
+        (fs::read_to_string(file).expect("a readable file"), String::new());
     for command in written.lines().filter_map(|line| line.strip_prefix("$ ")) {
         let (output, exit) = run(command, 0, copy.path());
         let lines = output.lines().map(|line| format!("{}\n", line.trim_end()));
@@ -59,7 +66,11 @@ fn commands_print_what_their_files_show() {
         assert!(all.iter().any(|file| file.ends_with(name)), "there is no case {name}");
     }
     let is_chosen = |file: &&PathBuf| is_full() || !SLOW.iter().any(|name| file.ends_with(name));
-    let wrong: Vec<String> =
-        all.par_iter().filter(|file| has(file, "out")).filter(is_chosen).filter_map(|file| check(file).err()).collect();
+    let wrong: Vec<String> = all
+        .par_iter()
+        .filter(|file| has(file, "out"))
+        .filter(is_chosen)
+        .filter_map(|file| check(file).err())
+        .collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }

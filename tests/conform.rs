@@ -1,5 +1,5 @@
-//! Checks logs with `conform`: logs of random runs, which must be accepted, altered logs, a long log, and the logs of a
-//! real service with a bug that can be switched on.
+//! Checks logs with `conform`: logs of random runs, which must be accepted, altered logs, a long
+//! log, and the logs of a real service with a bug that can be switched on.
 //!
 //! [`mixed`] compares the answers with a plain search.
 
@@ -24,18 +24,28 @@ use std::process::Command;
 use verify::read::read;
 use witness::run::{Policy, run};
 
-/// Returns a line for each step of a run. It has the messages that arrive, and some or all of the facts and
-/// sent messages.
-pub fn logged(program: &Program, records: &[StepRecord], has_inputs: bool, random: &mut ChaCha8Rng) -> Vec<Value> {
+/// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
+/// facts and sent messages.
+pub fn logged(
+    program: &Program,
+    records: &[StepRecord],
+    has_inputs: bool,
+    random: &mut ChaCha8Rng,
+) -> Vec<Value> {
     let line = |record: &StepRecord| {
         let mut some = |facts: Vec<String>| {
-            let count = if random.random_bool(0.5) { facts.len() } else { random.random_range(0..=facts.len().min(3)) };
+            let count = if random.random_bool(0.5) {
+                facts.len()
+            } else {
+                random.random_range(0..=facts.len().min(3))
+            };
             facts.sample(random, count).cloned().collect::<Vec<String>>()
         };
         let at_node = |fact| program.show_fact(record.node, fact);
         // The built-in relation `node` cannot be named in a log.
-        let is_named =
-            |fact: &&Fact| !program.relation(fact.relation).builtin && !program.helpers.contains(&fact.relation);
+        let is_named = |fact: &&Fact| {
+            !program.relation(fact.relation).builtin && !program.helpers.contains(&fact.relation)
+        };
         let sent = record.sent.iter().map(|message| program.show_fact(message.node, &message.fact));
         let received = record.delivered.iter().map(|delivered| at_node(&delivered.fact));
         let mut line = json!({
@@ -47,9 +57,14 @@ pub fn logged(program: &Program, records: &[StepRecord], has_inputs: bool, rando
         if has_inputs {
             let is_input = |relation| program.relation(relation).kind == Kind::Event;
             let given = program.facts.iter().filter(|given| {
-                given.node == record.node && given.when == When::Step(record.step) && is_input(given.fact.relation)
+                given.node == record.node
+                    && given.when == When::Step(record.step)
+                    && is_input(given.fact.relation)
             });
-            let offered = record.input.iter().map(|offer| program.show_fact(record.node, &program.input_of(offer)));
+            let offered = record
+                .input
+                .iter()
+                .map(|offer| program.show_fact(record.node, &program.input_of(offer)));
             line["input"] = given.map(|given| at_node(&given.fact)).chain(offered).collect();
         }
         line
@@ -70,8 +85,10 @@ pub fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
 fn program(input: Input) -> Option<Program> {
     let program = read(&[input], &resolve::Options::default()).program?.0;
     // Timers that the log lacks could fire at any time, and properties would need a second search.
-    let has_only_messages = program.environment.timers.is_empty() && program.environment.inputs.is_empty();
-    (has_only_messages && !program.nodes.is_empty()).then_some(Program { properties: Vec::new(), ..program })
+    let has_only_messages =
+        program.environment.timers.is_empty() && program.environment.inputs.is_empty();
+    (has_only_messages && !program.nodes.is_empty())
+        .then_some(Program { properties: Vec::new(), ..program })
 }
 
 /// Returns the programs of the corpus that have only messages.
@@ -108,12 +125,17 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
         lines.retain(|_| random.random_bool(0.5));
         match answer(&lines, 200_000).0 {
             Conformance::Accepted(_) => accepted += 1,
-            Conformance::Open { .. } => println!("seed {seed}, {name}: no run found within the limit"),
+            Conformance::Open { .. } => {
+                println!("seed {seed}, {name}: no run found within the limit")
+            }
             other => wrong.push(format!("seed {seed}, {name}: {other:?}")),
         }
         // A line gets the facts of another line of its node.
-        let Some(at) = (0..lines.len()).collect::<Vec<_>>().choose(&mut random).copied() else { continue };
-        let others: Vec<Value> = lines.iter().filter(|line| line["node"] == lines[at]["node"]).cloned().collect();
+        let Some(at) = (0..lines.len()).collect::<Vec<_>>().choose(&mut random).copied() else {
+            continue;
+        };
+        let others: Vec<Value> =
+            lines.iter().filter(|line| line["node"] == lines[at]["node"]).cloned().collect();
         lines[at] = others.choose(&mut random).expect("at least the line itself").clone();
         if let (Conformance::Refused { logged, .. }, log) = answer(&lines, 20_000) {
             refused += 1;
@@ -134,7 +156,8 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
 
 /// Runs the store of `benchmarks/conform`, and returns its log.
 fn store(arguments: &[&str]) -> String {
-    let output = Command::new("python3").arg("benchmarks/conform/store.py").args(arguments).output();
+    let output =
+        Command::new("python3").arg("benchmarks/conform/store.py").args(arguments).output();
     let output = output.expect("python3 runs");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).expect("UTF-8")
@@ -145,7 +168,9 @@ fn check(log: &str, options: &[&str]) -> Output {
     let file = directory.path().join("log.ndjson");
     std::fs::write(&file, log).expect("a file");
     let file = file.to_str().expect("UTF-8");
-    watershed(&[&["conform", "benchmarks/conform/store.ded", file, "--format", "json"], options].concat())
+    watershed(
+        &[&["conform", "benchmarks/conform/store.ded", file, "--format", "json"], options].concat(),
+    )
 }
 
 #[test]
@@ -160,7 +185,8 @@ fn the_bug_of_a_real_store_is_found() {
     assert_eq!(output.code, Some(1), "{output:?}\n{log}");
     let refused = &output.json()["refused"];
     // The primary says that the first write is done when the first backup has it.
-    let first = log.lines().position(|line| line.contains("\"done(#client, 1)\"]")).expect("an answer");
+    let first =
+        log.lines().position(|line| line.contains("\"done(#client, 1)\"]")).expect("an answer");
     assert_eq!(refused["line"], first + 1, "{refused:#}\n{log}");
     assert_eq!(refused["attempts"][0]["unsent"], json!(["done(#client, 1)"]), "{refused:#}");
 }
@@ -176,7 +202,8 @@ fn a_long_log_is_followed_without_detours() {
         let transitions = output.json()["statistics"]["transitions"].as_u64();
         assert!(transitions < Some(2 * lines), "{transitions:?} transitions for {lines} lines");
     }
-    // Without half of its lines, the log still has all inputs. The seed is fixed, because this search has no limit.
+    // Without half of its lines, the log still has all inputs. The seed is fixed, because this
+    // search has no limit.
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let half = log.lines().filter(|line| line.contains("\"input\"") || random.random_bool(0.5));
     assert_eq!(check(&half.collect::<Vec<_>>().join("\n"), &[]).code, Some(0));
@@ -187,22 +214,27 @@ fn the_memory_for_a_log_grows_like_its_length() {
     let peak = |orders: u64| {
         let mut log = String::new();
         for id in 1..=orders {
-            log +=
-                &format!("{}\n", json!({"node": "a", "input": format!("order({id})"), "sent": format!("m(#b, {id})")}));
-            log +=
-                &format!("{}\n", json!({"node": "b", "received": format!("m({id})"), "holds": format!("total({id})")}));
+            log += &format!(
+                "{}\n",
+                json!({"node": "a", "input": format!("order({id})"), "sent": format!("m(#b, {id})")})
+            );
+            log += &format!(
+                "{}\n",
+                json!({"node": "b", "received": format!("m({id})"), "holds": format!("total({id})")})
+            );
         }
         let text = "nodes a, b; event order; keep ordered, seen; never more; ordered(I) :- order(I); seen(I) :- m(I);
             m(#b, I)@async :- order(I); total(count<I>) :- seen(I); more(#b) :- seen(#b, I), notin ordered(#a, I);";
         let directory = tempfile::tempdir().expect("a directory");
         let file = crate::cli::invocation::file(directory.path(), "p.ded", text);
-        let arguments = ["conform", file.to_str().expect("UTF-8"), "-", "--complete", "--format", "json"];
+        let arguments =
+            ["conform", file.to_str().expect("UTF-8"), "-", "--complete", "--format", "json"];
         let answer = crate::cli::invocation::with_input(&arguments, &log).json();
         assert_eq!(answer["verdict"], "accepted");
         answer["statistics"]["peak_bytes"].as_u64().expect("a number")
     };
-    // The peak includes the executable, which would hide the growth. Its resident part varies by about 1 MiB, so even
-    // the shorter log has to need far more than that.
+    // The peak includes the executable, which would hide the growth. Its resident part varies by
+    // about 1 MiB, so even the shorter log has to need far more than that.
     let fixed = peak(1);
     assert!(peak(16_000) - fixed < 12 * (peak(2_000) - fixed));
 }

@@ -1,5 +1,5 @@
-//! Compares the ready-made properties with their definitions, which try all orders, on random histories. A client can
-//! have several operations at once, and begin and end several in one step.
+//! Compares the ready-made properties with their definitions, which try all orders, on random
+//! histories. A client can have several operations at once, and begin and end several in one step.
 //!
 //! One program contains many histories, each with a key of its own.
 
@@ -13,7 +13,8 @@ const CLIENTS: usize = 2;
 const STEPS: usize = 8;
 const KEYS: usize = 20;
 
-/// `replay` reports only the first facts of a `never` relation. So a last step of `judge` collects all keys.
+/// `replay` reports only the first facts of a `never` relation. So a last step of `judge` collects
+/// all keys.
 const HEAD: &str = r#"
     include "watershed/linearizable";
     include "watershed/read-your-writes";
@@ -52,13 +53,15 @@ fn random_history(schedule: &[usize], rng: &mut ChaCha8Rng) -> Vec<Operation> {
         let value = if is_write { number } else { rng.random_range(0..=writes) };
         let begin = rng.random_range(if is_write { 0..STEPS / 2 } else { 1..STEPS });
         let client = schedule[begin];
-        let end = (begin..STEPS).filter(|&at| schedule[at] == client).find(|_| rng.random_bool(0.5));
+        let end =
+            (begin..STEPS).filter(|&at| schedule[at] == client).find(|_| rng.random_bool(0.5));
         Operation { client, is_write, value, begin, end }
     };
     (1..=writes + 3).map(operation).collect()
 }
 
-/// Returns whether the operations can take effect one after the other, on a register that has `value`.
+/// Returns whether the operations can take effect one after the other, on a register that has
+/// `value`.
 fn is_linearizable(rest: &[Operation], value: usize) -> bool {
     let can_be_first = |at: usize| {
         let (first, others) = (rest[at], [&rest[..at], &rest[at + 1..]].concat());
@@ -69,22 +72,27 @@ fn is_linearizable(rest: &[Operation], value: usize) -> bool {
     rest.iter().all(|operation| operation.end.is_none()) || (0..rest.len()).any(can_be_first)
 }
 
-/// Returns whether the values can get ages such that no client goes back: from a write to a write, and from a write
-/// (`after_write`) or else from a read to a read.
+/// Returns whether the values can get ages such that no client goes back: from a write to a write,
+/// and from a write (`after_write`) or else from a read to a read.
 fn keeps_session(history: &[Operation], after_write: bool) -> bool {
     let counted = || history.iter().filter(|one| one.is_write || one.end.is_some());
     let is_written = |read: &Operation| {
-        read.value == 0 || history.iter().any(|one| one.is_write && one.value == read.value && !read.precedes(one))
+        read.value == 0
+            || history
+                .iter()
+                .any(|one| one.is_write && one.value == read.value && !read.precedes(one))
     };
     let fits = |place: &[usize; 4]| {
         let mut pairs = counted().flat_map(|first| counted().map(move |second| (first, second)));
         pairs.all(|(first, second)| {
-            let matters = if second.is_write { first.is_write } else { first.is_write == after_write };
+            let matters =
+                if second.is_write { first.is_write } else { first.is_write == after_write };
             !(matters && first.client == second.client && first.precedes(second))
                 || place[first.value] <= place[second.value]
         })
     };
-    let orders = [[0, 1, 2, 3], [0, 1, 3, 2], [0, 2, 1, 3], [0, 2, 3, 1], [0, 3, 1, 2], [0, 3, 2, 1]];
+    let orders =
+        [[0, 1, 2, 3], [0, 1, 3, 2], [0, 2, 1, 3], [0, 2, 3, 1], [0, 3, 1, 2], [0, 3, 2, 1]];
     counted().all(is_written) && orders.iter().any(fits)
 }
 
@@ -95,7 +103,10 @@ fn facts(key: usize, history: &[Operation], schedule: &[usize]) -> String {
         let [begins, ends] = if is_write {
             ["begins", "ends"].map(|verb| format!("{verb}_write(#c{client}, {key}, {value})"))
         } else {
-            [format!("begins_read(#c{client}, {id}, {key})"), format!("ends_read(#c{client}, {id}, {key}, {value})")]
+            [
+                format!("begins_read(#c{client}, {id}, {key})"),
+                format!("ends_read(#c{client}, {id}, {key}, {value})"),
+            ]
         };
         text += &format!("{begins}@{};\n", step(begin));
         text.extend(end.map(|end| format!("{ends}@{};\n", step(end))));
@@ -120,17 +131,23 @@ fn ready_made_properties_are_their_definitions() {
                 ("misses_own_write", keeps_session(&history, true)),
                 ("reads_backward", keeps_session(&history, false)),
             ];
-            for (count, (relation, _)) in violated.iter_mut().zip(answers).filter(|(_, (_, holds))| !holds) {
+            for (count, (relation, _)) in
+                violated.iter_mut().zip(answers).filter(|(_, (_, holds))| !holds)
+            {
                 *count += 1;
                 expected.insert(format!("found({relation}, {key})"));
             }
         }
-        let steps: Vec<String> =
-            schedule.iter().map(|client| format!("c{client}")).chain(["judge ; judge".into()]).collect();
+        let steps: Vec<String> = schedule
+            .iter()
+            .map(|client| format!("c{client}"))
+            .chain(["judge ; judge".into()])
+            .collect();
         let arguments = ["replay", "-", "--format", "json", "--schedule", &steps.join(" ; ")];
         let answer = with_input(&arguments, &program).json();
         let violations = strings(&answer["runs"][0]["violations"]).into_iter();
-        let found: BTreeSet<String> = violations.filter(|fact| fact.starts_with("found")).map(String::from).collect();
+        let found: BTreeSet<String> =
+            violations.filter(|fact| fact.starts_with("found")).map(String::from).collect();
         assert_eq!(found, expected, "{steps:?}\n{program}");
     }
     let histories = programs * KEYS as u64;

@@ -1,7 +1,8 @@
-//! Two constructions of the paper: for "undecidable in general" [C, Lemma 1, corrected] and for PSPACE [C, Lemma 2].
+//! Two constructions of the paper: for "undecidable in general" [C, Lemma 1, corrected] and for
+//! PSPACE [C, Lemma 2].
 //!
-//! The outcome of the program shows whether a machine halts, or whether a formula is true. The rules are those of the
-//! programs in `papers/`. The tests generate only the facts.
+//! The outcome of the program shows whether a machine halts, or whether a formula is true. The
+//! rules are those of the programs in `papers/`. The tests generate only the facts.
 
 use crate::seeds;
 use dedalus::program::resolve;
@@ -31,8 +32,8 @@ fn rules(file: &str, start: &str) -> String {
     text[text.find(start).expect("the rules")..].to_string()
 }
 
-/// An instruction of a two-counter machine. States are numbers, and the machine halts in the state after the last
-/// instruction.
+/// An instruction of a two-counter machine. States are numbers, and the machine halts in the state
+/// after the last instruction.
 #[derive(Debug, Clone, Copy)]
 enum Instruction {
     Inc { counter: usize, then: usize },
@@ -88,7 +89,9 @@ fn fate(machine: &[Instruction], most: u64) -> Fate {
 }
 
 fn facts(machine: &[Instruction]) -> String {
-    let name = |state: usize| if state == machine.len() { "halt".to_string() } else { format!("q{state}") };
+    let name = |state: usize| {
+        if state == machine.len() { "halt".to_string() } else { format!("q{state}") }
+    };
     let mut text = "nodes n1;\noutput accept;\nconf(#n1, q0, 0, 0)@1;\n".to_string();
     for (state, instruction) in machine.iter().enumerate() {
         let line = match *instruction {
@@ -102,7 +105,8 @@ fn facts(machine: &[Instruction]) -> String {
         };
         let _ = writeln!(text, "{line}");
     }
-    // A machine may lack a kind of instruction. Without these declarations, that would cause a warning.
+    // A machine may lack a kind of instruction. Without these declarations, that would cause a
+    // warning.
     text.push_str("input inc(q, c, p), dec(q, c, p, z);\n");
     text
 }
@@ -123,7 +127,8 @@ fn a_program_is_diffluent_just_because_a_machine_halts() {
             let _ = writeln!(text, "succ(#n1, {n}, {});", n + 1);
         }
         let answer = answer(&text, &Budget::default());
-        // The program has no numbers above the limit. If a counter would exceed it, the machine stops without halting.
+        // The program has no numbers above the limit. If a counter would exceed it, the machine
+        // stops without halting.
         let expected = if fate == Fate::Halts { Verdict::Diffluent } else { Verdict::Confluent };
         assert_eq!((answer.verdict, answer.basis), (expected, Basis::Explored), "{fate:?}\n{text}");
     }
@@ -133,8 +138,8 @@ fn a_program_is_diffluent_just_because_a_machine_halts() {
     }
 }
 
-/// With unlimited counters, the question is undecidable. If the counters of a machine grow forever, the answer must not
-/// be `confluent`.
+/// With unlimited counters, the question is undecidable. If the counters of a machine grow forever,
+/// the answer must not be `confluent`.
 #[test]
 fn a_machine_whose_counters_grow_is_never_answered() {
     let rules = rules("counter-machine-halts.ded", "// inc(Q, C, P)");
@@ -171,8 +176,8 @@ fn a_machine_whose_counters_grow_is_never_answered() {
     }
 }
 
-/// A quantified formula. `universal` says for each variable, from the outermost one on, whether it is universal. Each
-/// clause contains variables with the values that satisfy it.
+/// A quantified formula. `universal` says for each variable, from the outermost one on, whether it
+/// is universal. Each clause contains variables with the values that satisfy it.
 #[derive(Debug)]
 struct Formula {
     universal: Vec<bool>,
@@ -185,7 +190,9 @@ impl Formula {
         let clauses = (0..rng.random_range(1..=variables + 1))
             .map(|_| {
                 let literals = rng.random_range(1..=3.min(variables));
-                (0..literals).map(|_| (rng.random_range(0..variables), rng.random_bool(0.5))).collect()
+                (0..literals)
+                    .map(|_| (rng.random_range(0..variables), rng.random_bool(0.5)))
+                    .collect()
             })
             .collect();
         Formula { universal, clauses }
@@ -211,8 +218,11 @@ impl Formula {
     fn facts(&self) -> String {
         let mut text = "output agree, valid;\nnode(n1);\noutermost(x0);\n".to_string();
         for (variable, universal) in self.universal.iter().enumerate() {
-            let below =
-                if variable + 1 == self.universal.len() { "leaf".to_string() } else { format!("x{}", variable + 1) };
+            let below = if variable + 1 == self.universal.len() {
+                "leaf".to_string()
+            } else {
+                format!("x{}", variable + 1)
+            };
             let quantifier = if *universal { "forall" } else { "exists" };
             let _ = writeln!(
                 text,
@@ -246,7 +256,11 @@ fn a_program_is_diffluent_just_because_a_formula_is_true() {
             let text = formula.facts() + &rules;
             let answer = answer(&text, &Budget::default());
             let expected = if holds { Verdict::Diffluent } else { Verdict::Confluent };
-            assert_eq!((answer.verdict, answer.basis), (expected, Basis::Explored), "{formula:?}\n{text}");
+            assert_eq!(
+                (answer.verdict, answer.basis),
+                (expected, Basis::Explored),
+                "{formula:?}\n{text}"
+            );
         }
         println!("{variables} variables: {} formulas false, {} true", truths[0], truths[1]);
         for count in truths {

@@ -1,5 +1,6 @@
-//! Coordinates the programs of the corpus. Each program in DedalusS gets the published rewrite P(S), and each program
-//! that is not confluent gets the cheapest plan. docs/coordination-table.md lists all plans with their costs.
+//! Coordinates the programs of the corpus. Each program in DedalusS gets the published rewrite
+//! P(S), and each program that is not confluent gets the cheapest plan. docs/coordination-table.md
+//! lists all plans with their costs.
 //!
 //! `WATERSHED_BLESS=1 cargo test coordination::` writes this table.
 
@@ -33,7 +34,8 @@ fn corpus() -> PathBuf {
 }
 
 fn load(name: &str) -> Option<Subject> {
-    let (read, trees) = read_trees(&[Input::from_argument(corpus().join(name))], &resolve::Options::default());
+    let (read, trees) =
+        read_trees(&[Input::from_argument(corpus().join(name))], &resolve::Options::default());
     let (program, analysis) = read.program?;
     Some(Subject { name: name.to_string(), program, analysis, trees })
 }
@@ -41,35 +43,47 @@ fn load(name: &str) -> Option<Subject> {
 /// Loads the programs of the corpus that have asynchronous runs and no unknown inputs.
 fn programs() -> Vec<Subject> {
     const LEFT_OUT: [&str; 4] = ["faults", "unknown", "order-recording", "flow"];
-    /// The plans of these programs are sequencers for two channels. Each check explores 5,400 states, which takes half
-    /// a minute.
-    const SLOW: [&str; 4] =
-        ["corfu/fill.ded", "corfu/fill-mutant-over-data.ded", "corfu/trim.ded", "corfu/trim-mutant-forgets.ded"];
+    /// The plans of these programs are sequencers for two channels. Each check explores 5,400
+    /// states, which takes half a minute.
+    const SLOW: [&str; 4] = [
+        "corfu/fill.ded",
+        "corfu/fill-mutant-over-data.ded",
+        "corfu/trim.ded",
+        "corfu/trim-mutant-forgets.ded",
+    ];
     let mut names = Vec::new();
     for folder in std::fs::read_dir(corpus()).expect("the corpus") {
         let folder = folder.expect("a folder").path();
-        let family = folder.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_string();
+        let family =
+            folder.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_string();
         if !folder.is_dir() || LEFT_OUT.contains(&family.as_str()) {
             continue;
         }
         for file in std::fs::read_dir(&folder).expect("a folder") {
             let file = file.expect("a file").path();
             if file.extension().is_some_and(|extension| extension == "ded") {
-                names.push(format!("{family}/{}", file.file_name().and_then(|name| name.to_str()).unwrap_or_default()));
+                names.push(format!(
+                    "{family}/{}",
+                    file.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+                ));
             }
         }
     }
     names.sort();
     names.retain(|name| !SLOW.contains(&name.as_str()));
     let is_supported = |Subject { program, .. }: &Subject| {
-        !program.nodes.is_empty() && program.first_compound().is_none() && program.environment.words.is_empty()
+        !program.nodes.is_empty()
+            && program.first_compound().is_none()
+            && program.environment.words.is_empty()
     };
     names.iter().filter_map(|name| load(name)).filter(is_supported).collect()
 }
 
-/// Splits the programs into those that the test coordinates and those that it leaves to the full campaign.
+/// Splits the programs into those that the test coordinates and those that it leaves to the full
+/// campaign.
 fn sampled(programs: Vec<Subject>) -> (Vec<Subject>, Vec<Subject>) {
-    /// The sample has all programs in DedalusS, which are quick, and these. They cover each kind of plan, and having none.
+    /// The sample has all programs in DedalusS, which are quick, and these. They cover each kind of
+    /// plan, and having none.
     const OTHERS: [&str; 8] = [
         "channels/end-of-stream-resend.ded",
         "commit/2pc-mutant-impatient.ded",
@@ -84,7 +98,9 @@ fn sampled(programs: Vec<Subject>) -> (Vec<Subject>, Vec<Subject>) {
         assert!(programs.iter().any(|subject| subject.name == name), "{name} is not in the corpus");
     }
     programs.into_iter().partition(|Subject { name, analysis, .. }| {
-        seeds::is_full() || analysis.classification.class <= Class::DedalusS || OTHERS.contains(&name.as_str())
+        seeds::is_full()
+            || analysis.classification.class <= Class::DedalusS
+            || OTHERS.contains(&name.as_str())
     })
 }
 
@@ -94,7 +110,16 @@ fn budget() -> Budget {
 
 fn least(subject: &Subject) -> Option<Answered> {
     let Subject { program, analysis, trees, .. } = subject;
-    coordinate(program, analysis, trees, (Prices::default(), &[]), &budget(), Options::default(), &mut |_| ()).ok()
+    coordinate(
+        program,
+        analysis,
+        trees,
+        (Prices::default(), &[]),
+        &budget(),
+        Options::default(),
+        &mut |_| (),
+    )
+    .ok()
 }
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {
@@ -106,7 +131,9 @@ fn run(measured: Option<Measured>) -> String {
     match measured {
         None => "–".to_string(),
         Some(Measured { messages, rounds, resent: 0 }) => format!("{messages} / {rounds}"),
-        Some(Measured { messages, rounds, resent }) => format!("{messages} + {resent} ∞ / {rounds}"),
+        Some(Measured { messages, rounds, resent }) => {
+            format!("{messages} + {resent} ∞ / {rounds}")
+        }
     }
 }
 
@@ -120,8 +147,12 @@ struct Row {
 }
 
 fn assert_no_unused_names(text: &str) {
-    let read = read(&[Input::Text { name: "plan.ded".to_string(), text: text.to_string() }], &Default::default());
-    let unused = read.diagnostics.iter().find(|finding| ["W0213", "W0214"].contains(&finding.code.0));
+    let read = read(
+        &[Input::Text { name: "plan.ded".to_string(), text: text.to_string() }],
+        &Default::default(),
+    );
+    let unused =
+        read.diagnostics.iter().find(|finding| ["W0213", "W0214"].contains(&finding.code.0));
     assert_eq!(unused, None, "{text}");
 }
 
@@ -167,12 +198,18 @@ fn row(subject: &Subject) -> Row {
                 Some(failure) => failure.to_string(),
             };
             let trial = &whole.trial;
-            format!("{} | {} | {states} | {}", whole.price.total(prices), trial.rules_added, run(trial.measured))
+            format!(
+                "{} | {} | {states} | {}",
+                whole.price.total(prices),
+                trial.rules_added,
+                run(trial.measured)
+            )
         }
     };
     row.full = whole.as_ref().and_then(|whole| whole.trial.failure.clone());
     if let (Some(whole), PlanResult::Found(found)) = (&whole, &answered.outcome) {
-        row.dearer = whole.trial.failure.is_none() && found.price.total(prices) > whole.price.total(prices);
+        row.dearer =
+            whole.trial.failure.is_none() && found.price.total(prices) > whole.price.total(prices);
     }
     let _ = writeln!(
         row.text,
@@ -219,7 +256,8 @@ fn the_corpus_is_coordinated() {
             Some(failure) if subject.analysis.classification.class <= Class::DedalusS => {
                 wrong.push(format!("{}: P(S) is {failure}", subject.name));
             }
-            // Outside of DedalusS, P(S) makes events permanent. The paper makes no claim about such programs.
+            // Outside of DedalusS, P(S) makes events permanent. The paper makes no claim about such
+            // programs.
             Some(_) => {}
         }
         if row.dearer {
@@ -236,7 +274,9 @@ fn the_corpus_is_coordinated() {
         std::fs::write(&path, &table).expect("the table is written");
     }
     let kept = std::fs::read_to_string(&path).unwrap_or_default();
-    let is_left_out = |line: &str| left_out.iter().any(|subject| line.starts_with(&format!("| {} |", subject.name)));
+    let is_left_out = |line: &str| {
+        left_out.iter().any(|subject| line.starts_with(&format!("| {} |", subject.name)))
+    };
     let kept: String = kept.split_inclusive('\n').filter(|line| !is_left_out(line)).collect();
     assert!(
         kept == table,
@@ -266,7 +306,9 @@ fn the_known_races_have_plans() {
         let answered = least(&subject).expect("no rule errs");
         assert_eq!(answered.before.verdict, Verdict::Diffluent, "{name}");
         assert!(answered.before.witness.is_some(), "{name}");
-        let PlanResult::Found(found) = &answered.outcome else { panic!("{name}: {:?}", answered.attempts) };
+        let PlanResult::Found(found) = &answered.outcome else {
+            panic!("{name}: {:?}", answered.attempts)
+        };
         assert_eq!(seals(&answered), sealed, "{name}: {:?}", found.plan);
         assert_eq!(found.trial.failure, None, "{name}");
         let expected = model.iter().map(|fact| fact.to_string()).collect();
@@ -286,7 +328,8 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     let Plan::Seals(sealing) = &found.plan else { panic!("{:?}", found.plan) };
     assert_eq!(sealing.by_sender, sealing.points);
     assert!(
-        found.trial.text.contains("ballot_whole(B)") && !found.trial.text.contains("ballot_complete"),
+        found.trial.text.contains("ballot_whole(B)")
+            && !found.trial.text.contains("ballot_complete"),
         "{}",
         found.trial.text
     );
@@ -294,13 +337,17 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     // A rule that counts over all boxes cannot wait for a single sender.
     let text = "nodes chair, east, west; output counted; box(#east, ann); box(#west, cyd); ballot(#chair, B, V)@async :- box(#B, V); \
                 ballot(B, V)@next :- ballot(B, V); counted(V, count<B>) :- ballot(B, V); counted(V, N)@next :- counted(V, N);";
-    let (read, trees) =
-        read_trees(&[Input::Text { name: "all.ded".to_string(), text: text.to_string() }], &Default::default());
+    let (read, trees) = read_trees(
+        &[Input::Text { name: "all.ded".to_string(), text: text.to_string() }],
+        &Default::default(),
+    );
     let (program, analysis) = read.program.expect("a program");
     let subject = Subject { name: "all.ded".to_string(), program, analysis, trees };
     let channels = Channels::of(&subject.program, &subject.analysis.dependencies);
     assert_eq!(channels.points.len(), 1);
-    assert!(blazes::coordinate::rewrite::seal::named_sender(&subject.program, &channels, 0).is_none());
+    assert!(
+        blazes::coordinate::rewrite::seal::named_sender(&subject.program, &channels, 0).is_none()
+    );
 }
 
 fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {
@@ -312,11 +359,19 @@ fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {
 }
 
 fn answer(text: &str) -> (Verdict, Option<usize>) {
-    let read = read(&[Input::Text { name: "sealed.ded".to_string(), text: text.to_string() }], &Default::default());
-    let (program, analysis) = read.program.unwrap_or_else(|| panic!("{:?}\n{text}", read.diagnostics));
-    let answer =
-        decide(&Problem::new(&program, &analysis), verify::Plan::CHECK.without_proofs(), &budget(), &mut |_| ())
-            .expect("no rule errs");
+    let read = read(
+        &[Input::Text { name: "sealed.ded".to_string(), text: text.to_string() }],
+        &Default::default(),
+    );
+    let (program, analysis) =
+        read.program.unwrap_or_else(|| panic!("{:?}\n{text}", read.diagnostics));
+    let answer = decide(
+        &Problem::new(&program, &analysis),
+        verify::Plan::CHECK.without_proofs(),
+        &budget(),
+        &mut |_| (),
+    )
+    .expect("no rule errs");
     (answer.verdict, answer.known.models.first().map(|model| model.len()))
 }
 
@@ -334,7 +389,12 @@ fn mistakes_in_the_rewrite_are_detected() {
             "refers_upto(X) :- refers_whole(X);",
         ),
         // A rule does not wait.
-        ("papers/marriage.ded", Acknowledge::Counts, "notin i_do(groom), i_do_done();", "notin i_do(groom);"),
+        (
+            "papers/marriage.ded",
+            Acknowledge::Counts,
+            "notin i_do(groom), i_do_done();",
+            "notin i_do(groom);",
+        ),
         // A node takes a channel for complete as soon as it knows the number of messages.
         (
             "papers/marriage.ded",
@@ -346,11 +406,16 @@ fn mistakes_in_the_rewrite_are_detected() {
         let (_, text) = sealed_text(name, how);
         assert_eq!(answer(&text).0, Verdict::Confluent, "{name}");
         assert!(text.contains(from), "{name}: no `{from}` in\n{text}");
-        assert_eq!(answer(&text.replace(from, to)).0, Verdict::Diffluent, "{name} without `{from}`");
+        assert_eq!(
+            answer(&text.replace(from, to)).0,
+            Verdict::Diffluent,
+            "{name} without `{from}`"
+        );
     }
 }
 
-/// If inductive rules keep `@next`, a chain of steps is sealed after its first step (semantics §6, item 5).
+/// If inductive rules keep `@next`, a chain of steps is sealed after its first step (semantics §6,
+/// item 5).
 #[test]
 fn seals_read_inductive_rules_as_deductive() {
     let text = "output r; end(#n1, 1); end(#n1, 9); counter(#n1, 1); counter(X + 1)@next :- counter(X), X < 9; p(X)@async :- counter(X), end(X); \
@@ -366,9 +431,16 @@ fn seals_read_inductive_rules_as_deductive() {
         let (deductive, inductive) = ("counter(X + 1) :-", "counter(X + 1)@next :-");
         assert!(text.contains(deductive), "{text}");
         let (verdict, facts) = answer(&text.replace(deductive, inductive));
-        assert!(verdict == Verdict::Diffluent || facts == Some(1), "{how:?}: {verdict:?}, {facts:?} facts");
+        assert!(
+            verdict == Verdict::Diffluent || facts == Some(1),
+            "{how:?}: {verdict:?}, {facts:?} facts"
+        );
     }
     let latched = sealed_text("papers/recursion-latched.ded", Acknowledge::Messages).1;
     assert_eq!(answer(&latched), (Verdict::Confluent, Some(7)), "p(1) to p(7)");
-    assert_eq!(answer(&latched.replace("counter(X + 1) :-", "counter(X + 1)@next :-")).1, Some(8), "and r(42)");
+    assert_eq!(
+        answer(&latched.replace("counter(X + 1) :-", "counter(X + 1)@next :-")).1,
+        Some(8),
+        "and r(42)"
+    );
 }

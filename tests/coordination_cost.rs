@@ -1,5 +1,5 @@
-//! Checks the generated systems of `benchmarks/generators/bin/coordination_cost.rs`. With seals or with a fixed order, all runs have the
-//! same outcome. This coordination costs messages or rounds.
+//! Checks the generated systems of `benchmarks/generators/bin/coordination_cost.rs`. With seals or
+//! with a fixed order, all runs have the same outcome. This coordination costs messages or rounds.
 
 #[path = "../benchmarks/generators/coordination.rs"]
 mod coordination;
@@ -17,10 +17,12 @@ use verify::{Plan, Problem, Verdict, decide};
 /// `paper-artifacts/blazes-2014` contains the generated programs. `WATERSHED_BLESS=1` updates them.
 #[test]
 fn the_artifact_contains_the_generated_programs() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("paper-artifacts/blazes-2014/programs");
-    for (system, generate) in
-        [("word-count", word_count as fn(usize, Coordination) -> String), ("ad-reporting", ad_reporting)]
-    {
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("paper-artifacts/blazes-2014/programs");
+    for (system, generate) in [
+        ("word-count", word_count as fn(usize, Coordination) -> String),
+        ("ad-reporting", ad_reporting),
+    ] {
         for workers in [5, 10, 20] {
             for coordination in Coordination::ALL {
                 let file = folder.join(format!("{system}-{workers}-{}.ded", coordination.name()));
@@ -37,24 +39,39 @@ fn the_artifact_contains_the_generated_programs() {
 
 #[test]
 fn coordination_changes_the_cost_and_not_the_outcome() {
-    for (generate, word) in [(word_count as fn(usize, Coordination) -> String, true), (ad_reporting, false)] {
+    for (generate, word) in
+        [(word_count as fn(usize, Coordination) -> String, true), (ad_reporting, false)]
+    {
         let [none, sealed, ordered] = Coordination::ALL.map(|coordination| {
             println!("{}", coordination.name());
             cost(&generate(5, coordination))
         });
-        assert!(!sealed.model.is_empty() && sealed.model == ordered.model, "{:?}\n{:?}", sealed.model, ordered.model);
-        // In a run in rounds, all words of a worker arrive together, and all clicks arrive before the question is read.
-        // So the outcome is the same without coordination.
+        assert!(
+            !sealed.model.is_empty() && sealed.model == ordered.model,
+            "{:?}\n{:?}",
+            sealed.model,
+            ordered.model
+        );
+        // In a run in rounds, all words of a worker arrive together, and all clicks arrive before
+        // the question is read. So the outcome is the same without coordination.
         assert_eq!(none.model, sealed.model);
         assert!(none.messages <= sealed.messages, "seals do not save messages");
-        assert!(none.messages < ordered.messages && sealed.rounds < ordered.rounds, "a fixed order has a cost");
+        assert!(
+            none.messages < ordered.messages && sealed.rounds < ordered.rounds,
+            "a fixed order has a cost"
+        );
         assert_eq!(
             word,
             sealed.messages < ordered.messages,
             "in ad reporting, each ad server sends its numbers to each report server"
         );
-        let [small, large] = [5, 10].map(|workers| cost(&generate(workers, Coordination::Ordered)).rounds);
-        assert_eq!(word, small == large, "in ad reporting, one sequencer handles one message in each step");
+        let [small, large] =
+            [5, 10].map(|workers| cost(&generate(workers, Coordination::Ordered)).rounds);
+        assert_eq!(
+            word,
+            small == large,
+            "in ad reporting, one sequencer handles one message in each step"
+        );
     }
 }
 
@@ -66,10 +83,17 @@ fn coordinated_word_count_is_confluent() {
         (Coordination::Ordered, Verdict::Confluent),
     ] {
         let text = word_count(1, coordination);
-        let read = read(&[Input::Text { name: "generated.ded".to_string(), text }], &resolve::Options::default());
+        let read = read(
+            &[Input::Text { name: "generated.ded".to_string(), text }],
+            &resolve::Options::default(),
+        );
         let (program, analysis) = read.program.unwrap_or_else(|| panic!("{:#?}", read.diagnostics));
-        let answer =
-            decide(&Problem::new(&program, &analysis), Plan::CHECK.without_proofs(), &Budget::default(), &mut |_| ());
+        let answer = decide(
+            &Problem::new(&program, &analysis),
+            Plan::CHECK.without_proofs(),
+            &Budget::default(),
+            &mut |_| (),
+        );
         assert_eq!(answer.expect("no rule errs").verdict, expected, "{}", coordination.name());
     }
 }

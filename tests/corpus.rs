@@ -1,8 +1,8 @@
-//! Checks the `// expect:` lines of all programs of the corpus. Each must be true of three answers: with theorems, of a
-//! search with reductions, and of a search without them.
+//! Checks the `// expect:` lines of all programs of the corpus. Each must be true of three answers:
+//! with theorems, of a search with reductions, and of a search without them.
 //!
-//! Also creates a table with the class, the verdict and the number of states and transitions of each program. The last
-//! two columns are for the search with reductions.
+//! Also creates a table with the class, the verdict and the number of states and transitions of
+//! each program. The last two columns are for the search with reductions.
 //! `WATERSHED_FULL=1 cargo test corpus:: -- --nocapture` prints all of it.
 
 use crate::seeds;
@@ -15,7 +15,8 @@ use std::path::Path;
 use verify::instance::Options;
 use verify::statistics::SearchStatistics;
 
-/// The programs that take longest without theorems and reductions. The sample checks only their answer with both.
+/// The programs that take longest without theorems and reductions. The sample checks only their
+/// answer with both.
 const SLOW: &[&str] = &[
     "actors/paxos-register-mutant-own-value.ded",
     "actors/paxos-register.ded",
@@ -51,7 +52,9 @@ fn every_program_is_answered_as_it_expects() {
     for name in SLOW {
         assert!(files.contains(&root.join(name)), "the corpus has no program {name}");
     }
-    files.retain(|file| cfg!(feature = "z3") || !file.components().any(|part| part.as_os_str() == "unknown"));
+    files.retain(|file| {
+        cfg!(feature = "z3") || !file.components().any(|part| part.as_os_str() == "unknown")
+    });
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());
 
     let compared: Vec<Compared> = files.par_iter().map(|file| compare(&root, file)).collect();
@@ -78,10 +81,13 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let mut failures = Vec::new();
     let whole = Options { reductions: Reductions::NONE, ..Options::default() };
     let is_searched = seeds::is_full() || !SLOW.iter().any(|slow| root.join(slow) == file);
-    let searches =
-        is_searched.then(|| [whole, Options::default()].map(|options| examine(file, &[], &budget, options, false)));
+    let searches = is_searched.then(|| {
+        [whole, Options::default()].map(|options| examine(file, &[], &budget, options, false))
+    });
     let answered = examine(file, &[], &budget, Options::default(), true);
-    for Examined { expectations, failures: found, broken, .. } in searches.iter().flatten().chain([&answered]) {
+    for Examined { expectations, failures: found, broken, .. } in
+        searches.iter().flatten().chain([&answered])
+    {
         if *expectations < 1 || !broken.is_empty() {
             failures.push(format!("{name}: expectations are missing or cannot be read"));
         }
@@ -89,32 +95,47 @@ fn compare(root: &Path, file: &Path) -> Compared {
     }
     let Some([explored, reduced]) = searches else {
         let class = answered.class.map_or("-", |class| class.name());
-        let row = [name.as_str(), class, answered.verdict_name(), "-", "-", "-", "-"].map(str::to_string);
+        let row =
+            [name.as_str(), class, answered.verdict_name(), "-", "-", "-", "-"].map(str::to_string);
         return Compared { row, failures };
     };
     if explored.verdict != answered.verdict {
-        failures.push(format!("{name}: a theorem says {:?}, exploring {:?}", answered.verdict, explored.verdict));
+        failures.push(format!(
+            "{name}: a theorem says {:?}, exploring {:?}",
+            answered.verdict, explored.verdict
+        ));
     }
     if explored.verdict != reduced.verdict {
-        failures.push(format!("{name}: reductions make {:?} of {:?}", reduced.verdict, explored.verdict));
+        failures.push(format!(
+            "{name}: reductions make {:?} of {:?}",
+            reduced.verdict, explored.verdict
+        ));
     }
     let count = |examined: &Examined, of: fn(&SearchStatistics) -> usize| {
         examined.search.as_ref().map_or_else(|| "-".to_string(), |search| of(search).to_string())
     };
     let class = explored.class.map_or("-", |class| class.name()).to_string();
     let verdict = explored.verdict_name().to_string();
-    let [states, transitions]: [fn(&SearchStatistics) -> usize; 2] = [|f| f.states, |f| f.transitions];
-    let sizes = [(&explored, states), (&explored, transitions), (&reduced, states), (&reduced, transitions)];
+    let [states, transitions]: [fn(&SearchStatistics) -> usize; 2] =
+        [|f| f.states, |f| f.transitions];
+    let sizes = [
+        (&explored, states),
+        (&explored, transitions),
+        (&reduced, states),
+        (&reduced, transitions),
+    ];
     let [states, transitions, fewer, to] = sizes.map(|(examined, of)| count(examined, of));
     Compared { row: [name, class, verdict, states, transitions, fewer, to], failures }
 }
 
 fn aligned(rows: &[[String; 7]]) -> String {
-    let widths: Vec<usize> = (0..7).map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0)).collect();
+    let widths: Vec<usize> =
+        (0..7).map(|column| rows.iter().map(|row| row[column].len()).max().unwrap_or(0)).collect();
     let line = |row: &[String; 7]| {
         let (words, numbers) = row.split_at(3);
         let words = words.iter().zip(&widths).map(|(text, &width)| format!("{text:<width$}"));
-        let numbers = numbers.iter().zip(&widths[3..]).map(|(text, &width)| format!("{text:>width$}"));
+        let numbers =
+            numbers.iter().zip(&widths[3..]).map(|(text, &width)| format!("{text:>width$}"));
         words.chain(numbers).collect::<Vec<_>>().join("  ") + "\n"
     };
     rows.iter().map(line).collect()

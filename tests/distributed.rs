@@ -1,4 +1,5 @@
-//! Tests the command in several processes on this machine. Process 0 must print the same as a single process.
+//! Tests the command in several processes on this machine. Process 0 must print the same as a
+//! single process.
 #![cfg(feature = "timely")]
 
 use crate::properties::generator::{self, Fragment};
@@ -16,7 +17,8 @@ use tempfile::NamedTempFile;
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
-    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files)
+        .expect("a readable corpus");
     // A program with unknown inputs has many cases, and these are not distributed.
     files.retain(|file| !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());
@@ -25,7 +27,11 @@ fn corpus() -> Vec<PathBuf> {
 
 /// Returns the text of a random program.
 fn random(seed: u64) -> String {
-    generator::program(seed, if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus }).text()
+    generator::program(
+        seed,
+        if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus },
+    )
+    .text()
 }
 
 fn watershed(arguments: &[&str]) -> Command {
@@ -58,8 +64,10 @@ fn start(arguments: &[&str], hostfile: &Path, processes: usize, process: usize) 
 /// Runs all processes, and starts process 0 last.
 fn together(arguments: &[&str], processes: usize) -> Vec<Output> {
     let hosts = hostfile(processes);
-    let mut started: Vec<Child> =
-        (0..processes).rev().map(|process| start(arguments, hosts.path(), processes, process)).collect();
+    let mut started: Vec<Child> = (0..processes)
+        .rev()
+        .map(|process| start(arguments, hosts.path(), processes, process))
+        .collect();
     started.reverse();
     started.into_iter().map(|child| child.wait_with_output().expect("it ends")).collect()
 }
@@ -89,7 +97,10 @@ fn compare(arguments: &[&str], processes: usize) {
     let all = together(arguments, processes);
     assert_eq!(answer(&all[0]), answer(&alone), "{arguments:?}");
     let warnings = |output: &Output| -> String {
-        String::from_utf8_lossy(&output.stderr).lines().filter(|line| !is_about_workers(line)).collect()
+        String::from_utf8_lossy(&output.stderr)
+            .lines()
+            .filter(|line| !is_about_workers(line))
+            .collect()
     };
     assert_eq!(warnings(&all[0]), warnings(&alone), "{arguments:?}");
     for other in &all[1..] {
@@ -122,16 +133,35 @@ fn two_processes_answer_as_one_about_random_programs() {
 #[test]
 fn two_processes_search_for_never_as_one() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols");
-    let cases = [("multi-paxos.ded", "10000"), ("heartbeat.ded", "10000"), ("raft.ded", "700"), ("lease.ded", "10000")];
+    let cases = [
+        ("multi-paxos.ded", "10000"),
+        ("heartbeat.ded", "10000"),
+        ("raft.ded", "700"),
+        ("lease.ded", "10000"),
+    ];
     // One search of the sample ends, and one reaches its limit.
-    for &(name, states) in seeds::size(&[("lease.ded", "10000"), ("raft.ded", "100")][..], &cases[..]) {
+    for &(name, states) in
+        seeds::size(&[("lease.ded", "10000"), ("raft.ded", "100")][..], &cases[..])
+    {
         let file = folder.join(name);
-        compare(&["check", file.to_str().expect("a name in UTF-8"), "--format", "json", "--max-states", states], 2);
+        compare(
+            &[
+                "check",
+                file.to_str().expect("a name in UTF-8"),
+                "--format",
+                "json",
+                "--max-states",
+                states,
+            ],
+            2,
+        );
     }
 }
 
-/// Four replicas count up and gossip. Their search is far too large to finish, and no random run can refute it.
-const LARGE: &str = "nodes replica[4]; output count; timer tick; lattice count(M, C: max); keep count; serial;
+/// Four replicas count up and gossip. Their search is far too large to finish, and no random run
+/// can refute it.
+const LARGE: &str =
+    "nodes replica[4]; output count; timer tick; lattice count(M, C: max); keep count; serial;
     start()@1; count(M, 0)@1 :- replica(M); tick()@async :- start(); tick()@async :- more(_);
     more(#N, C + 1) :- tick(#N), exact count(#N, N, C), C < 9; count(#N, N, C)@next :- more(#N, C);
     count(#M, O, C)@async :- count(#N, O, C), replica(#N, M), M != N;";
@@ -143,13 +173,15 @@ fn three_processes_of_two_workers_answer_as_one() {
     let file = file.path().to_str().expect("a name in UTF-8");
     let arguments = ["explore", file, "--format", "json", "--workers", "2", "--max-states", "6000"];
     let all = together(&arguments, 3);
-    let alone = watershed(&[&arguments[..4], &arguments[6..]].concat()).output().expect("a process");
+    let alone =
+        watershed(&[&arguments[..4], &arguments[6..]].concat()).output().expect("a process");
     assert_eq!(answer(&all[0]), answer(&alone));
     assert!(all.iter().all(|output| output.status.code() == alone.status.code()));
 }
 
 #[cfg(target_os = "linux")]
-/// Waits until the workers of a process have started. Before that, the processes have connected to each other.
+/// Waits until the workers of a process have started. Before that, the processes have connected to
+/// each other.
 fn wait_for_workers(child: &Child) {
     let tasks = format!("/proc/{}/task", child.id());
     let is_worker = |task: std::io::Result<std::fs::DirEntry>| {
@@ -190,10 +222,18 @@ fn a_killed_process_is_named_in_an_inconclusive_answer() {
         all[victim].kill().expect("killed");
         let outputs = all.map(|child| ended_within(child, 60));
         let found = answer(&outputs[0]);
-        assert_eq!((outputs[0].status.code(), found["basis"].as_str()), (Some(3), Some("bound:process")), "{found}");
+        assert_eq!(
+            (outputs[0].status.code(), found["basis"].as_str()),
+            (Some(3), Some("bound:process")),
+            "{found}"
+        );
         let warnings = found["diagnostics"].to_string();
-        let is_named = |process: usize| warnings.contains(&format!("process {process} at 127.0.0.1:"));
-        assert!(warnings.contains("W0620") && is_named(victim) && !is_named(3 - victim), "{warnings}");
+        let is_named =
+            |process: usize| warnings.contains(&format!("process {process} at 127.0.0.1:"));
+        assert!(
+            warnings.contains("W0620") && is_named(victim) && !is_named(3 - victim),
+            "{warnings}"
+        );
         assert!(!format!("{outputs:?}").contains("internal error"), "{outputs:?}");
     }
 }
@@ -216,9 +256,9 @@ fn without_process_zero_the_others_end_with_a_diagnostic() {
     assert!(errors.contains("E0622") && !errors.contains("internal error"), "{errors}");
 }
 
-/// Runs two processes with these arguments, and checks that both refuse to work together for this reason. Returns
-/// their errors. Process 0 waits for a better partner until its timeout, so a short one is tried first. On a busy
-/// machine, that one may pass before the processes meet.
+/// Runs two processes with these arguments, and checks that both refuse to work together for this
+/// reason. Returns their errors. Process 0 waits for a better partner until its timeout, so a short
+/// one is tried first. On a busy machine, that one may pass before the processes meet.
 fn refused(arguments: [&[&str]; 2], reason: &str) -> [String; 2] {
     let run = |timeout: &str| {
         let hosts = hostfile(2);
@@ -230,7 +270,9 @@ fn refused(arguments: [&[&str]; 2], reason: &str) -> [String; 2] {
     };
     let errors = |output: &Output| String::from_utf8_lossy(&output.stderr).into_owned();
     let is_refused = |output: &Output| {
-        output.status.code() == Some(2) && errors(output).contains("E0621") && errors(output).contains(reason)
+        output.status.code() == Some(2)
+            && errors(output).contains("E0621")
+            && errors(output).contains(reason)
     };
     let mut outputs = run("0.5");
     if !outputs.iter().all(is_refused) {
@@ -247,7 +289,8 @@ fn processes_that_were_asked_something_else_are_refused() {
         file.write_all(text.as_bytes()).expect("written");
         file
     });
-    let [one, other] = files.each_ref().map(|file| ["explore", file.path().to_str().expect("a name in UTF-8")]);
+    let [one, other] =
+        files.each_ref().map(|file| ["explore", file.path().to_str().expect("a name in UTF-8")]);
     refused([&one[..], &other[..]], "another program");
 }
 
@@ -268,11 +311,15 @@ fn processes_that_do_not_fit_together_are_refused() {
     ];
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
     for (options, code) in wrong {
-        let output = watershed(&[&["check", &program], options].concat()).output().expect("a process");
+        let output =
+            watershed(&[&["check", &program], options].concat()).output().expect("a process");
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{options:?} {errors}");
         assert!(errors.contains(code) && !errors.contains("--nodes"), "{options:?} {errors}");
-        assert!(errors.contains("help: ") || errors.contains("expected a whole number"), "{options:?} {errors}");
+        assert!(
+            errors.contains("help: ") || errors.contains("expected a whole number"),
+            "{options:?} {errors}"
+        );
     }
 }
 
@@ -281,12 +328,14 @@ fn a_process_that_starts_early_stays_until_the_end() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
     file.write_all(LARGE.as_bytes()).expect("written");
     let file = file.path().to_str().expect("a name in UTF-8");
-    let (timeout, lead) = seeds::size(("3", Duration::from_millis(1500)), ("6", Duration::from_secs(2)));
+    let (timeout, lead) =
+        seeds::size(("3", Duration::from_millis(1500)), ("6", Duration::from_secs(2)));
     let arguments = ["explore", file, "-q", "--timeout", timeout, "--max-states", "100000000"];
     let hosts = hostfile(2);
     let early = start(&arguments, hosts.path(), 2, 1);
     sleep(lead);
-    let [late, _] = [start(&arguments, hosts.path(), 2, 0), early].map(|child| ended_within(child, 60));
+    let [late, _] =
+        [start(&arguments, hosts.path(), 2, 0), early].map(|child| ended_within(child, 60));
     assert!(!late.stdout.is_empty() && !format!("{late:?}").contains("W0620"), "{late:?}");
 }
 
@@ -298,7 +347,8 @@ fn a_process_without_memory_joins_and_names_the_limit() {
     let hosts = hostfile(2);
     let small = start(&[&arguments[..], &["--max-memory", "100K"]].concat(), hosts.path(), 2, 1);
     sleep(Duration::from_millis(200));
-    let [first, _] = [start(&arguments, hosts.path(), 2, 0), small].map(|child| ended_within(child, 60));
+    let [first, _] =
+        [start(&arguments, hosts.path(), 2, 0), small].map(|child| ended_within(child, 60));
     assert_eq!(answer(&first)["basis"], "bound:memory", "{first:?}");
 }
 
@@ -306,18 +356,25 @@ fn a_process_without_memory_joins_and_names_the_limit() {
 fn waiting_for_others_ends_with_the_time() {
     let hosts = hostfile(2);
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
-    let output = ended_within(start(&["check", &program, "--timeout", "0.2"], hosts.path(), 2, 0), 30);
+    let output =
+        ended_within(start(&["check", &program, "--timeout", "0.2"], hosts.path(), 2, 0), 30);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("E0621"));
 }
 
-/// One stranger sends single bytes, many send nothing, and one sends a wrong greeting. The search must start as if they
-/// had not connected. To wait five seconds for each greeting in turn would take longer than the timeout.
+/// One stranger sends single bytes, many send nothing, and one sends a wrong greeting. The search
+/// must start as if they had not connected. To wait five seconds for each greeting in turn would
+/// take longer than the timeout.
 #[test]
 fn strangers_neither_hold_nor_end_a_search() {
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
     let hosts = hostfile(2);
-    let address = std::fs::read_to_string(hosts.path()).expect("a file").lines().next().expect("a line").to_string();
+    let address = std::fs::read_to_string(hosts.path())
+        .expect("a file")
+        .lines()
+        .next()
+        .expect("a line")
+        .to_string();
     let first = start(&["explore", &program, "--timeout", "60"], hosts.path(), 2, 0);
     let call = || loop {
         if let Ok(stream) = TcpStream::connect(&address) {
@@ -340,7 +397,12 @@ fn strangers_neither_hold_nor_end_a_search() {
 fn a_slow_stranger_does_not_extend_the_time() {
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
     let hosts = hostfile(2);
-    let address = std::fs::read_to_string(hosts.path()).expect("a file").lines().next().expect("a line").to_string();
+    let address = std::fs::read_to_string(hosts.path())
+        .expect("a file")
+        .lines()
+        .next()
+        .expect("a line")
+        .to_string();
     let begun = Instant::now();
     let mut first = start(&["explore", &program, "--timeout", "2"], hosts.path(), 2, 0);
     while first.try_wait().expect("a child").is_none() {
@@ -357,14 +419,20 @@ fn a_slow_stranger_does_not_extend_the_time() {
 #[test]
 fn only_processes_that_know_the_secret_join() {
     let program = corpus()[0].to_str().expect("a name in UTF-8").to_string();
-    let secrets = ["a secret that is long enough", "another secret, just as long", "short"].map(|text| {
-        let mut file = NamedTempFile::new().expect("a temporary file");
-        writeln!(file, "{text}").expect("written");
-        file
+    let secrets =
+        ["a secret that is long enough", "another secret, just as long", "short"].map(|text| {
+            let mut file = NamedTempFile::new().expect("a temporary file");
+            writeln!(file, "{text}").expect("written");
+            file
+        });
+    let [ours, theirs, short] = secrets.each_ref().map(|secret| {
+        [
+            "explore",
+            program.as_str(),
+            "--secret-file",
+            secret.path().to_str().expect("a name in UTF-8"),
+        ]
     });
-    let [ours, theirs, short] = secrets
-        .each_ref()
-        .map(|secret| ["explore", program.as_str(), "--secret-file", secret.path().to_str().expect("a name in UTF-8")]);
     let run = |arguments: &[&str]| together(&[arguments, &["--timeout", "30"][..]].concat(), 2);
     assert!(run(&ours[..]).iter().all(|output| matches!(output.status.code(), Some(0 | 1))));
     for errors in refused([&ours[..], &theirs[..]], "secret") {

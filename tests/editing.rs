@@ -1,4 +1,5 @@
-//! Commands that help to edit programs and to install the tool: `fmt`, `explain`, `completions` and `man`.
+//! Commands that help to edit programs and to install the tool: `fmt`, `explain`, `completions` and
+//! `man`.
 
 use dedalus::diagnostic::codes::TABLE;
 use std::fs;
@@ -37,13 +38,19 @@ fn fmt_prints_writes_and_checks() {
     let directory = tempfile::tempdir().expect("a directory");
     let ugly = path(directory.path(), "ugly.ded", UGLY);
     let (shown, errors, exit) = call(&["fmt", &ugly], "");
-    assert!(shown.starts_with(LAID_OUT) && shown.contains("/* c */") && exit == 0, "{shown}{errors}");
+    assert!(
+        shown.starts_with(LAID_OUT) && shown.contains("/* c */") && exit == 0,
+        "{shown}{errors}"
+    );
     assert_eq!(fs::read_to_string(&ugly).expect("still there"), UGLY);
 
     let tidy = path(directory.path(), "tidy.ded", &shown);
     let (named, _, exit) = call(&["fmt", "--check", &ugly, &tidy], "");
     assert_eq!((named, exit), (format!("{ugly}\n"), 1));
-    assert_eq!(call(&["fmt", "--check", "-q", &ugly, &tidy], ""), (format!("{ugly}\n"), String::new(), 1));
+    assert_eq!(
+        call(&["fmt", "--check", "-q", &ugly, &tidy], ""),
+        (format!("{ugly}\n"), String::new(), 1)
+    );
     assert_eq!(call(&["fmt", "--write", &ugly, &tidy], "").2, 0);
     assert_eq!(fs::read_to_string(&ugly).expect("still there"), shown);
     assert_eq!(call(&["fmt", "--check", &ugly, &tidy], ""), (String::new(), String::new(), 0));
@@ -66,7 +73,10 @@ fn fmt_leaves_wrong_files_as_they_are_and_does_the_others() {
     let ugly = path(directory.path(), "ugly.ded", UGLY);
     let (shown, errors, exit) = call(&["fmt", "--write", &wrong, &ugly, "no-such.ded"], "");
     assert_eq!((shown.as_str(), exit), ("", 2));
-    assert!(errors.contains("E0102") && errors.contains("wrong.ded") && errors.contains("E0601"), "{errors}");
+    assert!(
+        errors.contains("E0102") && errors.contains("wrong.ded") && errors.contains("E0601"),
+        "{errors}"
+    );
     assert_eq!(fs::read_to_string(&wrong).expect("still there"), "p( :- q(X);\n");
     assert!(fs::read_to_string(&ugly).expect("still there").starts_with(LAID_OUT));
 }
@@ -75,7 +85,11 @@ fn fmt_leaves_wrong_files_as_they_are_and_does_the_others() {
 fn fmt_takes_each_file_by_itself() {
     let directory = tempfile::tempdir().expect("a directory");
     path(directory.path(), "other.ded", "p( :- q(X);");
-    let including = path(directory.path(), "including.ded", "include \"other.ded\".\ninclude \"nowhere.ded\".\n");
+    let including = path(
+        directory.path(),
+        "including.ded",
+        "include \"other.ded\".\ninclude \"nowhere.ded\".\n",
+    );
     let expected = "include \"other.ded\";\ninclude \"nowhere.ded\";\n";
     assert_eq!(call(&["fmt", &including], ""), (expected.to_string(), String::new(), 0));
 }
@@ -106,7 +120,10 @@ fn explain_knows_every_code_and_lists_them() {
     let (json, _, _) = call(&["explain", "--format", "json"], "");
     let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
     assert_eq!(json["codes"].as_array().map(Vec::len), Some(TABLE.len()));
-    assert_eq!((&json["codes"][0]["code"], &json["codes"][0]["severity"]), (&code.into(), &"error".into()));
+    assert_eq!(
+        (&json["codes"][0]["code"], &json["codes"][0]["severity"]),
+        (&code.into(), &"error".into())
+    );
 
     let listed: Vec<&str> = list.lines().map(|line| &line[..5]).collect();
     assert!(listed.is_sorted() && listed.contains(&"E1206"), "{list}");
@@ -128,15 +145,27 @@ fn explain_names_codes_that_are_like_an_unknown_one() {
 fn shells_and_manuals_know_the_commands() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let (script, _, exit) = call(&["completions", shell], "");
-        assert!(exit == 0 && script.contains("classify") && script.contains("max-states"), "{shell}");
+        assert!(
+            exit == 0 && script.contains("classify") && script.contains("max-states"),
+            "{shell}"
+        );
     }
     assert_eq!(call(&["completions", "tcsh"], "").2, 2);
     let (page, _, exit) = call(&["man"], "");
     assert!(exit == 0 && page.contains(".TH watershed 1") && page.contains("classify"), "{page}");
-    assert!(page.contains("completions"), "the manual has the commands that the help omits: {page}");
+    assert!(
+        page.contains("completions"),
+        "the manual has the commands that the help omits: {page}"
+    );
     let (page, _, exit) = call(&["man", "check"], "");
-    assert!(exit == 0 && page.contains("watershed\\-check") && page.contains("max\\-states"), "{page}");
-    assert!(page.contains("facts in one local step"), "the manual describes the options that `-h` omits: {page}");
+    assert!(
+        exit == 0 && page.contains("watershed\\-check") && page.contains("max\\-states"),
+        "{page}"
+    );
+    assert!(
+        page.contains("facts in one local step"),
+        "the manual describes the options that `-h` omits: {page}"
+    );
     let (_, errors, exit) = call(&["man", "chekc"], "");
     assert!(exit == 2 && errors.contains("E0606") && errors.contains("classify"), "{errors}");
 }

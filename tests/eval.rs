@@ -1,5 +1,5 @@
-//! Compares the fast evaluators with the reference evaluator, on random programs and inputs. They must agree on all
-//! results and errors.
+//! Compares the fast evaluators with the reference evaluator, on random programs and inputs. They
+//! must agree on all results and errors.
 
 mod definition;
 mod incremental;
@@ -19,7 +19,8 @@ use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-/// How often each kind of result occurred. If all results were of one kind, the tests would show little.
+/// How often each kind of result occurred. If all results were of one kind, the tests would show
+/// little.
 static MET: Mutex<BTreeMap<&'static str, usize>> = Mutex::new(BTreeMap::new());
 
 fn kind(outcome: &Result<StepResult, EvalError>, input: usize) -> &'static str {
@@ -50,12 +51,28 @@ fn semi_naive_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
         let (node, facts) = random::input(&mut choices);
         let input = facts.into_iter().collect();
         let expected = naive.step(node, &input);
-        *MET.lock().expect("no test panics while it counts").entry(kind(&expected, input.len())).or_default() += 1;
-        let evaluator = incremental.entry(node).or_insert_with(|| Stepper::new(&program, node, max_facts));
+        *MET.lock()
+            .expect("no test panics while it counts")
+            .entry(kind(&expected, input.len()))
+            .or_default() += 1;
+        let evaluator =
+            incremental.entry(node).or_insert_with(|| Stepper::new(&program, node, max_facts));
         if expected.as_ref().err().and_then(|error| error.bound()).is_none() {
-            prop_assert_eq!(&evaluator.step(&input), &expected, "input {:?} of {:#?}", input, program.rules);
+            prop_assert_eq!(
+                &evaluator.step(&input),
+                &expected,
+                "input {:?} of {:#?}",
+                input,
+                program.rules
+            );
         }
-        prop_assert_eq!(fast.step(node, &input), expected, "input {:?} of {:#?}", input, program.rules);
+        prop_assert_eq!(
+            fast.step(node, &input),
+            expected,
+            "input {:?} of {:#?}",
+            input,
+            program.rules
+        );
     }
     Ok(())
 }
@@ -68,7 +85,9 @@ fn choices() -> impl Strategy<Value = Vec<u16>> {
 fn semi_naive_is_naive() {
     let config = seeds::proptest_cases(seeds::size(1200, 6000));
     let cases = config.cases;
-    if let Err(failure) = TestRunner::new(config).run(&choices(), |choices| semi_naive_equals_naive(&choices)) {
+    if let Err(failure) =
+        TestRunner::new(config).run(&choices(), |choices| semi_naive_equals_naive(&choices))
+    {
         panic!("{failure}");
     }
     let met = MET.lock().expect("no test panics while it counts");

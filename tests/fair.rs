@@ -1,5 +1,6 @@
-//! Compares the search for fair runs with the reference search, on random protocols with retries, gossip and counters,
-//! and on the programs in `tests/fair`, each of which needs a particular condition of a reduction.
+//! Compares the search for fair runs with the reference search, on random protocols with retries,
+//! gossip and counters, and on the programs in `tests/fair`, each of which needs a particular
+//! condition of a reduction.
 
 use crate::seeds;
 use crate::unreduced::{Verified, compare};
@@ -18,7 +19,8 @@ use verify::instance::{Detail, Options, explore_instance};
 use verify::plan::Until;
 use verify::{Answer, Plan, Problem};
 
-/// Each line is one item of a program, or nothing, with alternatives between `|`. `$` stands for a cause and `%` for a guard.
+/// Each line is one item of a program, or nothing, with alternatives between `|`. `$` stands for a
+/// cause and `%` for a guard.
 const TEMPLATE: &str = "
     nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#b, c); peer(#c, a); \
         | nodes a, b, c; peer(#a, b); peer(#a, c); peer(#b, a); peer(#c, a);
@@ -46,7 +48,8 @@ const TEMPLATE: &str = "
     o() :- q()%; | o() :- $%; | o() :- on(), notin p(); | o() :- level(1);
     g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
 
-/// Programs whose rules are often additive, and whose messages are often finite, which some reductions need.
+/// Programs whose rules are often additive, and whose messages are often finite, which some
+/// reductions need.
 const RELAYS: &str = "
 nodes a, b; peer(#a, b); peer(#b, a); | nodes a, b, c; peer(#a, b); peer(#a, c); peer(#b, a); peer(#c, a);
 output p, q; | output o, p; | finally never o; | finally never g; | never g; output q; \
@@ -68,13 +71,14 @@ g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
 const CAUSES: &str = "m()|m()|n()|n()|k()|k()|tick()|tick()|go()";
 const GUARDS: &str = "|||, p()|, q()|, on()|, notin p()|, notin p()|, notin q()|, notin on()";
 /// What `!` stands for: the effect of an input.
-const EFFECTS: &str =
-    "q()@next :- act();|k(#P)@async :- act(), peer(P);|p()@next :- act(); n(#P)@async :- act(), peer(P);";
+const EFFECTS: &str = "q()@next :- act();|k(#P)@async :- act(), peer(P);|p()@next :- act(); n(#P)@async :- act(), peer(P);";
 
 fn draw(random: &mut ChaCha8Rng, alternatives: &str) -> String {
     let alternatives: Vec<&str> = alternatives.split('|').collect();
     let chosen = alternatives[random.random_range(0..alternatives.len())].trim();
-    let chosen = chosen.strip_suffix('!').map_or(chosen.to_string(), |rule| rule.to_string() + &draw(random, EFFECTS));
+    let chosen = chosen
+        .strip_suffix('!')
+        .map_or(chosen.to_string(), |rule| rule.to_string() + &draw(random, EFFECTS));
     let expand = |sign| match sign {
         '$' => draw(random, CAUSES),
         '%' => draw(random, GUARDS),
@@ -95,7 +99,12 @@ fn program(seed: u64) -> Option<(String, Program)> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.clone() };
     let (mut program, _) = verify::read::read(&[input], &resolve::Options::default()).program?;
     let faults = &mut program.faults;
-    let limits = [&mut faults.omissions, &mut faults.duplications, &mut faults.restarts, &mut faults.crashes];
+    let limits = [
+        &mut faults.omissions,
+        &mut faults.duplications,
+        &mut faults.restarts,
+        &mut faults.crashes,
+    ];
     limits.into_iter().for_each(|limit| *limit = random.random_ratio(1, 10).into());
     Some((format!("{text}\n{:?}", program.faults), program))
 }
@@ -104,7 +113,8 @@ fn program(seed: u64) -> Option<(String, Program)> {
 fn answer(program: &Program, options: Options, max_transitions: usize) -> Option<Answer> {
     let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
     let budget = Budget { max_transitions, ..Budget::default() };
-    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ()).ok()
+    verify::decide(&Problem::new(program, &analysis::analyse(program)), plan, &budget, &mut |_| ())
+        .ok()
 }
 
 fn reference(program: &Program) -> Option<Answer> {
@@ -116,15 +126,21 @@ fn is_open(answer: &Answer) -> bool {
 }
 
 /// Returns how the search has decided a program, or how it contradicts the reference search.
-fn check(program: &Program, right: Option<&Answer>, options: Options) -> Result<&'static str, String> {
-    let found = catch_unwind(AssertUnwindSafe(|| answer(program, options, 30_000))).map_err(|_| "it panics")?;
+fn check(
+    program: &Program,
+    right: Option<&Answer>,
+    options: Options,
+) -> Result<&'static str, String> {
+    let found = catch_unwind(AssertUnwindSafe(|| answer(program, options, 30_000)))
+        .map_err(|_| "it panics")?;
     let (right, found) = match (right, found) {
         (Some(right), Some(found)) => (right, found),
         (None, None) => return Ok("runtime error"),
         _ => return Err("only one search finds a runtime error".to_string()),
     };
     for goal in right.goals.iter() {
-        if let [Some(right), Some(given)] = [right, &found].map(|answer| answer.goal_status(goal).holds())
+        if let [Some(right), Some(given)] =
+            [right, &found].map(|answer| answer.goal_status(goal).holds())
             && right != given
         {
             return Err(format!("{goal:?}: {given} instead of {right}"));
@@ -147,7 +163,11 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     let count = seeds::count(seeds::size(300, 10_000));
     let result = |seed: u64| {
         let Some((text, program)) = program(seed) else { return "invalid" };
-        let detail = if seed.is_multiple_of(3) && program.outputs_declared { Detail::Models } else { Detail::Verdict };
+        let detail = if seed.is_multiple_of(3) && program.outputs_declared {
+            Detail::Models
+        } else {
+            Detail::Verdict
+        };
         let options = Options { detail, is_large: seed.is_multiple_of(2), ..Options::DEFAULT };
         let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
@@ -161,13 +181,19 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     seeds::share("level 1", tally.get("level 1").copied().unwrap_or(0), count).at_least(1, 3);
 }
 
-/// Compares the two searches directly if they test every snapshot, because [`verify::decide`] leaves that to a third one.
+/// Compares the two searches directly if they test every snapshot, because [`verify::decide`]
+/// leaves that to a third one.
 fn check_snapshots(program: &Program, options: Options) -> Result<(), String> {
     if !needs_every_snapshot(program) {
         return Ok(());
     }
     let [right, found] = [Reductions::NONE, options.reductions].map(|reductions| {
-        explore_instance(program, &Budget::default(), Options { reductions, ..options }, &mut |_| ())
+        explore_instance(
+            program,
+            &Budget::default(),
+            Options { reductions, ..options },
+            &mut |_| (),
+        )
     });
     match compare(program, &right, &found) {
         Verified::Different(what) => Err(what),
@@ -219,20 +245,27 @@ const BUGS: [Mutation; 35] = {
 
 #[test]
 fn every_deliberate_bug_of_the_search_is_listed() {
-    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/explorer/fair")).expect("a folder");
-    let code: String = folder.filter_map(|entry| std::fs::read_to_string(entry.ok()?.path()).ok()).collect();
-    let names = code.split("Mutation::").skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next());
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/explorer/fair"))
+        .expect("a folder");
+    let code: String =
+        folder.filter_map(|entry| std::fs::read_to_string(entry.ok()?.path()).ok()).collect();
+    let names = code
+        .split("Mutation::")
+        .skip(1)
+        .filter_map(|rest| rest.split(|c: char| !c.is_alphabetic()).next());
     let planted: BTreeSet<String> = names.map(str::to_string).collect();
     assert_eq!(planted, BTreeSet::from(BUGS.map(|bug| format!("{bug:?}"))));
 }
 
-/// A program in `tests/fair`, with what its header lines say. Each of these is optional, and can list several values.
+/// A program in `tests/fair`, with what its header lines say. Each of these is optional, and can
+/// list several values.
 ///
 /// - `// bug: EagerTimers` names a bug that has to change the answer.
 /// - `// faults: restarts 1` allows faults.
 /// - `// reduce: persistent` switches the other reductions off, because they would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
-/// - `// level: 3` allows the reference search to take over, which would otherwise hide that the tables have lost an answer.
+/// - `// level: 3` allows the reference search to take over, which would otherwise hide that the
+///   tables have lost an answer.
 struct Case {
     program: Program,
     options: Options,
@@ -244,7 +277,9 @@ impl Case {
     fn read(path: &Path) -> Result<Case, String> {
         let text = std::fs::read_to_string(path).expect("a readable file");
         let header = |key: &'static str| {
-            text.lines().filter_map(move |line| line.strip_prefix(key)).flat_map(|list| list.split(", "))
+            text.lines()
+                .filter_map(move |line| line.strip_prefix(key))
+                .flat_map(|list| list.split(", "))
         };
         let mut resolving = resolve::Options::default();
         for fault in header("// faults: ") {
@@ -257,22 +292,35 @@ impl Case {
             };
             *limit = count.parse().expect("a number of faults");
         }
-        let (program, _) =
-            verify::read::read(&[Input::Path(path.into())], &resolving).program.ok_or("it is invalid")?;
-        let reductions = header("// reduce: ").map(|name| Reductions::only(name).expect("a reduction"));
+        let (program, _) = verify::read::read(&[Input::Path(path.into())], &resolving)
+            .program
+            .ok_or("it is invalid")?;
+        let reductions =
+            header("// reduce: ").map(|name| Reductions::only(name).expect("a reduction"));
         let options = Options {
             reductions: reductions.reduce(Reductions::and).unwrap_or_default(),
-            // Asking for models would turn all relations into outputs, which leaves little to reduce.
+            // Asking for models would turn all relations into outputs, which leaves little to
+            // reduce.
             detail: if program.outputs_declared { Detail::Models } else { Detail::Verdict },
             is_large: header("// search: ").any(|size| size == "large"),
             ..Options::DEFAULT
         };
-        let bug = |name| BUGS.into_iter().find(|bug| format!("{bug:?}") == name).ok_or(format!("unknown bug `{name}`"));
+        let bug = |name| {
+            BUGS.into_iter()
+                .find(|bug| format!("{bug:?}") == name)
+                .ok_or(format!("unknown bug `{name}`"))
+        };
         let may_fall_back = header("// level: ").any(|level| level == "3");
-        Ok(Case { program, options, may_fall_back, bugs: header("// bug: ").map(bug).collect::<Result<_, _>>()? })
+        Ok(Case {
+            program,
+            options,
+            may_fall_back,
+            bugs: header("// bug: ").map(bug).collect::<Result<_, _>>()?,
+        })
     }
 
-    /// Checks that the search is right, and that each of the bugs makes it wrong. Returns these bugs.
+    /// Checks that the search is right, and that each of the bugs makes it wrong. Returns these
+    /// bugs.
     fn run(self) -> Result<Vec<Mutation>, String> {
         let Case { program, options, bugs, may_fall_back } = self;
         let right = reference(&program);
@@ -293,7 +341,8 @@ impl Case {
 
 #[test]
 fn deliberate_bugs_are_detected() {
-    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fair")).expect("a folder");
+    let folder =
+        std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fair")).expect("a folder");
     let mut paths: Vec<PathBuf> = folder.map(|entry| entry.expect("an entry").path()).collect();
     paths.sort();
     let mut undetected = BUGS.to_vec();

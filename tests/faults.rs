@@ -1,5 +1,5 @@
-//! Tests lineage-driven fault injection. Runs are compared with the definition of a local step, and searches with all
-//! fault sets.
+//! Tests lineage-driven fault injection. Runs are compared with the definition of a local step, and
+//! searches with all fault sets.
 
 mod asynchronous;
 mod brute;

@@ -1,4 +1,5 @@
-//! Writes the tables that say which shortcuts and which commands support which features, from the code.
+//! Writes the tables that say which shortcuts and which commands support which features, from the
+//! code.
 
 use crate::cli::invocation::{directory, file, watershed};
 use crate::pages::commands::compare;
@@ -39,21 +40,38 @@ fn name(feature: Feature) -> &'static str {
 }
 
 fn row(shortcut: &str, kind: &str, supports: Supports) -> String {
-    let off: Vec<&str> =
-        Feature::ALL.iter().filter(|&&feature| !supports(feature)).map(|&feature| name(feature)).collect();
-    format!("| {shortcut} | {kind} | {} |\n", if off.is_empty() { "(always on)".to_string() } else { off.join(", ") })
+    let off: Vec<&str> = Feature::ALL
+        .iter()
+        .filter(|&&feature| !supports(feature))
+        .map(|&feature| name(feature))
+        .collect();
+    format!(
+        "| {shortcut} | {kind} | {} |\n",
+        if off.is_empty() { "(always on)".to_string() } else { off.join(", ") }
+    )
 }
 
 #[test]
 fn the_book_says_which_features_each_shortcut_supports() {
     let mut seen = std::collections::BTreeSet::new();
-    let jobs = Plan::PROVE.shares.iter().chain(Plan::CHECK.shares).chain(Plan::EXPLORE.shares).map(|row| row.0);
+    let jobs = Plan::PROVE
+        .shares
+        .iter()
+        .chain(Plan::CHECK.shares)
+        .chain(Plan::EXPLORE.shares)
+        .map(|row| row.0);
     // A job that is never off needs no row, so adding one does not change the book.
     let jobs = jobs.filter(|job| !Feature::ALL.iter().all(|&feature| (job.supports)(feature)));
-    let table: String = (jobs.filter(|job| seen.insert(job.name)).map(|job| row(job.name, "job", job.supports)))
-        .chain(simplify::SUPPORT.iter().map(|&(name, supports)| row(name, "simplification", supports)))
-        .chain(explorer::reduction::SUPPORT.iter().map(|&(name, supports)| row(name, "reduction", supports)))
-        .collect();
+    let table: String = (jobs
+        .filter(|job| seen.insert(job.name))
+        .map(|job| row(job.name, "job", job.supports)))
+    .chain(simplify::SUPPORT.iter().map(|&(name, supports)| row(name, "simplification", supports)))
+    .chain(
+        explorer::reduction::SUPPORT
+            .iter()
+            .map(|&(name, supports)| row(name, "reduction", supports)),
+    )
+    .collect();
     write_table("docs/book/src/methods.md", HEADER, &table);
 }
 
@@ -62,14 +80,16 @@ fn write_table(page: &str, header: &str, table: &str) {
     let written = fs::read_to_string(&page).expect("a page");
     let (before, rest) = written.split_once(header).expect("a table");
     let after = rest.find("\n\n").map_or("", |end| &rest[end + 1..]);
-    compare(&page, &written, &format!("{before}{header}{table}{after}")).unwrap_or_else(|wrong| panic!("{wrong}"));
+    compare(&page, &written, &format!("{before}{header}{table}{after}"))
+        .unwrap_or_else(|wrong| panic!("{wrong}"));
 }
 
 #[test]
 fn the_interface_lists_each_gap_with_its_reason() {
     let rows = unsupported::ALL.iter().flat_map(|gap| {
         gap.lacks.iter().map(|(constructs, reason)| {
-            let names = Vec::from_iter(constructs.iter().map(|construct| construct.name())).join(", ");
+            let names =
+                Vec::from_iter(constructs.iter().map(|construct| construct.name())).join(", ");
             format!("| {} | {names} | {} | {reason} |\n", gap.subject, constructs[0].code().0)
         })
     });
@@ -82,7 +102,10 @@ const USES: [(Construct, &str); 9] = [
     (Construct::Word(Word::Timer), "timer t; t(#a)@async :- go(_); got(9) :- t();"),
     (Construct::Word(Word::May), "may 1 more(2) :- got(1); got(X) :- more(X);"),
     (Construct::Word(Word::Must), "must more(2) :- got(1); got(X) :- more(X);"),
-    (Construct::Word(Word::History), "history was; was(X) :- got(#b, X); never odd; odd() :- was(7);"),
+    (
+        Construct::Word(Word::History),
+        "history was; was(X) :- got(#b, X); never odd; odd() :- was(7);",
+    ),
     (Construct::Word(Word::Reachable), "reachable got;"),
     (Construct::Word(Word::Restarted), "got(8) :- restarted();"),
     (Construct::Word(Word::Crashed), "never odd; odd() :- got(#b, 7), crashed(#a);"),
@@ -106,27 +129,42 @@ fn each_command_refuses_exactly_its_gaps() {
         ("equiv P -- P", "", &[&unsupported::EQUIV]),
         ("flow GRAPH", "", &[&unsupported::FLOW]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
-        ("check P", "go(#a, ?v)@1;", &[&unsupported::UNKNOWN_INPUTS, &unsupported::UNKNOWN_CONSTANTS]),
+        (
+            "check P",
+            "go(#a, ?v)@1;",
+            &[&unsupported::UNKNOWN_INPUTS, &unsupported::UNKNOWN_CONSTANTS],
+        ),
     ];
     let directory = directory();
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
-    let (log, graph) = (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
+    let (log, graph) =
+        (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
     let mut wrong = Vec::new();
     for (number, (construct, rules)) in USES.into_iter().enumerate() {
-        let available = commands.iter().filter(|(_, facts, _)| cfg!(feature = "z3") || facts.is_empty());
+        let available =
+            commands.iter().filter(|(_, facts, _)| cfg!(feature = "z3") || facts.is_empty());
         // The sample has every second pair of a construct and a command.
         for (line, facts, gaps) in seeds::sample(available.skip(seeds::size(number % 2, 0)), 2) {
             let base = "nodes a, b; output got; keep got; go(#a, 1)@1; got(#b, X)@async :- go(X);";
-            let specified =
-                if line.starts_with("faults") { "pre(#b, X) :- got(#b, X); post(#b, X) :- got(#b, X);" } else { "" };
+            let specified = if line.starts_with("faults") {
+                "pre(#b, X) :- got(#b, X); post(#b, X) :- got(#b, X);"
+            } else {
+                ""
+            };
             let program = written("p.ded", &format!("{base} {rules} {facts} {specified}"));
-            let line = line.replace("GRAPH", &graph).replace("LOG", &log).replace(" P", &format!(" {program}"));
+            let line = line
+                .replace("GRAPH", &graph)
+                .replace("LOG", &log)
+                .replace(" P", &format!(" {program}"));
             let output = watershed(&Vec::from_iter(line.split(' ')));
             let mut lacks = gaps.iter().flat_map(|gap| gap.lacks);
             let is_right = match lacks.find(|(constructs, _)| constructs.contains(&construct)) {
                 Some((_, reason)) => output.code == Some(2) && output.stderr.contains(reason),
-                // The graph has no components, and the stratified model needs a program in DedalusS.
-                None if line.starts_with("flow") || line.contains("stratified") => !output.stderr.contains("support"),
+                // The graph has no components, and the stratified model needs a program in
+                // DedalusS.
+                None if line.starts_with("flow") || line.contains("stratified") => {
+                    !output.stderr.contains("support")
+                }
                 None => matches!(output.code, Some(0 | 1 | 3)),
             };
             wrong.extend((!is_right).then(|| format!("{line} with {rules}: {}", output.stderr)));
@@ -141,17 +179,25 @@ fn the_book_lists_all_options_and_codes() {
     let tool = cli::commands::command();
     let mut options = std::collections::BTreeMap::<_, Vec<&str>>::new();
     for command in tool.get_subcommands() {
-        for option in command.get_arguments().filter(|option| !option.is_hide_set() && option.get_id() != "help") {
+        for option in command
+            .get_arguments()
+            .filter(|option| !option.is_hide_set() && option.get_id() != "help")
+        {
             let value = option.get_value_names().filter(|_| option.get_action().takes_values());
             let value = value.map_or(String::new(), |names| format!(" {}", names[0]));
             let described = option.get_long().zip(option.get_help());
-            let key = described.map(|(long, help)| (cell(&format!("--{long}{value}")), cell(&help.to_string())));
-            key.into_iter().for_each(|key| options.entry(key).or_default().push(command.get_name()));
+            let key = described
+                .map(|(long, help)| (cell(&format!("--{long}{value}")), cell(&help.to_string())));
+            key.into_iter()
+                .for_each(|key| options.entry(key).or_default().push(command.get_name()));
         }
     }
     let row = |((option, help), commands): ((String, String), Vec<&str>)| {
         let is_global = commands.contains(&"man") && commands.contains(&"check");
-        format!("| `{option}` | {help} | {} |\n", if is_global { "all".to_string() } else { commands.join(", ") })
+        format!(
+            "| `{option}` | {help} | {} |\n",
+            if is_global { "all".to_string() } else { commands.join(", ") }
+        )
     };
     let page = "docs/book/src/reference.md";
     write_table(
@@ -160,7 +206,9 @@ fn the_book_lists_all_options_and_codes() {
         &options.into_iter().map(row).collect::<String>(),
     );
     let mut codes = Vec::from_iter(
-        dedalus::diagnostic::codes::TABLE.iter().map(|entry| format!("| {} | {} |\n", entry.0, cell(entry.1))),
+        dedalus::diagnostic::codes::TABLE
+            .iter()
+            .map(|entry| format!("| {} | {} |\n", entry.0, cell(entry.1))),
     );
     codes.sort_unstable();
     write_table(page, "| Code | Meaning |\n|---|---|\n", &codes.concat());

@@ -1,5 +1,5 @@
-//! Tests component graphs: the results of the Blazes paper, each correction of its rules, and properties of random
-//! graphs.
+//! Tests component graphs: the results of the Blazes paper, each correction of its rules, and
+//! properties of random graphs.
 
 mod white_box;
 
@@ -20,7 +20,11 @@ fn codes(text: &str) -> Vec<&'static str> {
 }
 
 fn label(graph: &Graph, answer: &Answer, stream: &str) -> String {
-    let at = graph.streams.iter().position(|known| known.name == stream).unwrap_or_else(|| panic!("no {stream}"));
+    let at = graph
+        .streams
+        .iter()
+        .position(|known| known.name == stream)
+        .unwrap_or_else(|| panic!("no {stream}"));
     answer.labelling.labels[at].to_string()
 }
 
@@ -59,8 +63,14 @@ fn the_oracles_of_the_paper() {
 
 /// Returns a description of one component with these lines for its paths and streams.
 fn one(paths: &[&str], streams: &[&str]) -> String {
-    let lines = |lines: &[&str], indent: &str| lines.iter().map(|line| format!("{indent}{line}\n")).collect::<String>();
-    format!("components:\n  C:\n    paths:\n{}streams:\n{}", lines(paths, "      - "), lines(streams, "  "))
+    let lines = |lines: &[&str], indent: &str| {
+        lines.iter().map(|line| format!("{indent}{line}\n")).collect::<String>()
+    };
+    format!(
+        "components:\n  C:\n    paths:\n{}streams:\n{}",
+        lines(paths, "      - "),
+        lines(streams, "  ")
+    )
 }
 
 #[test]
@@ -107,7 +117,11 @@ fn a_seal_on_questions_does_not_seal_answers() {
         assert_eq!(label_in(&one(&paths, &["w: { to: C.w }", &seal]), "C.out"), "Run", "{key}");
     }
     let read_only = ["{ from: q, to: out, label: OR, gate: [k] }"];
-    assert_eq!(label_in(&one(&read_only, &["q: { to: C.q }"]), "C.out"), "Run", "without a writer, the inputs race");
+    assert_eq!(
+        label_in(&one(&read_only, &["q: { to: C.q }"]), "C.out"),
+        "Run",
+        "without a writer, the inputs race"
+    );
     assert_eq!(label_in(&one(&read_only, &["q: { to: C.q, seal: [k] }"]), "C.out"), "Async");
 }
 
@@ -185,12 +199,19 @@ streams: { a: { to: A.a }, w: { from: A.out, to: B.w }, q: { to: B.q }, out: { f
     let graph = graph_of(text);
     let answer = analyse(&graph);
     assert_eq!(label(&graph, &answer, "out"), "Inst");
-    let [strategy] = answer.plan.strategies.as_slice() else { panic!("one race: {:?}", answer.plan.strategies) };
-    let measures: Vec<String> = strategy.measures.iter().map(|measure| format!("{measure:?}")).collect();
+    let [strategy] = answer.plan.strategies.as_slice() else {
+        panic!("one race: {:?}", answer.plan.strategies)
+    };
+    let measures: Vec<String> =
+        strategy.measures.iter().map(|measure| format!("{measure:?}")).collect();
     assert_eq!(measures.len(), 4, "the source, the stream before it, two orders: {measures:?}");
     let Measure::Seal { streams, .. } = &strategy.measures[0].0 else { panic!("{measures:?}") };
     assert_eq!(graph.streams[streams[0]].name, "a", "{measures:?}");
-    assert_eq!(strategy.measures[3].1, Label::Run, "copies that agree still differ from run to run");
+    assert_eq!(
+        strategy.measures[3].1,
+        Label::Run,
+        "copies that agree still differ from run to run"
+    );
 }
 
 #[test]
@@ -215,9 +236,14 @@ fn mistakes_have_codes() {
     ] {
         assert_eq!(codes(text).first(), Some(&code), "{text}: {:?}", codes(text));
     }
-    let streams = |streams: &str| format!("components: {{ A: {{ paths: [{path}] }} }}\nstreams: {streams}");
+    let streams =
+        |streams: &str| format!("components: {{ A: {{ paths: [{path}] }} }}\nstreams: {streams}");
     assert_eq!(codes(&streams("{ s: { to: A.c } }")).first(), Some(&"E1005"));
-    assert_eq!(codes(&streams("{ s: { from: A.a } }")).first(), Some(&"E1005"), "an input is no output");
+    assert_eq!(
+        codes(&streams("{ s: { from: A.a } }")).first(),
+        Some(&"E1005"),
+        "an input is no output"
+    );
     assert_eq!(codes(&streams("{ s: { seal: [] } }")).first(), Some(&"E1002"));
     assert_eq!(codes(&streams("{ s: { to: A.a }, t: {} }")).first(), Some(&"E1002"));
     assert_eq!(codes(&streams("{ t: { from: A.b } }")), ["W1001"]);
@@ -234,24 +260,31 @@ fn large_files_are_rejected() {
     assert_eq!(codes(&format!("a0: &a0 [x]\n{chain}")), ["E1008"]);
     assert_eq!(codes(&"[".repeat(100_000)).len(), 1);
     assert_eq!(codes(&"a:\n ".repeat(50_000)).len(), 100, "the number of findings is limited");
-    let unfed: String = (0..150).map(|n| format!("  C{n}: {{ paths: [{{ from: a, to: b, label: CR }}] }}\n")).collect();
-    let more = codes(&format!("components:\n{unfed}streams: {{ s: {{ to: C0.a }}, t: {{ from: C0.b }} }}"));
+    let unfed: String = (0..150)
+        .map(|n| format!("  C{n}: {{ paths: [{{ from: a, to: b, label: CR }}] }}\n"))
+        .collect();
+    let more = codes(&format!(
+        "components:\n{unfed}streams: {{ s: {{ to: C0.a }}, t: {{ from: C0.b }} }}"
+    ));
     assert!(more.len() == 100 && more.iter().all(|code| *code == "W1001"), "{}", more.len());
     assert_eq!(codes(&"- ".repeat(100_000)).len(), 1);
     assert_eq!(codes(&" ".repeat(2 << 20)), ["E1008"]);
-    let wide: String = (0..3000).map(|n| format!("  C{n}: {{ paths: [{{ from: a, to: b, label: CR }}] }}\n")).collect();
+    let wide: String = (0..3000)
+        .map(|n| format!("  C{n}: {{ paths: [{{ from: a, to: b, label: CR }}] }}\n"))
+        .collect();
     assert_eq!(codes(&format!("components:\n{wide}")), ["E1008"]);
 }
 
-/// Generates random graphs as YAML. They have up to four components with up to four paths, random connections and some
-/// seals. Also returns the streams without a seal.
+/// Generates random graphs as YAML. They have up to four components with up to four paths, random
+/// connections and some seals. Also returns the streams without a seal.
 fn graphs() -> impl Strategy<Value = (String, Vec<usize>)> {
     let path = (0..3usize, 0..2usize, 0..4usize, 0..4usize, any::<bool>());
     let component = (any::<bool>(), proptest::collection::vec(path, 1..5));
     let components = proptest::collection::vec(component, 1..5);
     (components, proptest::collection::vec((0..12usize, 0..4usize, any::<bool>()), 0..12)).prop_map(
         |(components, more)| {
-            let (mut text, mut ins, mut outs) = ("components:\n".to_string(), Vec::new(), Vec::new());
+            let (mut text, mut ins, mut outs) =
+                ("components:\n".to_string(), Vec::new(), Vec::new());
             for (at, (rep, paths)) in components.iter().enumerate() {
                 text += &format!("  C{at}:\n    rep: {rep}\n    paths:\n");
                 for (from, to, label, gate, keeps) in paths {
@@ -262,7 +295,9 @@ fn graphs() -> impl Strategy<Value = (String, Vec<usize>)> {
                         ""
                     };
                     let keeps = if *keeps { ", keeps: [k, j]" } else { "" };
-                    text += &format!("      - {{ from: i{from}, to: o{to}, label: {label}{gate}{keeps} }}\n");
+                    text += &format!(
+                        "      - {{ from: i{from}, to: o{to}, label: {label}{gate}{keeps} }}\n"
+                    );
                     ins.push(format!("C{at}.i{from}"));
                     outs.push(format!("C{at}.o{to}"));
                 }
@@ -273,7 +308,11 @@ fn graphs() -> impl Strategy<Value = (String, Vec<usize>)> {
             let mut open = Vec::new();
             for (at, input) in ins.iter().enumerate() {
                 let (out, seal, inner) = more.get(at).copied().unwrap_or((0, 3, false));
-                let from = if inner { format!("from: {}, ", outs[out % outs.len()]) } else { String::new() };
+                let from = if inner {
+                    format!("from: {}, ", outs[out % outs.len()])
+                } else {
+                    String::new()
+                };
                 let seal = [", seal: [k]", ", seal: [j]", "", ""][seal];
                 if seal.is_empty() {
                     open.push(at);
@@ -316,7 +355,8 @@ proptest! {
         let before = analyse(&graph).labelling.labels;
         graph.streams[stream].seal = Some([["k", "j"][key].to_string()].into());
         let after = analyse(&graph).labelling.labels;
-        // If the stream already has a key, the declared key replaces it. That is a change, and not an additional seal.
+        // If the stream already has a key, the declared key replaces it. That is a change, and not
+        // an additional seal.
         prop_assume!(!matches!(before[stream], Label::Seal(_)));
         for (before, after) in before.iter().zip(&after) {
             prop_assert!(severity(after) <= severity(before), "{} sealed in\n{}", graph.streams[stream].name, text);

@@ -23,26 +23,37 @@ impl Drop for Shown<'_> {
 }
 
 fn files(directory: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("the directory can be read").path()).collect();
+    let entries =
+        fs::read_dir(directory).unwrap_or_else(|error| panic!("{}: {error}", directory.display()));
+    let mut files: Vec<PathBuf> =
+        entries.map(|entry| entry.expect("the directory can be read").path()).collect();
     files.sort();
     files
 }
 
-/// Runs the stored inputs of `name`, and `mutants` mutants of these inputs and of some programs of the corpus. Returns
-/// what they reached.
+/// Runs the stored inputs of `name`, and `mutants` mutants of these inputs and of some programs of
+/// the corpus. Returns what they reached.
 fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trail {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
     if target != Target::Replay {
-        directories.extend(["papers", "counting"].map(|family| root.join("benchmarks/programs").join(family)));
+        directories.extend(
+            ["papers", "counting"].map(|family| root.join("benchmarks/programs").join(family)),
+        );
     }
-    for path in directories.iter().flat_map(|directory| files(directory)).filter(|path| path.is_file()) {
+    for path in
+        directories.iter().flat_map(|directory| files(directory)).filter(|path| path.is_file())
+    {
         seeds.push(fs::read(&path).expect("a seed can be read"));
     }
     let watch = Watch::new(Duration::from_secs(600));
-    let limits = Limits { max_states, timeout: Duration::from_secs(1), max_memory: usize::MAX, memory: || 0 };
+    let limits = Limits {
+        max_states,
+        timeout: Duration::from_secs(1),
+        max_memory: usize::MAX,
+        memory: || 0,
+    };
     let mut reached = Trail::new();
     let mut run = |input: &[u8]| {
         let _shown = Shown(input);
@@ -55,7 +66,8 @@ fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trai
         run(seed);
     }
     let mut mutator = Mutator::new(crate::seeds::first() + 1, seeds, 16 << 10);
-    // What the other targets reach depends on their time limit, so it must not change the later mutants.
+    // What the other targets reach depends on their time limit, so it must not change the later
+    // mutants.
     let is_guided = target == Target::Classify;
     for _ in 0..crate::seeds::capped(mutants) {
         let input = mutator.mutant();
@@ -75,7 +87,15 @@ fn reaches(trail: &Trail, marks: &[(&str, &str)]) {
 #[test]
 fn any_text_is_classified() {
     let trail = campaign(Target::Classify, "classify", size(400, 2000), 0);
-    reaches(&trail, &[("class", "dedalus+"), ("class", "dedalus-s"), ("class", "dedalus"), ("observers", "some")]);
+    reaches(
+        &trail,
+        &[
+            ("class", "dedalus+"),
+            ("class", "dedalus-s"),
+            ("class", "dedalus"),
+            ("observers", "some"),
+        ],
+    );
     assert!(trail.iter().filter(|(what, _)| *what == "code").count() >= 50, "{trail:?}");
 }
 

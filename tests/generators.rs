@@ -1,5 +1,5 @@
-//! Checks the generated programs. The smallest instances have the same numbers of states as programs of the corpus.
-//! Larger ones have known numbers or known verdicts.
+//! Checks the generated programs. The smallest instances have the same numbers of states as
+//! programs of the corpus. Larger ones have known numbers or known verdicts.
 
 #[path = "../benchmarks/generators/family.rs"]
 mod family;
@@ -20,7 +20,12 @@ fn resolved(text: &str) -> Program {
     let file = sources.add("generated.ded", text);
     let (tree, mut diagnostics) = parser::parse(&sources, file);
     let mut trees = vec![tree];
-    resolve::forall::write_out(&sources, &mut trees, &resolve::Options::default(), &mut diagnostics);
+    resolve::forall::write_out(
+        &sources,
+        &mut trees,
+        &resolve::Options::default(),
+        &mut diagnostics,
+    );
     let (program, more) = resolve::resolve(&sources, &trees, &resolve::Options::default());
     diagnostics.extend(more);
     assert!(diagnostics.is_empty(), "{}\n{text}", render(&sources, &diagnostics, false));
@@ -32,9 +37,11 @@ fn figures(text: &str, reductions: Reductions) -> (&'static str, &'static str, u
     let program = resolved(text);
     let analysis = analyse(&program);
     let instance = instance::Options { reductions, ..instance::Options::default() };
-    let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
-    let answer: Answer = decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
-        .expect("no rule of these programs errs");
+    let options =
+        Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(instance);
+    let answer: Answer =
+        decide(&Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| {})
+            .expect("no rule of these programs errs");
     let found = answer.known.statistics;
     (analysis.classification.class.name(), answer.verdict.name(), found.states, found.transitions)
 }
@@ -83,12 +90,14 @@ fn independent_and_monotone_messages_have_as_many_states_as_sets_of_them() {
     for n in 1..=5_u32 {
         let sets = 1 << n;
         let size = n as usize;
-        // After the messages are sent, a state is the set of delivered messages. An idle step of any node does not
-        // change the state. A node whose message is in flight can also receive it.
+        // After the messages are sent, a state is the set of delivered messages. An idle step of
+        // any node does not change the state. A node whose message is in flight can also receive
+        // it.
         let transitions = (size + 1) + sets * (size + 1) + size * sets / 2;
         let scatter = Family::Scatter { nodes: size, receiver: Receiver::Keep };
         assert_eq!(unreduced(&scatter.program()), ("dedalus", "confluent", sets + 1, transitions));
-        // Any subset of the messages in flight can be delivered. There are 3ⁿ pairs of a state and such a subset.
+        // Any subset of the messages in flight can be delivered. There are 3ⁿ pairs of a state and
+        // such a subset.
         let transitions = 2 + sets + 3_usize.pow(n);
         let gather = Family::Gather { messages: size };
         assert_eq!(unreduced(&gather.program()), ("dedalus", "confluent", sets + 1, transitions));
@@ -113,7 +122,11 @@ fn verdicts_are_those_of_the_protocols() {
     ];
     for (family, verdict) in cases {
         for reductions in [Reductions::NONE, Reductions::ALL] {
-            assert_eq!(figures(&family.program(), reductions).1, verdict, "{family:?} with {reductions}");
+            assert_eq!(
+                figures(&family.program(), reductions).1,
+                verdict,
+                "{family:?} with {reductions}"
+            );
         }
     }
 }
@@ -126,7 +139,11 @@ fn resends_are_confluent_at_any_size() {
                 // Without reductions, larger instances have too many states.
                 if n < 3 || reductions == Reductions::ALL {
                     let (class, verdict, ..) = figures(&family.program(), reductions);
-                    assert_eq!((class, verdict), ("dedalus+", "confluent"), "{family:?} with {reductions}");
+                    assert_eq!(
+                        (class, verdict),
+                        ("dedalus+", "confluent"),
+                        "{family:?} with {reductions}"
+                    );
                 }
             }
         }
@@ -160,7 +177,8 @@ fn forty_scattered_messages_that_race_are_diffluent() {
     let program = resolved(&family.program());
     // The search takes about 4,100 transitions.
     let budget = Budget { max_transitions: 5_000, ..Budget::default() };
-    let answer = decide(&Problem::new(&program, &analyse(&program)), Plan::CHECK, &budget, &mut |_| {});
+    let answer =
+        decide(&Problem::new(&program, &analyse(&program)), Plan::CHECK, &budget, &mut |_| {});
     assert_eq!(answer.expect("no rule errs").verdict.name(), "diffluent");
 }
 
@@ -168,5 +186,9 @@ fn forty_scattered_messages_that_race_are_diffluent() {
 fn a_layered_program_has_the_rules_asked_for() {
     let program = resolved(&Family::Layered { rules: 1200 }.program());
     assert_eq!(program.rules.len(), 1200);
-    assert!(program.strata.iter().max() >= Some(&7), "negation is layered: {:?}", program.strata.iter().max());
+    assert!(
+        program.strata.iter().max() >= Some(&7),
+        "negation is layered: {:?}",
+        program.strata.iter().max()
+    );
 }

@@ -1,5 +1,6 @@
-//! Tests the search of small instances. It exchanges symmetric values, and considers only some values for each column.
-//! Its answers are compared with a plain enumeration, in which every value can occur in every column.
+//! Tests the search of small instances. It exchanges symmetric values, and considers only some
+//! values for each column. Its answers are compared with a plain enumeration, in which every value
+//! can occur in every column.
 
 use dedalus::program::{Program, resolve};
 use dedalus::syntax::load::Input;
@@ -10,7 +11,8 @@ use verify::read::bare::Bare;
 use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
 
-/// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are events.
+/// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are
+/// events.
 type Schema = &'static [(&'static str, usize, bool)];
 
 const PROGRAMS: &[(&str, Schema, &str)] = &[
@@ -107,8 +109,10 @@ fn possible(schema: Schema, nodes: &[&str], values: &[&str]) -> Vec<String> {
         for node in nodes {
             let mut texts = vec![format!("{name}(#{node}")];
             for _ in 0..*arity {
-                texts =
-                    texts.iter().flat_map(|text| values.iter().map(move |value| format!("{text}, {value}"))).collect();
+                texts = texts
+                    .iter()
+                    .flat_map(|text| values.iter().map(move |value| format!("{text}, {value}")))
+                    .collect();
             }
             facts.extend(texts.into_iter().map(|text| text + if *event { ")@1;" } else { ");" }));
         }
@@ -116,7 +120,8 @@ fn possible(schema: Schema, nodes: &[&str], values: &[&str]) -> Vec<String> {
     facts
 }
 
-/// Returns the smallest number of facts of a diffluent instance. Tries all sets of at most two facts.
+/// Returns the smallest number of facts of a diffluent instance. Tries all sets of at most two
+/// facts.
 fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
     let (_, bare) = read(text);
     let mut least: Option<usize> = None;
@@ -136,8 +141,12 @@ fn least_by_force(text: &str, schema: Schema) -> Option<usize> {
             }
             let read = bare.with(&format!("nodes {}; {}", network.join(", "), set.join(" ")));
             let (program, analysis) = read.program.expect("an instance");
-            let Ok(answer) = decide(&Problem::new(&program, &analysis), options(), &Budget::default(), &mut |_| {})
-            else {
+            let Ok(answer) = decide(
+                &Problem::new(&program, &analysis),
+                options(),
+                &Budget::default(),
+                &mut |_| {},
+            ) else {
                 continue;
             };
             match answer.verdict {
@@ -167,26 +176,31 @@ fn the_smallest_diffluent_instance_is_as_small_as_by_plain_enumeration() {
     assert_eq!(verdicts.len(), 2, "programs of both kinds");
 }
 
-/// Counts sets of up to three facts `w(#node, node, value)@1`. Sets that differ only in an exchange of nodes or values
-/// count once.
+/// Counts sets of up to three facts `w(#node, node, value)@1`. Sets that differ only in an exchange
+/// of nodes or values count once.
 #[test]
 fn instances_are_counted_up_to_renaming() {
     let mut classes = 0;
     for nodes in [&["a"][..], &["a", "b"]] {
         let facts: Vec<[usize; 3]> = (0..nodes.len())
-            .flat_map(|at| (0..nodes.len()).flat_map(move |to| (0..2).map(move |value| [at, to, value])))
+            .flat_map(|at| {
+                (0..nodes.len()).flat_map(move |to| (0..2).map(move |value| [at, to, value]))
+            })
             .collect();
         let mut seen: BTreeSet<BTreeSet<[usize; 3]>> = BTreeSet::new();
         for bits in 0_u32..1 << facts.len() {
             if bits.count_ones() > 3 {
                 continue;
             }
-            let set: BTreeSet<[usize; 3]> = (0..facts.len()).filter(|i| bits >> i & 1 == 1).map(|i| facts[i]).collect();
+            let set: BTreeSet<[usize; 3]> =
+                (0..facts.len()).filter(|i| bits >> i & 1 == 1).map(|i| facts[i]).collect();
             let image = |n: usize, v: usize| -> BTreeSet<[usize; 3]> {
                 let node = |i: usize| if n == 1 { nodes.len() - 1 - i } else { i };
                 set.iter().map(|&[at, to, value]| [node(at), node(to), value ^ v]).collect()
             };
-            if [image(0, 1), image(1, 0), image(1, 1)].iter().all(|other| !seen.contains(other)) && seen.insert(set) {
+            if [image(0, 1), image(1, 0), image(1, 1)].iter().all(|other| !seen.contains(other))
+                && seen.insert(set)
+            {
                 classes += 1;
             }
         }
@@ -215,7 +229,8 @@ fn a_bound_leaves_the_question_open() {
     assert_eq!(outcome.answer.basis.to_string(), "bound:states");
 }
 
-/// A relation may have facts but no rules. It must exist in every instance, also without these facts.
+/// A relation may have facts but no rules. It must exist in every instance, also without these
+/// facts.
 #[test]
 fn relations_that_nothing_reads_are_there_without_facts() {
     for text in [
@@ -263,15 +278,19 @@ fn instances_that_break_an_assumption_decide_nothing() {
     let keyed = "nodes a; r(#a, 1)@1; keep r; key r(_); bad() :- r(X), r(Y), X != Y;";
     assert_eq!(verdict_within(keyed, 2), Ok(Verdict::Holds));
     let ring = "nodes a; after(#a, a); assume ring after; bad() :- after(_);";
-    // No rule uses the column as a location, so the enumeration has no ring. It must refuse, and not say `holds`.
+    // No rule uses the column as a location, so the enumeration has no ring. It must refuse, and
+    // not say `holds`.
     assert_eq!(verdict_within(ring, 2), Err(NotSearched::Excluded));
 }
 
 #[test]
 fn instances_avoid_the_names_of_constants() {
-    let text = "const n1 = 7, v1 = 7, v2 = 7; output first; event want; taken() :- first(_); keep first;
+    let text =
+        "const n1 = 7, v1 = 7, v2 = 7; output first; event want; taken() :- first(_); keep first;
                 m(#N, X)@async :- want(#N, X); first(X)@next :- m(X), notin taken();";
-    let found = searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).found.expect("a counterexample");
+    let found = searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 })
+        .found
+        .expect("a counterexample");
     assert!(!found.text.contains("n1") && !found.text.contains("v1"), "{}", found.text);
 }
 
@@ -279,14 +298,20 @@ fn instances_avoid_the_names_of_constants() {
 fn instances_have_the_nodes_that_declarations_name() {
     let text = "nodes a, s; serial s; fifo request; output owner; durable want; want(#a, s)@1; keep owner;
                 request(#S, N)@async :- want(#N, S); taken() :- owner(_); owner(N)@next :- request(N), notin taken();";
-    assert_eq!(searched(text, Bounds { nodes: 2, values: 2, facts: 2, steps: 1 }).answer.verdict, Verdict::Diffluent);
+    assert_eq!(
+        searched(text, Bounds { nodes: 2, values: 2, facts: 2, steps: 1 }).answer.verdict,
+        Verdict::Diffluent
+    );
 }
 
 #[test]
 fn an_input_that_cancels_a_timer_gets_its_values() {
     let text = "nodes a; timer t; input off(x); finally done; keep done;
                 t(#a, 7)@async :- notin done(#a); delete t(X)@next :- off(X); done() :- t(7);";
-    assert_eq!(searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).answer.verdict, Verdict::Violated);
+    assert_eq!(
+        searched(text, Bounds { nodes: 1, values: 2, facts: 2, steps: 1 }).answer.verdict,
+        Verdict::Violated
+    );
 }
 
 #[test]

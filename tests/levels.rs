@@ -1,5 +1,5 @@
-//! Checks the rules of ARCHITECTURE.md that neither Cargo nor Clippy can enforce: which modules may use which, and how files
-//! are named.
+//! Checks the rules of ARCHITECTURE.md that neither Cargo nor Clippy can enforce: which modules may
+//! use which, and how files are named.
 
 mod code;
 
@@ -18,7 +18,8 @@ fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns all files below the given folders that have an extension, as paths from the root of the repository.
+/// Returns all files below the given folders that have an extension, as paths from the root of the
+/// repository.
 fn files(folders: &[&str], extension: &str) -> Vec<String> {
     let mut files = Vec::new();
     let mut directories: Vec<PathBuf> = folders.iter().map(|folder| root().join(folder)).collect();
@@ -44,7 +45,8 @@ fn sources() -> Vec<Source> {
     };
     // Build scripts and tests are not part of the tool.
     let is_part = |file: &String| !file.ends_with("/build.rs") && !file.contains("/tests/");
-    let sources: Vec<Source> = files(&["src"], "rs").into_iter().filter(is_part).map(source).collect();
+    let sources: Vec<Source> =
+        files(&["src"], "rs").into_iter().filter(is_part).map(source).collect();
     assert!(sources.len() > 300, "only {} files", sources.len());
     sources
 }
@@ -94,11 +96,22 @@ const ABSENCES: &[Absence] = &[
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs and the Datalog model share no evaluator with the search, so that each can check the other",
     },
-    Absence { of: &["dedalus/syntax"], except: &[], absent: &["crate::program"], reason: "syntax has no meaning" },
+    Absence {
+        of: &["dedalus/syntax"],
+        except: &[],
+        absent: &["crate::program"],
+        reason: "syntax has no meaning",
+    },
     Absence {
         of: &["report/", "questions/answer", "questions/sarif", "questions/view"],
         except: &[],
-        absent: &["search::explore", "search::system", "explorer::eval", "explorer::system", "semantics::eval"],
+        absent: &[
+            "search::explore",
+            "search::system",
+            "explorer::eval",
+            "explorer::system",
+            "semantics::eval",
+        ],
         reason: "output shows what a question answered, and computes nothing",
     },
     Absence {
@@ -123,16 +136,21 @@ const ABSENCES: &[Absence] = &[
 
 /// Whether `mark` occurs in `code` at the start of a word.
 fn names(code: &str, mark: &str) -> bool {
-    code.match_indices(mark).any(|(at, _)| !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_'))
+    code.match_indices(mark)
+        .any(|(at, _)| !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_'))
 }
 
 #[test]
 fn some_modules_do_not_depend_on_others() {
     let mut findings = Vec::new();
-    let files: Vec<(String, String)> = sources().into_iter().map(|one| (one.file, code_of(&one.text))).collect();
+    let files: Vec<(String, String)> =
+        sources().into_iter().map(|one| (one.file, code_of(&one.text))).collect();
     for Absence { of, except, absent, reason } in ABSENCES {
         for part in of.iter().chain(*except) {
-            assert!(files.iter().any(|(file, _)| file.contains(part)), "no file has {part} in its path");
+            assert!(
+                files.iter().any(|(file, _)| file.contains(part)),
+                "no file has {part} in its path"
+            );
         }
         for (file, code) in &files {
             if of.iter().any(|start| file["src/".len()..].starts_with(start))
@@ -154,9 +172,9 @@ fn files_have_one_purpose_and_its_name() {
             findings.push(format!("{} does not start with a module comment", source.file));
         }
         let segments = source.file.strip_suffix(".rs").unwrap_or(&source.file).split('/');
-        for segment in
-            segments.filter(|segment| ["utils", "util", "common", "helpers", "misc", "mod"].contains(segment))
-        {
+        for segment in segments.filter(|segment| {
+            ["utils", "util", "common", "helpers", "misc", "mod"].contains(segment)
+        }) {
             findings.push(format!("{} is called {segment}", source.file));
         }
     }
@@ -168,11 +186,14 @@ fn functions(text: &str) -> Vec<Vec<&str>> {
     let lines: Vec<&str> = text.lines().collect();
     let function = |start: usize| {
         let head = lines[start].trim_start();
-        let is_head =
-            head.split("fn ").next().is_some_and(|before| ["", "pub ", "pub(crate) ", "pub(super) "].contains(&before));
+        let is_head = head
+            .split("fn ")
+            .next()
+            .is_some_and(|before| ["", "pub ", "pub(crate) ", "pub(super) "].contains(&before));
         let end = format!("{}}}", &lines[start][..lines[start].len() - head.len()]);
         let length = lines[start..].iter().position(|line| *line == end)?;
-        (is_head && head.contains("fn ") && !head.ends_with([';', '}'])).then(|| lines[start..=start + length].to_vec())
+        (is_head && head.contains("fn ") && !head.ends_with([';', '}']))
+            .then(|| lines[start..=start + length].to_vec())
     };
     (0..lines.len()).filter(|&start| lines[start].contains("fn ")).filter_map(function).collect()
 }
@@ -181,34 +202,54 @@ fn functions(text: &str) -> Vec<Vec<&str>> {
 fn shortcuts_answer_for_each_feature_by_name() {
     let (mut findings, mut count) = (Vec::new(), 0);
     for source in sources() {
-        for lines in functions(&source.text).iter().filter(|lines| lines[0].contains("(feature: Feature) -> bool")) {
+        for lines in functions(&source.text)
+            .iter()
+            .filter(|lines| lines[0].contains("(feature: Feature) -> bool"))
+        {
             count += 1;
-            if !lines.contains(&"    match feature {") || lines.iter().any(|line| line.contains("_ =>")) {
+            if !lines.contains(&"    match feature {")
+                || lines.iter().any(|line| line.contains("_ =>"))
+            {
                 findings.push(source.file.clone());
             }
         }
     }
     assert!(count >= 15, "only {count} shortcuts");
-    none("`supports` is a `match` without a wildcard, so that a new feature does not compile", findings);
+    none(
+        "`supports` is a `match` without a wildcard, so that a new feature does not compile",
+        findings,
+    );
 }
 
 #[test]
 fn the_modules_of_verify_form_no_cycle() {
     let mut uses: Vec<[String; 2]> = Vec::new();
-    let word = |text: &str| text.chars().take_while(|&c| c.is_alphanumeric() || c == '_').collect::<String>();
+    let word = |text: &str| {
+        text.chars().take_while(|&c| c.is_alphanumeric() || c == '_').collect::<String>()
+    };
     for source in sources() {
         let Some(user) = source.file.strip_prefix("src/verify/").map(word) else { continue };
-        for used in code_of(&source.text).split("crate::").skip(1).map(word).filter(|used| *used != user) {
-            assert!(used.starts_with(char::is_lowercase), "{} must name the module that it uses", source.file);
+        for used in
+            code_of(&source.text).split("crate::").skip(1).map(word).filter(|used| *used != user)
+        {
+            assert!(
+                used.starts_with(char::is_lowercase),
+                "{} must name the module that it uses",
+                source.file
+            );
             uses.push([user.clone(), used]);
         }
     }
     assert!(uses.len() > 50, "only {} uses", uses.len());
     // A module that uses no other is on no cycle.
-    while let Some(at) = uses.iter().position(|[_, used]| uses.iter().all(|[user, _]| user != used)) {
+    while let Some(at) = uses.iter().position(|[_, used]| uses.iter().all(|[user, _]| user != used))
+    {
         uses.swap_remove(at);
     }
-    none("the modules of `verify` form no cycle", uses.iter().map(|pair| pair.join(" uses ")).collect());
+    none(
+        "the modules of `verify` form no cycle",
+        uses.iter().map(|pair| pair.join(" uses ")).collect(),
+    );
 }
 
 /// Returns the pages of the repository. `tests/book.rs` checks the book.
@@ -216,8 +257,11 @@ fn pages() -> Vec<String> {
     let mut pages = files(&["paper-artifacts", "theories", "tests/fuzz"], "md");
     for folder in ["", "docs", "benchmarks"] {
         let directory = fs::read_dir(root().join(folder)).expect("a readable directory");
-        let names = directory.map(|entry| entry.expect("a readable entry").file_name().into_string().expect("UTF-8"));
-        let below = |name: String| Path::new(folder).join(name).to_str().expect("UTF-8").replace('\\', "/");
+        let names = directory.map(|entry| {
+            entry.expect("a readable entry").file_name().into_string().expect("UTF-8")
+        });
+        let below =
+            |name: String| Path::new(folder).join(name).to_str().expect("UTF-8").replace('\\', "/");
         pages.extend(names.filter(|name| name.ends_with(".md")).map(below));
     }
     assert!(pages.len() > 25, "only {} pages", pages.len());
@@ -226,13 +270,19 @@ fn pages() -> Vec<String> {
 
 #[test]
 fn pages_name_existing_files() {
-    let tops = ["src/", "tests/", "docs/", "benchmarks/", "paper-artifacts/", "theories/", "tools/"];
+    let tops =
+        ["src/", "tests/", "docs/", "benchmarks/", "paper-artifacts/", "theories/", "tools/"];
     let mut findings = Vec::new();
     for page in pages() {
         let text = fs::read_to_string(root().join(&page)).expect("a readable page");
         let folder = root().join(&page).parent().expect("a folder").to_path_buf();
-        // A link starts at the folder of its page, and a path in a code span at the root of the repository.
-        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next()).map(|link| (&folder, link));
+        // A link starts at the folder of its page, and a path in a code span at the root of the
+        // repository.
+        let links = text
+            .split("](")
+            .skip(1)
+            .filter_map(|rest| rest.split(')').next())
+            .map(|link| (&folder, link));
         let root = root();
         let spans = text.split('`').skip(1).step_by(2).filter(|span| {
             tops.iter().any(|top| span.starts_with(top))

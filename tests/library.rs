@@ -20,12 +20,21 @@ const PING: &str = "nodes a, b; finally got; reachable ping;
     got()@next :- got();";
 
 fn warnings(text: &str) -> Vec<&'static str> {
-    Checker::from_text(text).check().expect("a valid program").warnings.iter().map(|warning| warning.code).collect()
+    Checker::from_text(text)
+        .check()
+        .expect("a valid program")
+        .warnings
+        .iter()
+        .map(|warning| warning.code)
+        .collect()
 }
 
 #[test]
 fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
-    assert_eq!(warnings(include_str!("cases/answers/typo-passes-test.ded")), ["W0213", "W0201", "W0707"]);
+    assert_eq!(
+        warnings(include_str!("cases/answers/typo-passes-test.ded")),
+        ["W0213", "W0201", "W0707"]
+    );
     assert_eq!(warnings(include_str!("cases/answers/same-variable.ded")), ["W0709"]);
     assert!(warnings(include_str!("cases/vacuous/allowed.ded")).is_empty());
 }
@@ -39,7 +48,9 @@ fn the_runs_of_a_divergence_replay_to_outcomes_that_explore_lists() {
     for answer in [checker.check(), checker.prove()] {
         let divergence = answer.expect("an answer").divergence.expect("two runs");
         for (run, has_fact) in [(divergence.with, true), (divergence.without, false)] {
-            let Ok(Replay::Reproduced { outcome: Some(outcome), .. }) = checker.replay(&run.schedule) else {
+            let Ok(Replay::Reproduced { outcome: Some(outcome), .. }) =
+                checker.replay(&run.schedule)
+            else {
                 panic!("not a fair run: {}", run.schedule);
             };
             assert_eq!(outcome.contains(&divergence.fact), has_fact);
@@ -65,8 +76,7 @@ fn each_property_has_its_own_verdict_and_run() {
 
 #[test]
 fn a_proof_covers_all_instances() {
-    let text =
-        "nodes a, b; output got; peer(#a, b); ping(#M)@async :- peer(#N, M); got() :- ping(); got()@next :- got();";
+    let text = "nodes a, b; output got; peer(#a, b); ping(#M)@async :- peer(#N, M); got() :- ping(); got()@next :- got();";
     let answer = Checker::from_text(text).prove().expect("an answer");
     answer.assert_holds();
     assert_eq!(answer.scope, Scope::AllInstances);
@@ -77,7 +87,8 @@ fn a_proof_covers_all_instances() {
 
 #[test]
 fn each_limit_is_enforced() {
-    let checker = || Checker::from_files(["benchmarks/protocols/raft.ded"]).theorems(false).threads(1);
+    let checker =
+        || Checker::from_files(["benchmarks/protocols/raft.ded"]).theorems(false).threads(1);
     for (limited, bound) in [
         (checker().max_states(5), Bound::States),
         (checker().max_transitions(5), Bound::Transitions),
@@ -130,10 +141,17 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
     ] {
         std::fs::write(&file, text).expect("a writable file");
         let checker = Checker::from_files([file.path()]);
-        for (name, result) in [("check", checker.check()), ("explore", checker.explore()), ("prove", checker.prove())] {
+        for (name, result) in
+            [("check", checker.check()), ("explore", checker.explore()), ("prove", checker.prove())]
+        {
             let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_watershed"));
-            let output = command.args([name, "--format=json"]).arg(file.path()).output().expect("the command runs");
-            let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("an object");
+            let output = command
+                .args([name, "--format=json"])
+                .arg(file.path())
+                .output()
+                .expect("the command runs");
+            let json: serde_json::Value =
+                serde_json::from_slice(&output.stdout).expect("an object");
             match result {
                 Ok(answer) => {
                     assert_eq!(json["verdict"], answer.verdict.name(), "{name} {text}");
@@ -141,7 +159,10 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
                 }
                 Err(error) => {
                     assert_eq!(output.status.code(), Some(2), "{name} {text}");
-                    assert!(json["diagnostics"].to_string().contains(error.codes()[0]), "{name} {text}");
+                    assert!(
+                        json["diagnostics"].to_string().contains(error.codes()[0]),
+                        "{name} {text}"
+                    );
                     assert_eq!(json["schedule"].as_str(), error.schedule(), "{name} {text}");
                 }
             }
@@ -164,8 +185,9 @@ fn a_replay_does_not_pass_over_a_property_that_it_cannot_evaluate() {
 #[test]
 #[cfg(feature = "z3")]
 fn an_answer_says_why_some_values_reach_nothing() {
-    let answer =
-        Checker::from_text("nodes a; reachable g; p(#a, ?v); g() :- p(X), X != 3;").check().expect("an answer");
+    let answer = Checker::from_text("nodes a; reachable g; p(#a, ?v); g() :- p(X), X != 3;")
+        .check()
+        .expect("an answer");
     assert!(answer.to_string().contains("`X != 3`"), "{answer}");
 }
 

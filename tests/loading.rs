@@ -25,8 +25,13 @@ fn load_paths(directory: &Path, names: &[&str]) -> Loaded {
 /// Returns the names of the loaded files, relative to the directory.
 fn names(loaded: &Loaded, directory: &Path) -> Vec<String> {
     assert_eq!(loaded.trees.len(), loaded.sources.files().count());
-    let relative = |name: &str| PathBuf::from(name).strip_prefix(directory).map(|p| p.display().to_string());
-    loaded.sources.files().map(|(_, file)| relative(&file.name).unwrap_or(file.name.clone())).collect()
+    let relative =
+        |name: &str| PathBuf::from(name).strip_prefix(directory).map(|p| p.display().to_string());
+    loaded
+        .sources
+        .files()
+        .map(|(_, file)| relative(&file.name).unwrap_or(file.name.clone()))
+        .collect()
 }
 
 fn codes(loaded: &Loaded) -> Vec<&str> {
@@ -45,7 +50,10 @@ fn includes_are_read_depth_first_each_file_once_and_cycles_end() {
     let loaded = load_paths(d.path(), &["main.ded", "facts.ded", "main.ded"]);
     assert_eq!(codes(&loaded), [""; 0]);
     assert_eq!(names(&loaded, d.path()), ["main.ded", "a.ded", "c.ded", "b.ded", "facts.ded"]);
-    assert_eq!(loaded.trees.iter().map(|tree| tree.items.len()).collect::<Vec<_>>(), [4, 2, 1, 2, 1]);
+    assert_eq!(
+        loaded.trees.iter().map(|tree| tree.items.len()).collect::<Vec<_>>(),
+        [4, 2, 1, 2, 1]
+    );
 }
 
 #[test]
@@ -62,7 +70,8 @@ fn an_include_is_looked_up_beside_its_file_then_beside_the_first() {
     let [main, lib] = ["top/main.ded", "lib"].map(|name| d.path().join(name));
     let loaded = load(&[Input::Path(main), Input::Includes(lib)]);
     assert_eq!(codes(&loaded), [""; 0]);
-    let texts: Vec<&str> = loaded.sources.files().skip(2).map(|(_, file)| file.text.as_str()).collect();
+    let texts: Vec<&str> =
+        loaded.sources.files().skip(2).map(|(_, file)| file.text.as_str()).collect();
     assert_eq!(texts, ["near();", "top();"]);
 }
 
@@ -87,7 +96,12 @@ fn unreadable_files_are_reported_and_the_others_are_read() {
     assert_eq!(codes(&loaded), ["E0601", "E0602", "E0603"]);
     assert_eq!(names(&loaded, d.path()), ["good.ded"]);
     assert!(loaded.diagnostics[2].message.contains("offset 2"));
-    assert!(loaded.diagnostics.iter().all(|d| !d.help.is_empty() && d.message.starts_with("cannot read `")));
+    assert!(
+        loaded
+            .diagnostics
+            .iter()
+            .all(|d| !d.help.is_empty() && d.message.starts_with("cannot read `"))
+    );
 }
 
 #[test]
@@ -120,7 +134,8 @@ fn a_file_beyond_the_limit_is_not_read() {
 fn long_chains_of_includes_are_followed() {
     let d = TempDir::new().expect("a temporary directory");
     for i in 0..2000 {
-        fs::write(d.path().join(format!("{i}.ded")), format!("include \"{}.ded\";", i + 1)).expect("a file");
+        fs::write(d.path().join(format!("{i}.ded")), format!("include \"{}.ded\";", i + 1))
+            .expect("a file");
     }
     fs::write(d.path().join("2000.ded"), "p(a);").expect("a file");
     let loaded = load_paths(d.path(), &["0.ded"]);
@@ -130,8 +145,17 @@ fn long_chains_of_includes_are_followed() {
 #[test]
 fn a_text_without_files_can_include_ready_made_properties() {
     let text = "include \"watershed/monotonic-reads\"; begins_read(#a, 1, x)@1;".to_string();
-    let loaded = load(&[Input::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
+    let loaded =
+        load(&[Input::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
     assert_eq!(loaded.diagnostics, []);
     let names: Vec<&str> = loaded.sources.files().map(|(_, file)| file.name.as_str()).collect();
-    assert_eq!(names, ["page.ded", "<watershed/monotonic-reads>", "<watershed/sessions>", "<watershed/operations>"]);
+    assert_eq!(
+        names,
+        [
+            "page.ded",
+            "<watershed/monotonic-reads>",
+            "<watershed/sessions>",
+            "<watershed/operations>"
+        ]
+    );
 }

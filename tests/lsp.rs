@@ -1,4 +1,5 @@
-//! The language server: a session with the real binary for each feature, wrong input, and a large program.
+//! The language server: a session with the real binary for each feature, wrong input, and a large
+//! program.
 
 mod client;
 mod large;
@@ -59,7 +60,11 @@ fn diagnostics_follow_the_text() {
     let found = client.diagnostics[URI][0].clone();
     assert_eq!((&found["severity"], &found["source"]), (&json!(1), &json!("watershed")));
     assert_eq!(found["range"]["start"], json!({ "line": 1, "character": 15 }), "{found}");
-    client.change(URI, json!({ "start": { "line": 1, "character": 15 }, "end": { "line": 1, "character": 16 } }), "Y");
+    client.change(
+        URI,
+        json!({ "start": { "line": 1, "character": 15 }, "end": { "line": 1, "character": 16 } }),
+        "Y",
+    );
     assert_eq!(client.codes(URI), Vec::<String>::new());
     client.change(URI, Value::Null, "p(");
     assert_eq!(client.codes(URI).len(), 1);
@@ -74,7 +79,9 @@ fn diagnostics_follow_the_text() {
 
 #[test]
 fn comments_allow_warnings() {
-    let codes = |comment: &str| session(&format!("nodes a; keep p; p(#N) :- missing(#N); {comment}\n")).codes(URI);
+    let codes = |comment: &str| {
+        session(&format!("nodes a; keep p; p(#N) :- missing(#N); {comment}\n")).codes(URI)
+    };
     assert_eq!(codes(""), ["W0201"]);
     assert!(codes("// allow: W0201").is_empty());
     assert_eq!(codes("// allow: W0201, W9999"), ["W0212"]);
@@ -82,7 +89,8 @@ fn comments_allow_warnings() {
 
 #[test]
 fn columns_count_bytes_if_the_client_wants_that() {
-    let mut client = Client::start(json!({ "general": { "positionEncodings": ["utf-8", "utf-16"] } }));
+    let mut client =
+        Client::start(json!({ "general": { "positionEncodings": ["utf-8", "utf-16"] } }));
     assert_eq!(client.capabilities["positionEncoding"], "utf-8");
     client.open(URI, "p(\"é\", X);");
     client.codes(URI);
@@ -97,12 +105,21 @@ fn hover_shows_columns_kind_class_and_polarity() {
         hover["contents"]["value"].as_str().unwrap_or_default().to_string()
     };
     let value = hover("value(V)@next :- write");
-    for part in ["value(V)\n", "1 column ", "derived by rules", "**Over time:** ", "**Class of the program:** dedalus"]
-    {
+    for part in [
+        "value(V)\n",
+        "1 column ",
+        "derived by rules",
+        "**Over time:** ",
+        "**Class of the program:** dedalus",
+    ] {
         assert!(value.contains(part), "`{part}` is missing in: {value}");
     }
     let input = hover("client(#c1");
-    assert!(input.contains("single steps (event)") && input.contains("grow-only") == input.contains("up"), "{input}");
+    assert!(
+        input.contains("single steps (event)")
+            && input.contains("grow-only") == input.contains("up"),
+        "{input}"
+    );
     assert!(hover("overwritten() :-").contains("no columns"));
     assert!(hover("c1, red").contains("nodes c1, c2, reg;"));
 }
@@ -122,7 +139,10 @@ fn hover_explains_roles_timers_history_and_inputs() {
         ("go()", "an input that may occur"),
     ] {
         let hover = client.request("textDocument/hover", on(URI, text, part));
-        assert!(hover["contents"]["value"].as_str().is_some_and(|shown| shown.contains(expected)), "{part}: {hover}");
+        assert!(
+            hover["contents"]["value"].as_str().is_some_and(|shown| shown.contains(expected)),
+            "{part}: {hover}"
+        );
     }
 }
 
@@ -141,13 +161,19 @@ fn names_lead_to_their_definitions_and_uses() {
     assert_eq!(find("textDocument/definition", "V)@async"), ["register.ded:6:35"]);
     let uses = ["register.ded:1:7", "register.ded:8:0", "register.ded:9:0", "register.ded:9:17"];
     assert_eq!(find("textDocument/references", "value;"), uses);
-    assert_eq!(find("textDocument/references", "V)@async"), ["register.ded:6:12", "register.ded:6:35"]);
-    let symbols = client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
-    let names: Vec<_> = symbols.as_array().expect("symbols").iter().map(|symbol| symbol["name"].clone()).collect();
+    assert_eq!(
+        find("textDocument/references", "V)@async"),
+        ["register.ded:6:12", "register.ded:6:35"]
+    );
+    let symbols =
+        client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
+    let names: Vec<_> =
+        symbols.as_array().expect("symbols").iter().map(|symbol| symbol["name"].clone()).collect();
     assert_eq!(names, ["client", "write", "overwritten", "value"]);
     // This declaration has no columns that the outline could show.
     client.change(URI, Value::Null, "event e; nodes a; e(#a)@1;");
-    let symbols = client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
+    let symbols =
+        client.request("textDocument/documentSymbol", json!({ "textDocument": { "uri": URI } }));
     assert_eq!(symbols[0]["name"], "e");
 }
 
@@ -217,11 +243,20 @@ fn renaming_keeps_the_meaning_or_is_refused() {
     };
     for (part, new, old_text, new_text) in [
         ("write(_)", "store", "write", "store"),
-        ("V)@async", "Color", "write(#reg, V)@async :- client(#C, V)", "write(#reg, Color)@async :- client(#C, Color)"),
+        (
+            "V)@async",
+            "Color",
+            "write(#reg, V)@async :- client(#C, V)",
+            "write(#reg, Color)@async :- client(#C, Color)",
+        ),
         ("c1, red", "Client 1", "c1", "\"Client 1\""),
     ] {
         let answer = client.request("textDocument/rename", params(part, new));
-        assert_eq!(edited(REGISTER, &answer["changes"][URI]), REGISTER.replace(old_text, new_text), "{part}");
+        assert_eq!(
+            edited(REGISTER, &answer["changes"][URI]),
+            REGISTER.replace(old_text, new_text),
+            "{part}"
+        );
     }
     for (part, new, reason) in [
         ("write(_)", "value", "already exists"),
@@ -233,7 +268,11 @@ fn renaming_keeps_the_meaning_or_is_refused() {
         let message = client.refused("textDocument/rename", params(part, new));
         assert!(message.contains(reason), "{part} to {new}: {message}");
     }
-    client.change(URI, json!({ "start": { "line": 8, "character": 5 }, "end": { "line": 8, "character": 6 } }), "");
+    client.change(
+        URI,
+        json!({ "start": { "line": 8, "character": 5 }, "end": { "line": 8, "character": 6 } }),
+        "",
+    );
     let message = client.refused("textDocument/rename", params("write(#reg", "store"));
     assert!(message.contains("syntax errors"), "{message}");
 }
@@ -251,8 +290,12 @@ fn completion_fits_the_place() {
         let text = format!("{REGISTER}{typed}");
         let mut client = session(&text);
         let items = client.request("textDocument/completion", at(URI, 10, typed.len()));
-        let names: Vec<&str> =
-            items.as_array().expect("items").iter().filter_map(|item| item["label"].as_str()).collect();
+        let names: Vec<&str> = items
+            .as_array()
+            .expect("items")
+            .iter()
+            .filter_map(|item| item["label"].as_str())
+            .collect();
         assert!(names.contains(&has) && !names.contains(&lacks), "`{typed}`: {names:?}");
     }
 }
@@ -266,7 +309,11 @@ fn formatting_is_that_of_fmt() {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("ugly.ded");
     fs::write(&file, ugly).expect("a file can be written");
-    let output = Command::new(env!("CARGO_BIN_EXE_watershed")).arg("fmt").arg(file).output().expect("the binary runs");
+    let output = Command::new(env!("CARGO_BIN_EXE_watershed"))
+        .arg("fmt")
+        .arg(file)
+        .output()
+        .expect("the binary runs");
     let expected = String::from_utf8(output.stdout).expect("UTF-8");
     assert_eq!(edited(ugly, &edits), expected);
     client.change(URI, Value::Null, &expected);
@@ -275,7 +322,8 @@ fn formatting_is_that_of_fmt() {
     assert_eq!(client.request("textDocument/formatting", params), json!([]));
 }
 
-/// Each program has a diagnostic whose help has code. The first code action must solve the problem without a new one.
+/// Each program has a diagnostic whose help has code. The first code action must solve the problem
+/// without a new one.
 #[test]
 fn help_lines_become_changes() {
     let programs = [
@@ -291,16 +339,21 @@ fn help_lines_become_changes() {
     for (text, title) in programs.into_iter().filter(|(_, title)| !title.is_empty()) {
         client.change(URI, Value::Null, text);
         let before = client.codes(URI);
-        let range = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
+        let range =
+            json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
         let params = json!({ "textDocument": { "uri": URI }, "range": range, "context": { "diagnostics": [] } });
         let actions = client.request("textDocument/codeAction", params);
-        let action = actions.as_array().expect("actions").first().filter(|action| action["title"] == title);
+        let action =
+            actions.as_array().expect("actions").first().filter(|action| action["title"] == title);
         let action = action.unwrap_or_else(|| panic!("{text}: {before:?} {actions}"));
         let solved = action["diagnostics"][0]["code"].as_str().expect("a code").to_string();
         let changed = apply(text, &action["edit"]["changes"][URI]);
         client.change(URI, Value::Null, &changed);
         let after = client.codes(URI);
-        assert!(after.len() < before.len() && !after.contains(&solved), "{text} became {changed}: {after:?}");
+        assert!(
+            after.len() < before.len() && !after.contains(&solved),
+            "{text} became {changed}: {after:?}"
+        );
     }
 }
 
@@ -330,7 +383,9 @@ fn the_code_lens_opens_the_answer() {
     let command = &lenses[0]["command"];
     assert_eq!(command["title"], "Check");
     // Editors without code lenses have the same command as an action.
-    for (only, is_offered) in [(Value::Null, true), (json!(["source"]), true), (json!(["quickfix"]), false)] {
+    for (only, is_offered) in
+        [(Value::Null, true), (json!(["source"]), true), (json!(["quickfix"]), false)]
+    {
         let context = json!({ "diagnostics": [], "only": only });
         let params = json!({ "textDocument": { "uri": uri }, "range": lenses[0]["range"], "context": context });
         let actions = client.request("textDocument/codeAction", params);
@@ -338,12 +393,26 @@ fn the_code_lens_opens_the_answer() {
     }
     let params = json!({ "command": command["command"], "arguments": command["arguments"] });
     let answer = client.request("workspace/executeCommand", params.clone());
-    assert!(answer["verdict"].as_str().is_some_and(|verdict| verdict.starts_with("diffluent: ")), "{answer}");
-    let shown = client.received.iter().find(|message| message["method"] == "window/showDocument").expect("a request");
-    let page = shown["params"]["uri"].as_str().and_then(|uri| uri.strip_prefix("file://")).map(PathBuf::from);
+    assert!(
+        answer["verdict"].as_str().is_some_and(|verdict| verdict.starts_with("diffluent: ")),
+        "{answer}"
+    );
+    let shown = client
+        .received
+        .iter()
+        .find(|message| message["method"] == "window/showDocument")
+        .expect("a request");
+    let page = shown["params"]["uri"]
+        .as_str()
+        .and_then(|uri| uri.strip_prefix("file://"))
+        .map(PathBuf::from);
     let page = page.expect("a file");
     assert!(fs::read_to_string(&page).expect("a page").contains("value(#reg, blue)"));
-    assert_eq!(fs::read_to_string(&file).expect("the file"), "nodes n;\n", "a file of the user has changed");
+    assert_eq!(
+        fs::read_to_string(&file).expect("the file"),
+        "nodes n;\n",
+        "a file of the user has changed"
+    );
     assert_eq!(fs::read_dir(directory.path()).expect("a directory").count(), 1, "a file was added");
     fs::remove_dir_all(page.parent().expect("a directory")).expect("it can be deleted");
 
@@ -363,7 +432,8 @@ fn file_errors_do_not_end_the_session() {
     for failing in 1..=12 {
         let log = logs.path().join(failing.to_string());
         let log = log.to_str().expect("UTF-8");
-        let variables = [("WATERSHED_FILE_LOG", log), ("WATERSHED_FILE_FAILURE", &failing.to_string())];
+        let variables =
+            [("WATERSHED_FILE_LOG", log), ("WATERSHED_FILE_FAILURE", &failing.to_string())];
         let mut client = Client::with(&[], &variables);
         client.request("initialize", json!({ "capabilities": {} }));
         client.open(&uri(&file), REGISTER);
@@ -372,8 +442,11 @@ fn file_errors_do_not_end_the_session() {
         let check = client.ask("workspace/executeCommand", params);
         let answer = client.answer(check);
         failures += usize::from(answer.get("error").is_some());
-        if let Some(page) = answer["result"]["page"].as_str().and_then(|page| page.strip_prefix("file://")) {
-            fs::remove_dir_all(Path::new(page).parent().expect("a directory")).expect("it can be deleted");
+        if let Some(page) =
+            answer["result"]["page"].as_str().and_then(|page| page.strip_prefix("file://"))
+        {
+            fs::remove_dir_all(Path::new(page).parent().expect("a directory"))
+                .expect("it can be deleted");
         }
         client.codes(&uri(&file));
         assert_eq!(client.end(), Some(0));
@@ -384,16 +457,22 @@ fn file_errors_do_not_end_the_session() {
 
 #[test]
 fn a_check_can_be_canceled() {
-    // Each of the counters has its own speed, so there are too many states for the time of this test.
+    // Each of the counters has its own speed, so there are too many states for the time of this
+    // test.
     let mut text = String::from("nodes n1, n2, n3, n4, n5, n6;\noutput seen;\n");
     for node in 1..=6 {
         let _ = writeln!(text, "tick(#n{node}, 0)@1;");
     }
-    text.push_str("tick(N + 1)@next :- tick(N), N < 1000;\nsend(#M, N)@async :- tick(N), node(M);\n");
+    text.push_str(
+        "tick(N + 1)@next :- tick(N), N < 1000;\nsend(#M, N)@async :- tick(N), node(M);\n",
+    );
     text.push_str("seen(N)@next :- send(N), notin tick(N);\nseen(N)@next :- seen(N);\n");
     let mut client = session(&text);
     client.codes(URI);
-    let check = client.ask("workspace/executeCommand", json!({ "command": "watershed.check", "arguments": [URI] }));
+    let check = client.ask(
+        "workspace/executeCommand",
+        json!({ "command": "watershed.check", "arguments": [URI] }),
+    );
     // Other requests are answered meanwhile.
     assert!(client.request("textDocument/hover", on(URI, &text, "tick"))["contents"].is_object());
     client.notify("$/cancelRequest", json!({ "id": check }));
@@ -420,7 +499,9 @@ fn wrong_messages_do_not_end_the_session() {
     ] {
         client.refused(method, params);
     }
-    assert!(client.request("textDocument/hover", on(URI, REGISTER, "value"))["contents"].is_object());
+    assert!(
+        client.request("textDocument/hover", on(URI, REGISTER, "value"))["contents"].is_object()
+    );
     assert_eq!(client.end(), Some(0));
 
     let client = session(REGISTER);
@@ -445,7 +526,8 @@ fn programs() -> Vec<PathBuf> {
     files
 }
 
-/// Sends each request about every place of all programs, with cuts in the text as they occur while typing.
+/// Sends each request about every place of all programs, with cuts in the text as they occur while
+/// typing.
 #[test]
 fn no_text_causes_an_internal_error() {
     let mut client = session("");
@@ -453,11 +535,17 @@ fn no_text_causes_an_internal_error() {
     let mut answers = 0;
     for (number, file) in files.iter().enumerate().step_by(crate::seeds::size(27, 9)) {
         let text = fs::read_to_string(file).expect("a program");
-        let cut = text.char_indices().map(|(at, _)| at).nth(text.chars().count() * (number % 7) / 7).unwrap_or(0);
+        let cut = text
+            .char_indices()
+            .map(|(at, _)| at)
+            .nth(text.chars().count() * (number % 7) / 7)
+            .unwrap_or(0);
         for text in [&text, &text[..cut]] {
             client.change(URI, Value::Null, text);
             for line in (0..=text.lines().count()).step_by(3) {
-                for method in ["hover", "definition", "references", "completion", "prepareRename", "rename"] {
+                for method in
+                    ["hover", "definition", "references", "completion", "prepareRename", "rename"]
+                {
                     let mut params = at(URI, line, 3 * (line % 9));
                     params["newName"] = json!("other");
                     params["context"] = json!({ "includeDeclaration": true });
@@ -486,16 +574,19 @@ fn all_requests_are_answered_on_3000_rules() {
     }
 }
 
-/// Says why a test is skipped, or fails if `WATERSHED_REQUIRE_EDITORS` is set, as it is in continuous integration.
+/// Says why a test is skipped, or fails if `WATERSHED_REQUIRE_EDITORS` is set, as it is in
+/// continuous integration.
 fn skip(reason: &str) {
     const REQUIRE: &str = "WATERSHED_REQUIRE_EDITORS";
     assert!(std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, but {reason}");
     eprintln!("skipped: {reason} (.ci/setup --editors)");
 }
 
-/// Returns the `tree-sitter` that `.ci/setup --editors` installs, or else the one on the search path.
+/// Returns the `tree-sitter` that `.ci/setup --editors` installs, or else the one on the search
+/// path.
 fn tree_sitter() -> Command {
-    let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tree-sitter/bin/tree-sitter");
+    let installed =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tree-sitter/bin/tree-sitter");
     if installed.is_file() { Command::new(installed) } else { Command::new("tree-sitter") }
 }
 
@@ -525,15 +616,19 @@ fn tree_sitter_parses_all_programs() {
 #[test]
 fn grammars_know_all_declarations() {
     for grammar in ["tree-sitter/grammar.js", "vscode/syntaxes/dedalus.tmLanguage.json"] {
-        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors").join(grammar));
+        let text = fs::read_to_string(
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors").join(grammar),
+        );
         let text = text.expect("a grammar");
         let words: BTreeSet<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
-        let missing: Vec<&str> = DECLARATIONS.into_iter().filter(|word| !words.contains(word)).collect();
+        let missing: Vec<&str> =
+            DECLARATIONS.into_iter().filter(|word| !words.contains(word)).collect();
         assert!(missing.is_empty(), "{grammar} lacks {missing:?}");
     }
 }
 
-/// Runs the tests of the extension for VS Code. They load it into a stand-in for VS Code, and use this binary.
+/// Runs the tests of the extension for VS Code. They load it into a stand-in for VS Code, and use
+/// this binary.
 #[test]
 fn the_extension_starts() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors/vscode");
@@ -545,12 +640,18 @@ fn the_extension_starts() {
         return;
     };
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains(" pass 5"), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success() && said.contains(" pass 5"),
+        "{said}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }
 
 #[test]
 fn unused_names_and_a_vacuous_convergence_get_warnings() {
-    let mut client = session("nodes a, b; put(#a, x)@1; late() :- put(Value); value(V) :- put(V); converge value;");
+    let mut client = session(
+        "nodes a, b; put(#a, x)@1; late() :- put(Value); value(V) :- put(V); converge value;",
+    );
     assert_eq!(client.codes(URI), ["W0214", "W0213", "W0711"]);
     assert_eq!(client.end(), Some(0));
 }

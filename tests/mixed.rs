@@ -1,9 +1,10 @@
-//! Checks random programs that mix properties, restrictions, faults, timers, history, inputs, shorthands, lattices and
-//! unknown inputs. The binary must give the same answers as a plain enumeration of all runs, which evaluates shorthands
-//! directly.
+//! Checks random programs that mix properties, restrictions, faults, timers, history, inputs,
+//! shorthands, lattices and unknown inputs. The binary must give the same answers as a plain
+//! enumeration of all runs, which evaluates shorthands directly.
 //!
-//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one. `WATERSHED_FOCUS`
-//! names a feature that all programs have, such as `timers` or `crashes`. Without it, programs mix the features freely.
+//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
+//! `WATERSHED_FOCUS` names a feature that all programs have, such as `timers` or `crashes`. Without
+//! it, programs mix the features freely.
 
 mod enumerate;
 mod evaluate;
@@ -18,7 +19,10 @@ use crate::cli::invocation::{strings, with_input};
 use crate::seeds;
 use generate::Feature;
 use judge::Truth;
-use program::{CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage, Term};
+use program::{
+    CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage,
+    Term,
+};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -29,7 +33,8 @@ const MAX_TRANSITIONS: usize = 12_000;
 /// What happened for one program.
 #[derive(Default)]
 struct Report {
-    /// For each case, whether it applies to the program. All reports of compared programs have the same cases.
+    /// For each case, whether it applies to the program. All reports of compared programs have the
+    /// same cases.
     cases: Vec<(String, bool)>,
     /// Whether some command left a question open that it had to answer.
     open: bool,
@@ -44,11 +49,22 @@ struct Report {
 pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::Faults) {
     let program = generate::program(seed, None);
     let Faults { omissions, crashes, restarts, duplications } = program.faults;
-    let [omissions, crashes, restarts, duplications] = [omissions, crashes, restarts, duplications].map(u32::from);
-    (program.text(), dedalus::program::resolve::Faults { omissions, crashes, restarts, duplications, nodes: None })
+    let [omissions, crashes, restarts, duplications] =
+        [omissions, crashes, restarts, duplications].map(u32::from);
+    (
+        program.text(),
+        dedalus::program::resolve::Faults {
+            omissions,
+            crashes,
+            restarts,
+            duplications,
+            nodes: None,
+        },
+    )
 }
 
-/// Returns the features that enough programs must have with a good verdict, and enough with a bad one.
+/// Returns the features that enough programs must have with a good verdict, and enough with a bad
+/// one.
 fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
     let rule = |wanted: fn(RuleKind) -> bool| program.rules.iter().any(|rule| wanted(rule.kind));
     vec![
@@ -59,7 +75,14 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("may", program.has_may()),
         ("must", program.rules.iter().any(|rule| program.is_must(rule))),
         ("reachable", program.properties().any(|(_, property)| *property == Property::Reachable)),
-        ("forall", program.rules.iter().flat_map(|rule| &rule.body).any(|one| matches!(one, Literal::Forall(..)))),
+        (
+            "forall",
+            program
+                .rules
+                .iter()
+                .flat_map(|rule| &rule.body)
+                .any(|one| matches!(one, Literal::Forall(..))),
+        ),
         ("maybe with a body", program.maybe_rule.is_some() || !cfg!(feature = "z3")),
         ("converge", program.properties().any(|(_, property)| *property == Property::Converge)),
         ("omissions", program.faults.omissions > 0),
@@ -68,7 +91,10 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
         ("duplications", program.faults.duplications > 0),
         ("restarted()", program.reads(RESTARTED, |_| true)),
         ("crashed(#N)", program.reads(CRASHED, |_| true)),
-        ("head without a location", program.rules.iter().any(|rule| rule.head.location == Term::Node(NOWHERE))),
+        (
+            "head without a location",
+            program.rules.iter().any(|rule| rule.head.location == Term::Node(NOWHERE)),
+        ),
         ("fair run that never rests", truth.is_lively),
     ]
 }
@@ -76,7 +102,9 @@ fn features(program: &Program, truth: &Truth) -> Vec<(&'static str, bool)> {
 /// Returns the cases that enough programs must have.
 fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
     let property = |wanted: fn(&Property) -> bool, violated: bool| {
-        program.properties().any(|(id, property)| wanted(property) && holds(program, truth, id) == Some(!violated))
+        program
+            .properties()
+            .any(|(id, property)| wanted(property) && holds(program, truth, id) == Some(!violated))
     };
     let rule = |wanted: fn(RuleKind) -> bool| program.rules.iter().any(|rule| wanted(rule.kind));
     let storage = |wanted: Storage| program.has_storage(wanted);
@@ -90,7 +118,10 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ("timely timer in a busy system", truth.fires_while_busy),
         (
             "may without a limit",
-            program.rules.iter().any(|rule| rule.kind == RuleKind::May(None) && !program.is_must(rule)),
+            program
+                .rules
+                .iter()
+                .any(|rule| rule.kind == RuleKind::May(None) && !program.is_must(rule)),
         ),
         ("may with confluence", program.has_may() && program.asks_confluence()),
         ("never holds", property(|property| *property == Property::Never, false)),
@@ -98,7 +129,10 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ("finally holds", property(|property| *property == Property::Finally, false)),
         ("finally is violated", property(|property| *property == Property::Finally, true)),
         ("finally never holds", property(|property| *property == Property::FinallyNever, false)),
-        ("finally never is violated", property(|property| *property == Property::FinallyNever, true)),
+        (
+            "finally never is violated",
+            property(|property| *property == Property::FinallyNever, true),
+        ),
         ("key holds", property(|property| matches!(property, Property::Key(_)), false)),
         ("key is violated", property(|property| matches!(property, Property::Key(_)), true)),
         ("seal holds", property(|property| matches!(property, Property::Seal(..)), false)),
@@ -106,7 +140,10 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
         ("observer rule", rule(|kind| kind == RuleKind::Observer)),
         ("choice", program.has_choice()),
         ("choice with faults", program.has_choice() && program.faults != Faults::default()),
-        ("choice explains several models", program.has_choice() && !truth.diffluent && truth.models.len() > 1),
+        (
+            "choice explains several models",
+            program.has_choice() && !truth.diffluent && truth.models.len() > 1,
+        ),
         ("serial", !program.serial.is_empty()),
         ("fifo", !program.connections.is_empty()),
         ("drift", program.drift.is_some()),
@@ -128,8 +165,14 @@ fn cases(program: &Program, truth: &Truth) -> Vec<(String, bool)> {
     ];
     let mut cases = Vec::from(cases.map(|(case, applies)| (case.to_string(), applies)));
     for (feature, has) in features(program, truth) {
-        cases.push((format!("{feature}: holds or confluent"), has && matches!(verdict, "holds" | "confluent")));
-        cases.push((format!("{feature}: violated or diffluent"), has && matches!(verdict, "violated" | "diffluent")));
+        cases.push((
+            format!("{feature}: holds or confluent"),
+            has && matches!(verdict, "holds" | "confluent"),
+        ));
+        cases.push((
+            format!("{feature}: violated or diffluent"),
+            has && matches!(verdict, "violated" | "diffluent"),
+        ));
     }
     cases
 }
@@ -147,13 +190,15 @@ fn holds(program: &Program, truth: &Truth, relation: RelationId) -> Option<bool>
 /// Returns whether the program is confluent. Returns `None` if a cut leaves this open.
 fn is_confluent(program: &Program, truth: &Truth) -> Option<bool> {
     // A run without faults that the cut removes may have the outcome of a run with faults.
-    let may_be_explained = truth.is_cut && program.has_choice() && program.faults != Faults::default();
+    let may_be_explained =
+        truth.is_cut && program.has_choice() && program.faults != Faults::default();
     let is_open = if truth.diffluent { may_be_explained } else { truth.is_cut };
     (!is_open).then_some(!truth.diffluent)
 }
 
 fn verdict(program: &Program, truth: &Truth) -> &'static str {
-    let properties: Vec<_> = program.properties().map(|(id, _)| holds(program, truth, id)).collect();
+    let properties: Vec<_> =
+        program.properties().map(|(id, _)| holds(program, truth, id)).collect();
     match program.asks_confluence().then(|| is_confluent(program, truth)) {
         _ if properties.contains(&Some(false)) => "violated",
         Some(Some(false)) => "diffluent",
@@ -164,22 +209,32 @@ fn verdict(program: &Program, truth: &Truth) -> &'static str {
     }
 }
 
-/// Returns whether rules give different values to a row with several value columns. This violates the key, so the verdict
-/// is defined. But semantics §1 does not say which combinations of the values the table has afterward.
+/// Returns whether rules give different values to a row with several value columns. This violates
+/// the key, so the verdict is defined. But semantics §1 does not say which combinations of the
+/// values the table has afterward.
 fn has_undefined_rows(program: &Program, truth: &Truth) -> bool {
     let mut violated = truth.violated.iter().map(|&id| &program.relations[id]);
     violated.any(|relation| relation.storage == Storage::Table && relation.columns > 2)
 }
 
-/// Compares one answer with the truth. Returns whether it leaves a question open that it has to answer.
-fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -> Result<bool, String> {
+/// Compares one answer with the truth. Returns whether it leaves a question open that it has to
+/// answer.
+fn compare(
+    program: &Program,
+    truth: &Truth,
+    command: &[&str],
+    answer: &Value,
+) -> Result<bool, String> {
     let (given, expected) = (&answer["verdict"], verdict(program, truth));
     let is_certain = !truth.is_cut || expected == "violated" && given != "diffluent";
-    // A divergence ends `check` if only the keys of tables are open. An answer that calls such a key valid fails below.
+    // A divergence ends `check` if only the keys of tables are open. An answer that calls such a
+    // key valid fails below.
     let skips_keys = command[0] == "check"
         && !command.contains(&"--all")
         && given == "diffluent"
-        && answer["invariants"].as_array().is_some_and(|all| all.iter().any(|one| one["holds"].is_null()))
+        && answer["invariants"]
+            .as_array()
+            .is_some_and(|all| all.iter().any(|one| one["holds"].is_null()))
         && truth.violated.iter().all(|&id| program.relations[id].storage == Storage::Table);
     if is_certain && given != expected && given != "inconclusive" && !skips_keys {
         return Err(format!("the verdict is {given}, but must be {expected}"));
@@ -197,13 +252,20 @@ fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -
     let mut questions = Vec::new();
     for (id, _) in program.properties() {
         let name = program.relations[id].name.as_str();
-        let entry = invariants.iter().find(|entry| entry["name"].as_str().is_some_and(|shown| shown.contains(name)));
+        let entry = invariants
+            .iter()
+            .find(|entry| entry["name"].as_str().is_some_and(|shown| shown.contains(name)));
         let entry = entry.ok_or(format!("no property is about {name}"))?;
         questions.push((name, entry["holds"].as_bool(), holds(program, truth, id)));
         let steps = entry["schedule"].as_array().map(Vec::len);
-        let is_comparable = entry["holds"] == true && !truth.is_cut && program.valuations().len() == 1;
-        if let Some(least) = truth.distances.get(&id).filter(|&&least| is_comparable && steps != Some(least)) {
-            return Err(format!("the run to {name} has {steps:?} steps, but a shortest one has {least}"));
+        let is_comparable =
+            entry["holds"] == true && !truth.is_cut && program.valuations().len() == 1;
+        if let Some(least) =
+            truth.distances.get(&id).filter(|&&least| is_comparable && steps != Some(least))
+        {
+            return Err(format!(
+                "the run to {name} has {steps:?} steps, but a shortest one has {least}"
+            ));
         }
     }
     if program.asks_confluence() {
@@ -212,26 +274,36 @@ fn compare(program: &Program, truth: &Truth, command: &[&str], answer: &Value) -
         return Err("the program does not ask for confluence".to_string());
     }
     questions.retain(|(_, _, right)| right.is_some() || !truth.is_cut);
-    if let Some((name, given, right)) = questions.iter().find(|(_, given, right)| given.is_some() && given != right) {
+    if let Some((name, given, right)) =
+        questions.iter().find(|(_, given, right)| given.is_some() && given != right)
+    {
         return Err(format!("the answer on {name} is {given:?}, but must be {right:?}"));
     }
     compare_models(program, truth, answer)?;
     // A violation ends `check`, and it ends the search for values of unknown inputs.
-    let may_stop = command[0] == "check" && !command.contains(&"--all") || program.valuations().len() > 1;
+    let may_stop =
+        command[0] == "check" && !command.contains(&"--all") || program.valuations().len() > 1;
     let stopped = may_stop && given == "violated";
-    Ok(!truth.is_cut && (given != expected || !stopped && questions.iter().any(|(_, given, right)| given != right)))
+    Ok(!truth.is_cut
+        && (given != expected
+            || !stopped && questions.iter().any(|(_, given, right)| given != right)))
 }
 
 /// Compares the ultimate models, if the answer lists all models of one instance.
 fn compare_models(program: &Program, truth: &Truth, answer: &Value) -> Result<(), String> {
-    let is_plain = program.asks_confluence() && !program.has_choice() && program.valuations().len() == 1;
+    let is_plain =
+        program.asks_confluence() && !program.has_choice() && program.valuations().len() == 1;
     if !is_plain || answer["models_complete"] != true {
         return Ok(());
     }
     let listed = answer["ultimate_models"].as_array().ok_or("the answer has no models")?;
     let listed: BTreeSet<BTreeSet<String>> =
         listed.iter().map(|model| strings(model).into_iter().map(String::from).collect()).collect();
-    let right = truth.models.iter().map(|model| model.iter().map(|fact| program.fact(fact)).collect()).collect();
+    let right = truth
+        .models
+        .iter()
+        .map(|model| model.iter().map(|fact| program.fact(fact)).collect())
+        .collect();
     if listed == right || truth.is_cut && listed.is_superset(&right) {
         Ok(())
     } else {
@@ -239,7 +311,8 @@ fn compare_models(program: &Program, truth: &Truth, answer: &Value) -> Result<()
     }
 }
 
-/// Returns a command with reductions and one without. The commands take turns, also in leaving out theorems.
+/// Returns a command with reductions and one without. The commands take turns, also in leaving out
+/// theorems.
 fn commands(seed: u64) -> [Vec<&'static str>; 2] {
     let all = [vec!["check", "--all"], vec!["explore"], vec!["check"]];
     let mut commands = [0, 1].map(|offset| all[(seed as usize + offset) % 3].clone());
@@ -277,9 +350,9 @@ fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
                 println!("seed {seed}: a question is open: watershed '{command}'");
                 report.open = true;
             }
-            Err(complaint) => {
-                report.failures.push(format!("seed {seed}: {complaint}\nwatershed '{command}' <<END\n{text}END"))
-            }
+            Err(complaint) => report
+                .failures
+                .push(format!("seed {seed}: {complaint}\nwatershed '{command}' <<END\n{text}END")),
         }
     }
     Some(report)
@@ -292,7 +365,8 @@ fn answers_are_those_of_a_plain_enumeration() {
         let is_named = |feature: &Feature| format!("{feature:?}").eq_ignore_ascii_case(&name);
         Feature::ALL.into_iter().find(is_named).expect("a feature")
     });
-    let reports: Vec<Report> = seeds::range(count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
+    let reports: Vec<Report> =
+        seeds::range(count).into_par_iter().filter_map(|seed| check(seed, focus)).collect();
     let (compared, skipped) = (reports.len(), count as usize - reports.len());
     let open = reports.iter().filter(|report| report.open).count();
     println!("{compared} programs compared, {skipped} too large, {open} with an open question");
@@ -300,7 +374,9 @@ fn answers_are_those_of_a_plain_enumeration() {
     let cut = reports.iter().filter(|report| report.is_cut).count();
     println!("{verdict_only} compared by their verdict only, {cut} with a part of their runs only");
     let mut rare = Vec::new();
-    for (index, (case, _)) in reports.first().expect("a program that is small enough").cases.iter().enumerate() {
+    for (index, (case, _)) in
+        reports.first().expect("a program that is small enough").cases.iter().enumerate()
+    {
         let programs = reports.iter().filter(|report| report.cases[index].1).count();
         println!("{programs:>6}  {case}");
         let percent = if case.starts_with("verdict") { 5 } else { 1 };
@@ -308,8 +384,14 @@ fn answers_are_those_of_a_plain_enumeration() {
             rare.push(case);
         }
     }
-    let failures: Vec<&str> = reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
-    assert!(failures.is_empty(), "{} programs get wrong answers\n\n{}", failures.len(), failures.join("\n\n"));
+    let failures: Vec<&str> =
+        reports.iter().filter_map(|report| report.failures.first()).map(String::as_str).collect();
+    assert!(
+        failures.is_empty(),
+        "{} programs get wrong answers\n\n{}",
+        failures.len(),
+        failures.join("\n\n")
+    );
     if focus.is_none() {
         // The sample is too small to have every one of the rarest cases.
         assert!(rare.len() <= seeds::size(2, 0), "too few programs have these cases: {rare:?}");

@@ -1,5 +1,5 @@
-//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow. `make dist` tests the packages
-//! themselves, which takes minutes.
+//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow.
+//! `make dist` tests the packages themselves, which takes minutes.
 
 #![cfg(unix)]
 
@@ -11,9 +11,11 @@ use std::path::Path;
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
 
-/// Runs `tools/packaging/report.py` as on GitHub. Returns its output, its exit code, and the results in its report.
+/// Runs `tools/packaging/report.py` as on GitHub. Returns its output, its exit code, and the
+/// results in its report.
 fn report(directory: &Path, arguments: &str) -> (String, i32, Option<Vec<Value>>) {
-    let command = format!("GITHUB_ACTIONS=true '{ROOT}/tools/packaging/report.py' report.sarif {arguments}");
+    let command =
+        format!("GITHUB_ACTIONS=true '{ROOT}/tools/packaging/report.py' report.sarif {arguments}");
     let (printed, exit) = commands::run(&command, 0, directory);
     let results = fs::read(directory.join("report.sarif")).ok().map(|bytes| {
         let log: Value = serde_json::from_slice(&bytes).expect("a report in JSON");
@@ -29,7 +31,10 @@ fn unmet_expectation_fails_with_a_report_and_an_escaped_annotation() {
     let program = format!("{CONFLUENT}// expect: inconclusive\n");
     fs::write(directory.path().join("a, b\n::c.ded"), program).expect("a program");
     let (printed, exit, results) = report(directory.path(), ".");
-    assert_eq!(printed, "::error file=a%2C b%0A%3A%3Ac.ded,line=5::expected inconclusive, found confluent\n");
+    assert_eq!(
+        printed,
+        "::error file=a%2C b%0A%3A%3Ac.ded,line=5::expected inconclusive, found confluent\n"
+    );
     assert_eq!(exit, 1);
     assert_eq!(results.expect("a report")[0]["ruleId"], "not-met");
 }
@@ -38,7 +43,8 @@ fn unmet_expectation_fails_with_a_report_and_an_escaped_annotation() {
 #[cfg_attr(not(feature = "z3"), ignore = "a machine without Z3 may have no Python")]
 fn only_a_passed_test_leaves_an_empty_report() {
     let directory = tempfile::tempdir().expect("a directory");
-    fs::write(directory.path().join("a.ded"), format!("{CONFLUENT}// expect: confluent\n")).expect("a program");
+    fs::write(directory.path().join("a.ded"), format!("{CONFLUENT}// expect: confluent\n"))
+        .expect("a program");
     for wrong in ["missing.ded", ". --no-such-option"] {
         assert_eq!(report(directory.path(), "."), (String::new(), 0, Some(Vec::new())));
         let (printed, exit, results) = report(directory.path(), wrong);
@@ -48,7 +54,9 @@ fn only_a_passed_test_leaves_an_empty_report() {
 
 #[test]
 fn only_the_current_version_has_release_notes() {
-    let notes = |version| commands::run(&format!("tools/packaging/release-notes.sh v{version}"), 0, Path::new(ROOT));
+    let notes = |version| {
+        commands::run(&format!("tools/packaging/release-notes.sh v{version}"), 0, Path::new(ROOT))
+    };
     let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
     assert_eq!(exit, 0, "{printed}");
     assert_eq!(notes("0.0.0").1, 1);

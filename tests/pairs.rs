@@ -1,9 +1,10 @@
-//! Runs each command with every pair of options and declarations. No command may panic, and each witness must replay.
-//! A limit, `--why`, an unread `maybe` and the like must not change the answer to a question, except to open.
+//! Runs each command with every pair of options and declarations. No command may panic, and each
+//! witness must replay. A limit, `--why`, an unread `maybe` and the like must not change the answer
+//! to a question, except to open.
 //!
-//! One process for each pair would take minutes. So a process gets a group of ingredients, and each pair is in some
-//! group. In a long `make test-all`, each pair runs alone. `make test` checks a sample of the groups, in which nearly
-//! every ingredient still occurs.
+//! One process for each pair would take minutes. So a process gets a group of ingredients, and each
+//! pair is in some group. In a long `make test-all`, each pair runs alone. `make test` checks a
+//! sample of the groups, in which nearly every ingredient still occurs.
 
 mod command;
 mod ingredients;
@@ -16,8 +17,8 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-/// The limits that the sample of `prove` leaves out. They end the search before it refutes the program, and the attempts
-/// at a proof that follow can take seconds.
+/// The limits that the sample of `prove` leaves out. They end the search before it refutes the
+/// program, and the attempts at a proof that follow can take seconds.
 const SLOW_IN_PROVE: &[&str] = &["--max-states=4", "--max-transitions=9", "--max-facts=3"];
 
 /// The indices of two ingredients, the smaller one first.
@@ -69,29 +70,38 @@ impl Campaign {
         all.filter(|index| self.accepted.contains(index)).collect()
     }
 
-    /// Returns whether no two ingredients give values to the same option. `--no-reduction` is a value of `--reduce`.
+    /// Returns whether no two ingredients give values to the same option. `--no-reduction` is a
+    /// value of `--reduce`.
     fn is_possible(&self, members: &Case) -> bool {
         let mut flags = BTreeSet::new();
-        let is_first = |flag| flags.insert(if flag == "--no-reduction" { "--reduce" } else { flag });
+        let is_first =
+            |flag| flags.insert(if flag == "--no-reduction" { "--reduce" } else { flag });
         ingredients(&self.case(members)).filter_map(|ingredient| ingredient.flag()).all(is_first)
     }
 
-    /// Puts the wanted pairs into groups of at most `size` members. Each group grows by the ingredient that adds the most new pairs.
+    /// Puts the wanted pairs into groups of at most `size` members. Each group grows by the
+    /// ingredient that adds the most new pairs.
     ///
-    /// If `size` is more than 2, the sample drops a pair as soon as both of its ingredients are in some group.
+    /// If `size` is more than 2, the sample drops a pair as soon as both of its ingredients are in
+    /// some group.
     fn groups(&self, size: usize, wanted: impl Fn(&Pair) -> bool) -> Vec<Group> {
         let size = if is_long() { 2 } else { size };
         let is_possible = |&(one, other): &Pair| self.is_possible(&Case::from([one, other]));
-        let mut left: BTreeSet<Pair> = pairs(&self.accepted).filter(wanted).filter(is_possible).collect();
+        let mut left: BTreeSet<Pair> =
+            pairs(&self.accepted).filter(wanted).filter(is_possible).collect();
         let (mut groups, mut used) = (Vec::new(), Case::new());
         while let Some(&(one, other)) = left.first() {
             let mut members = Case::from([one, other]);
             while members.len() < size {
-                let with = |&index: &usize| members.iter().copied().chain([index]).collect::<Case>();
-                let gain = |members: &Case| tested(members).filter(|pair| left.contains(pair)).count();
-                let candidates = self.accepted.iter().filter(|&&index| !INGREDIENTS[index].hides).map(with);
-                let best =
-                    candidates.max_by_key(gain).filter(|best| gain(best) > gain(&members) && self.is_possible(best));
+                let with =
+                    |&index: &usize| members.iter().copied().chain([index]).collect::<Case>();
+                let gain =
+                    |members: &Case| tested(members).filter(|pair| left.contains(pair)).count();
+                let candidates =
+                    self.accepted.iter().filter(|&&index| !INGREDIENTS[index].hides).map(with);
+                let best = candidates
+                    .max_by_key(gain)
+                    .filter(|best| gain(best) > gain(&members) && self.is_possible(best));
                 let Some(best) = best else { break };
                 members = best;
             }
@@ -105,13 +115,16 @@ impl Campaign {
         groups
     }
 
-    /// Runs some ingredients, and compares the answers with those for their meaning alone. Returns whether the command
-    /// accepts them.
+    /// Runs some ingredients, and compares the answers with those for their meaning alone. Returns
+    /// whether the command accepts them.
     fn test(&self, members: &Case) -> Result<bool, String> {
         let case = self.case(members);
         let execution = self.command.run(&case, &self.replay)?;
         let is_accepted = execution.output.code != Some(2);
-        if is_accepted && meaning(&case) != case && !matches!(self.command.name(), "classify" | "expand") {
+        if is_accepted
+            && meaning(&case) != case
+            && !matches!(self.command.name(), "classify" | "expand")
+        {
             let reference = self.reference(meaning(&case))?;
             let (mut given, right) = (answers(&execution), answers(&reference));
             if ingredients(&case).any(|ingredient| ingredient.flag() == Some("--property")) {
@@ -121,7 +134,9 @@ impl Campaign {
                 given.iter().find(|&(question, answer)| right.get(question) == Some(&!answer))
             {
                 let (one, other) = (&execution.description, &reference.description);
-                return Err(format!("the answer on {question} is {answer} for {one}but not for {other}"));
+                return Err(format!(
+                    "the answer on {question} is {answer} for {one}but not for {other}"
+                ));
             }
         }
         Ok(is_accepted)
@@ -129,9 +144,11 @@ impl Campaign {
 
     /// Returns a member that the command refuses even without the others.
     fn refused_alone(&self, members: &Case) -> Option<usize> {
-        let (likely, others): (Vec<usize>, Vec<usize>) = members.iter().partition(|&&index| INGREDIENTS[index].hides);
+        let (likely, others): (Vec<usize>, Vec<usize>) =
+            members.iter().partition(|&&index| INGREDIENTS[index].hides);
         let is_refused = |&index: &usize| {
-            self.reference(self.case(&Case::from([index]))).is_ok_and(|alone| alone.output.code == Some(2))
+            self.reference(self.case(&Case::from([index])))
+                .is_ok_and(|alone| alone.output.code == Some(2))
         };
         likely.into_iter().chain(others).find(is_refused)
     }
@@ -145,16 +162,24 @@ impl Campaign {
         if together == Ok(false)
             && let Some(refused) = self.refused_alone(&group.members)
         {
-            let pairs: Vec<Pair> =
-                group.pairs.iter().copied().filter(|&(one, other)| one != refused && other != refused).collect();
+            let pairs: Vec<Pair> = group
+                .pairs
+                .iter()
+                .copied()
+                .filter(|&(one, other)| one != refused && other != refused)
+                .collect();
             let mut results = vec![Ok(false); group.pairs.len() - pairs.len()];
             if !pairs.is_empty() {
-                results.extend(self.test_group(&Group { members: &group.members - &Case::from([refused]), pairs }));
+                results.extend(self.test_group(&Group {
+                    members: &group.members - &Case::from([refused]),
+                    pairs,
+                }));
             }
             return results;
         }
         // A refusal says nothing about the other pairs, and a failure is easier to read for a pair.
-        let mut alone: Vec<_> = group.pairs.iter().map(|&(one, other)| self.test(&Case::from([one, other]))).collect();
+        let mut alone: Vec<_> =
+            group.pairs.iter().map(|&(one, other)| self.test(&Case::from([one, other]))).collect();
         if together.is_err() && alone.iter().all(Result::is_ok) {
             alone.push(together);
         }
@@ -165,16 +190,24 @@ impl Campaign {
         let groups = self.groups(size, wanted);
         let results: Vec<_> = groups.par_iter().flat_map(|group| self.test_group(group)).collect();
         let accepted = results.iter().filter(|result| **result == Ok(true)).count();
-        println!("{}: {} pairs in {} groups, {accepted} accepted", self.command.name(), results.len(), groups.len());
+        println!(
+            "{}: {} pairs in {} groups, {accepted} accepted",
+            self.command.name(),
+            results.len(),
+            groups.len()
+        );
         let failures: Vec<&str> =
             results.iter().filter_map(|result| result.as_ref().err()).map(String::as_str).collect();
         assert!(failures.is_empty(), "{} cases fail\n\n{}", failures.len(), failures.join("\n"));
-        // Finding the unsupported ingredients takes more processes, and can only lower the number that is required.
+        // Finding the unsupported ingredients takes more processes, and can only lower the number
+        // that is required.
         if accepted * 2 >= results.len() {
             return;
         }
-        let unsupported: Case = self.accepted.iter().copied().filter(|&index| self.is_unsupported(index)).collect();
-        let is_supported = |(one, other): &&Pair| !unsupported.contains(one) && !unsupported.contains(other);
+        let unsupported: Case =
+            self.accepted.iter().copied().filter(|&index| self.is_unsupported(index)).collect();
+        let is_supported =
+            |(one, other): &&Pair| !unsupported.contains(one) && !unsupported.contains(other);
         let supported = groups.iter().flat_map(|group| &group.pairs).filter(is_supported).count();
         assert!(accepted * 2 >= supported, "the command refuses most pairs");
     }
@@ -203,26 +236,35 @@ const WHOLE: &str = "the whole";
 /// Returns the questions that a command has decided, with their answers.
 fn answers(execution: &Execution) -> BTreeMap<String, bool> {
     let json: Value = serde_json::from_str(&execution.output.stdout).unwrap_or_default();
-    // An open answer does not meet an expectation, so the exit code of `test` says "no". Its verdict is more exact.
-    let whole = match (execution.command, json["programs"][0]["verdict"].as_str(), execution.output.code) {
-        ("test", Some("confluent" | "holds"), _) => Some(true),
-        ("test", Some("diffluent" | "violated"), _) => Some(false),
-        ("test", _, _) => None,
-        (_, _, code) => code.filter(|code| matches!(code, 0 | 1)).map(|code| code == 0),
-    };
+    // An open answer does not meet an expectation, so the exit code of `test` says "no". Its
+    // verdict is more exact.
+    let whole =
+        match (execution.command, json["programs"][0]["verdict"].as_str(), execution.output.code) {
+            ("test", Some("confluent" | "holds"), _) => Some(true),
+            ("test", Some("diffluent" | "violated"), _) => Some(false),
+            ("test", _, _) => None,
+            (_, _, code) => code.filter(|code| matches!(code, 0 | 1)).map(|code| code == 0),
+        };
     let properties = json["invariants"].as_array().into_iter().flatten();
-    let properties = properties.map(|property| (property["name"].to_string(), property["holds"].as_bool()));
-    let all = properties.chain([(WHOLE.to_string(), whole), ("confluence".to_string(), json["confluent"].as_bool())]);
+    let properties =
+        properties.map(|property| (property["name"].to_string(), property["holds"].as_bool()));
+    let all = properties.chain([
+        (WHOLE.to_string(), whole),
+        ("confluence".to_string(), json["confluent"].as_bool()),
+    ]);
     all.filter_map(|(question, answer)| Some((question, answer?))).collect()
 }
 
-/// Returns the parts of an answer of `check` or `explore` that an ingredient with this role must change.
+/// Returns the parts of an answer of `check` or `explore` that an ingredient with this role must
+/// change.
 fn effect(execution: &Execution, role: Role) -> String {
     let Ok(Value::Object(mut json)) = serde_json::from_str(&execution.output.stdout) else {
         return execution.output.stdout.clone();
     };
     if role == Role::Meaning {
-        json.retain(|key, _| ["verdict", "scope", "nodes", "ultimate_models"].contains(&key.as_str()));
+        json.retain(|key, _| {
+            ["verdict", "scope", "nodes", "ultimate_models"].contains(&key.as_str())
+        });
     } else if let Some(Value::Object(statistics)) = json.get_mut("statistics") {
         statistics.retain(|key, _| key == "states" || key == "transitions");
     }
@@ -233,41 +275,66 @@ fn effect(execution: &Execution, role: Role) -> String {
 fn each_option_of_check_is_an_ingredient_or_exempt() {
     let check = Command::new("check");
     let listed: BTreeSet<&str> = check.options.keys().map(String::as_str).collect();
-    let known =
-        INGREDIENTS.iter().filter_map(|ingredient| ingredient.flag()).chain(EXEMPT.iter().map(|(flag, _)| *flag));
+    let known = INGREDIENTS
+        .iter()
+        .filter_map(|ingredient| ingredient.flag())
+        .chain(EXEMPT.iter().map(|(flag, _)| *flag));
     assert_eq!(listed, known.collect());
     let all: Case = (0..INGREDIENTS.len()).collect();
-    assert_eq!(&all - &check.accepted(), named(&["--format=dot"]), "`check` accepts all but the graph of `classify`");
+    assert_eq!(
+        &all - &check.accepted(),
+        named(&["--format=dot"]),
+        "`check` accepts all but the graph of `classify`"
+    );
 }
 
 #[cfg(feature = "z3")]
 #[test]
 fn each_ingredient_matters() {
     let campaigns = ["explore", "check", "classify"].map(|command| Campaign::new(command, &[]));
-    for (index, ingredient) in INGREDIENTS.iter().enumerate().filter(|(_, one)| one.role != Role::Invisible) {
-        let campaign = campaigns.iter().find(|campaign| campaign.accepted.contains(&index)).expect("a command");
+    for (index, ingredient) in
+        INGREDIENTS.iter().enumerate().filter(|(_, one)| one.role != Role::Invisible)
+    {
+        let campaign = campaigns
+            .iter()
+            .find(|campaign| campaign.accepted.contains(&index))
+            .expect("a command");
         let mut case = campaign.case(&Case::from([index]));
-        let run = |case: &Case| campaign.reference(case.clone()).unwrap_or_else(|error| panic!("{error}"));
+        let run = |case: &Case| {
+            campaign.reference(case.clone()).unwrap_or_else(|error| panic!("{error}"))
+        };
         let with = run(&case);
         assert_ne!(with.output.code, Some(2), "{}{}", with.description, with.output.stderr);
         case.remove(&index);
-        assert_ne!(effect(&with, ingredient.role), effect(&run(&case), ingredient.role), "{}", ingredient.name);
+        assert_ne!(
+            effect(&with, ingredient.role),
+            effect(&run(&case), ingredient.role),
+            "{}",
+            ingredient.name
+        );
     }
 }
 
-/// Tests `check` on a variant of the base program for which the answer is "yes". Only the pairs with the most
-/// important ingredients that must not change this answer are tested again.
+/// Tests `check` on a variant of the base program for which the answer is "yes". Only the pairs
+/// with the most important ingredients that must not change this answer are tested again.
 fn check_variant(common: &[&str]) {
     let important = named(&["maybe", "--max-states=4"]);
     let campaign = Campaign::new("check", common);
-    // A third ingredient could make the answer "no", so the pairs without a meaning of their own run alone.
+    // A third ingredient could make the answer "no", so the pairs without a meaning of their own
+    // run alone.
     let is_pure = |&(one, other): &Pair| {
-        [one, other].iter().all(|index| important.contains(index) || INGREDIENTS[*index].name.starts_with("--max-"))
+        [one, other].iter().all(|index| {
+            important.contains(index) || INGREDIENTS[*index].name.starts_with("--max-")
+        })
     };
     campaign.test_pairs(2, is_pure);
     // A partner that hides others needs a group of its own, so the sample leaves it out.
-    let is_wanted = |one: usize, partner: usize| important.contains(&one) && (is_full() || !INGREDIENTS[partner].hides);
-    campaign.test_pairs(8, |pair| !is_pure(pair) && (is_wanted(pair.0, pair.1) || is_wanted(pair.1, pair.0)));
+    let is_wanted = |one: usize, partner: usize| {
+        important.contains(&one) && (is_full() || !INGREDIENTS[partner].hides)
+    };
+    campaign.test_pairs(8, |pair| {
+        !is_pure(pair) && (is_wanted(pair.0, pair.1) || is_wanted(pair.1, pair.0))
+    });
 }
 
 #[test]
@@ -287,7 +354,11 @@ fn check_with_a_property_that_holds() {
 
 fn test_command(line: &'static str, size: usize) {
     let campaign = Campaign::new(line, &[]);
-    let skipped = if campaign.command.name() == "prove" && !is_full() { named(SLOW_IN_PROVE) } else { Case::new() };
+    let skipped = if campaign.command.name() == "prove" && !is_full() {
+        named(SLOW_IN_PROVE)
+    } else {
+        Case::new()
+    };
     campaign.test_pairs(size, |pair| !skipped.contains(&pair.0) && !skipped.contains(&pair.1));
 }
 
@@ -300,7 +371,8 @@ macro_rules! commands {
     };
 }
 
-// The number is the maximum size of a group. Commands that call Z3 are slow, so they get larger groups.
+// The number is the maximum size of a group. Commands that call Z3 are slow, so they get larger
+// groups.
 commands! {
     check_and_replay "check --witness=witness.json" 6
     explore "explore" 6

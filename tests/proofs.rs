@@ -1,4 +1,5 @@
-//! Checks the proofs for every network: no axiom contradicts a run, and no search refutes what is proved.
+//! Checks the proofs for every network: no axiom contradicts a run, and no search refutes what is
+//! proved.
 //!
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 #![cfg(feature = "z3")]
@@ -34,13 +35,24 @@ const RUN_WORK: u64 = 400_000;
 const PROOF_WORK: u64 = 300_000;
 
 /// Parts of the reasons that the rule of commuting updates gives.
-const REASONS: [&str; 6] =
-    ["is kept", "every replica gets", "come to rest", "in every run", "applied once", "`fifo` orders"];
+const REASONS: [&str; 6] = [
+    "is kept",
+    "every replica gets",
+    "come to rest",
+    "in every run",
+    "applied once",
+    "`fifo` orders",
+];
 
-/// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes wrong.
+/// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes
+/// wrong.
 const MISTAKES: [(&str, &str, &str); 8] = [
     ("(> (+ (size a) (size b)) (size u))", "(>= (+ (size a) (size b)) (size u))", programs::HALVES),
-    ("(=> (> (size a) (size b)) (exists", "(=> (>= (size a) (size b)) (exists", programs::ALL_COUNTED),
+    (
+        "(=> (> (size a) (size b)) (exists",
+        "(=> (>= (size a) (size b)) (exists",
+        programs::ALL_COUNTED,
+    ),
     ("(=> (in e a) (>= (size a) 1))", "(=> (in e a) (>= (size a) 2))", programs::ALL_COUNTED),
     (
         "(and (result k v t) (member k e t)) (is-as-good v e)",
@@ -72,24 +84,31 @@ fn task<'t>(Sample { program, analysis, properties, .. }: &'t Sample, theory: &'
 /// Returns whether a search refutes a goal.
 fn is_refuted(program: &Program, analysis: &Analysis, goal: Goal) -> bool {
     let properties = if let Goal::Property(index) = goal { vec![index] } else { Vec::new() };
-    let problem =
-        Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..Problem::new(program, analysis) };
+    let problem = Problem {
+        goals: Goals { outcome: goal == Goal::Outcome, properties },
+        ..Problem::new(program, analysis)
+    };
     let budget = Budget { max_transitions: 3_000, max_facts: 500, ..Budget::default() };
     decide(&problem, Plan::CHECK.searches_only(), &budget, &mut |_| ())
         .is_ok_and(|answer| answer.goal_status(goal) == GoalStatus::Fails)
 }
 
-/// Tries to prove the goals of a program, and searches instances for each proof, some with the faults that it covers. Returns
-/// the kinds of the proofs, or what is wrong.
+/// Tries to prove the goals of a program, and searches instances for each proof, some with the
+/// faults that it covers. Returns the kinds of the proofs, or what is wrong.
 fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static str>, String> {
     let limits = Limits { guesses: sample.guesses, ..limits };
     let (findings, generator) =
         (prove(task(sample, theory), limits, &Budget::default()), Generator::new(&sample.program));
-    let goals = findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
-    let has_theorem = sample.analysis.theorem.is_some() && sample.program.is_within(analysis::theorem::supports);
+    let goals =
+        findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
+    let has_theorem =
+        sample.analysis.theorem.is_some() && sample.program.is_within(analysis::theorem::supports);
     let by_theorem = Finding::Proved(Proof::default());
-    let outcome =
-        if has_theorem && sample.program.asks_for_outcome() { Some(&by_theorem) } else { findings.outcome.as_ref() };
+    let outcome = if has_theorem && sample.program.asks_for_outcome() {
+        Some(&by_theorem)
+    } else {
+        findings.outcome.as_ref()
+    };
     let mut kinds = Vec::new();
     let mut proved = Goals::default();
     for (goal, finding) in goals.chain(outcome.map(|finding| (Goal::Outcome, finding))) {
@@ -108,8 +127,14 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
             };
             let program = Program { faults, ..instance.program.clone() };
             let analysis = analyse(&instance.program);
-            if analysis.polarity != sample.analysis.polarity || analysis.theorem != sample.analysis.theorem {
-                return Err(format!("the analysis changes with {}\n{}", generator.text(&instance), sample.text));
+            if analysis.polarity != sample.analysis.polarity
+                || analysis.theorem != sample.analysis.theorem
+            {
+                return Err(format!(
+                    "the analysis changes with {}\n{}",
+                    generator.text(&instance),
+                    sample.text
+                ));
             }
             if is_refuted(&program, &analysis, goal) {
                 return Err(format!(
@@ -127,14 +152,24 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
         });
         kinds.extend((!proof.invariants.is_empty()).then_some("by an invariant"));
         kinds.extend((!proof.reasons.is_empty()).then_some("by commuting updates"));
-        kinds.extend(REASONS.into_iter().filter(|words| proof.reasons.iter().any(|reason| reason.contains(words))));
+        kinds.extend(
+            REASONS
+                .into_iter()
+                .filter(|words| proof.reasons.iter().any(|reason| reason.contains(words))),
+        );
         kinds.extend(proof.coverage.restarts.then_some("with restarts"));
     }
-    // No search ends on an endless counter, but the examination sees it grow. It must also accept each proof that is right.
+    // No search ends on an endless counter, but the examination sees it grow. It must also accept
+    // each proof that is right.
     if !kinds.is_empty() && theory == RUNS {
-        let task = Task { properties: &proved.properties, outcome: proved.outcome, ..task(sample, theory) };
+        let task = Task {
+            properties: &proved.properties,
+            outcome: proved.outcome,
+            ..task(sample, theory)
+        };
         let examined = audit::cross_examine(task, true, &Budget::default());
-        let audit = examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
+        let audit =
+            examined.map_err(|contradiction| format!("{contradiction}\n{}", sample.text))?;
         kinds.extend((audit.instances < 20).then_some("examined on fewer than 20 instances"));
         if !audit.unexamined.is_empty() {
             kinds.push("with a rule that the audit did not reach");
@@ -142,7 +177,12 @@ fn compare(sample: &Sample, theory: &str, limits: Limits) -> Result<Vec<&'static
         kinds.extend(sample.program.nodes.is_empty().then_some("without a network"));
         kinds.extend((!sample.analysis.counters.is_empty()).then_some("with an endless counter"));
         kinds.extend(
-            sample.program.relations.iter().any(|relation| relation.arity > 10).then_some("with a wide relation"),
+            sample
+                .program
+                .relations
+                .iter()
+                .any(|relation| relation.arity > 10)
+                .then_some("with a wide relation"),
         );
     }
     kinds.extend((!kinds.is_empty()).then_some("programs with a proof"));
@@ -168,13 +208,17 @@ fn no_axiom_contradicts_a_run() {
     let results: Vec<Result<(), ()>> = parallel_seeds(size).filter_map(check).collect();
     println!("{} runs", results.len());
     assert!(results.iter().all(Result::is_ok));
-    seeds::share("runs that were checked", results.len() as u64, seeds::count(size)).at_least(1, 10);
+    seeds::share("runs that were checked", results.len() as u64, seeds::count(size))
+        .at_least(1, 10);
 }
 
 #[test]
 fn no_search_refutes_what_is_proved() {
     let check = |seed| {
-        Some(compare(&sample(seed)?, RUNS, limits(PROOF_WORK)).map_err(|wrong| println!("seed {seed}: {wrong}")))
+        Some(
+            compare(&sample(seed)?, RUNS, limits(PROOF_WORK))
+                .map_err(|wrong| println!("seed {seed}: {wrong}")),
+        )
     };
     let (results, mut counts): (Vec<_>, _) =
         (parallel_seeds(seeds::size(60, 300)).filter_map(check).collect(), BTreeMap::new());
@@ -190,7 +234,8 @@ fn no_search_refutes_what_is_proved() {
         "with a wide relation",
     ];
     for kind in wanted {
-        seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64).at_least(1, 300);
+        seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64)
+            .at_least(1, 300);
     }
 }
 
@@ -201,8 +246,12 @@ fn no_search_refutes_what_is_proved_of_replicas() {
     let check = |seed| {
         let sample = replicas::sample(seed);
         let work = if sample.guesses { 8_000_000 } else { 1_000_000 };
-        compare(&sample, RUNS, Limits { work: work / 10, query: work / 10, without, ..limits(work) })
-            .map_err(|wrong| format!("seed {seed}: {wrong}"))
+        compare(
+            &sample,
+            RUNS,
+            Limits { work: work / 10, query: work / 10, without, ..limits(work) },
+        )
+        .map_err(|wrong| format!("seed {seed}: {wrong}"))
     };
     let results: Result<Vec<_>, String> = parallel_seeds(seeds::size(48, 400)).map(check).collect();
     let results = results.unwrap_or_else(|wrong| panic!("{wrong}"));
@@ -217,8 +266,10 @@ fn no_search_refutes_what_is_proved_of_replicas() {
 fn both_tests_detect_mistakes_in_the_axioms() {
     MISTAKES.par_iter().for_each(|&(right, wrong, text)| {
         assert_eq!(RUNS.matches(right).count(), 1, "{right}");
-        let (sample, theory) =
-            (Sample::read(text.to_string(), Default::default()).expect("a program"), RUNS.replace(right, wrong));
+        let (sample, theory) = (
+            Sample::read(text.to_string(), Default::default()).expect("a program"),
+            RUNS.replace(right, wrong),
+        );
         let contradicts = |theory: &str, seed: u64| {
             matches!(audit::check_run(task(&sample, theory), seed, 4 * RUN_WORK), Some(Err(_)))
         };

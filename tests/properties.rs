@@ -1,9 +1,9 @@
-//! Compares searches with brute force, on random programs. Also compares programs with variants that must have the same
-//! answer, and answers with and without reductions.
+//! Compares searches with brute force, on random programs. Also compares programs with variants
+//! that must have the same answer, and answers with and without reductions.
 //!
-//! Brute force ([`brute`]) follows the definition of runs in the semantics, and uses none of the searches or reductions.
-//! "Definition" in names and counts refers to it. The tests of [`campaign`] print how often each case occurred, and
-//! fail if the random programs test too little.
+//! Brute force ([`brute`]) follows the definition of runs in the semantics, and uses none of the
+//! searches or reductions. "Definition" in names and counts refers to it. The tests of [`campaign`]
+//! print how often each case occurred, and fail if the random programs test too little.
 
 pub mod alike;
 pub mod apart;
@@ -55,11 +55,11 @@ use std::collections::BTreeSet;
 use verify::knowledge::{Divergence, Status};
 use verify::{Evidence, Verdict, datalog_model};
 
-/// The maximum number of copies of a message that brute force counts. The first number is enough for most programs that
-/// do not resend messages. If it is not, the second one is tried.
+/// The maximum number of copies of a message that brute force counts. The first number is enough
+/// for most programs that do not resend messages. If it is not, the second one is tried.
 const COPIES: [u64; 2] = [3, 5];
-/// The maximum number of transitions for brute force. The second limit applies if copies were cut with the first
-/// number.
+/// The maximum number of transitions for brute force. The second limit applies if copies were cut
+/// with the first number.
 const TRANSITIONS: usize = 12_000;
 const TRANSITIONS_CUT: usize = 4_000;
 
@@ -91,8 +91,8 @@ fn within(program: &Program, claim: &str, these: &Facts, those: &Facts) -> Resul
     if missing.is_empty() { Ok(()) } else { Err(format!("{claim}, but not {}", missing.join(" "))) }
 }
 
-/// Explores the system with exact message counts, up to the limits. On ordered channels, a limit applies to the sets of
-/// a channel instead of copies.
+/// Explores the system with exact message counts, up to the limits. On ordered channels, a limit
+/// applies to the sets of a channel instead of copies.
 fn by_definition(program: &Program) -> Result<Explored, Refused> {
     let [few, many] = COPIES;
     let excess = Excess::StopReason;
@@ -135,7 +135,9 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
             tally.count("definition: too large");
             return Ok(());
         }
-        Err(Refused::Fault) => return Err("a local step has no outcome, and the library found none such".to_string()),
+        Err(Refused::Fault) => {
+            return Err("a local step has no outcome, and the library found none such".to_string());
+        }
     };
     if !under.exceeded {
         return compare_exactly(&program, &found, &under, tally);
@@ -151,26 +153,43 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     }
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
     // Channels are not saturated.
-    let over = if program.order == Order::Any { brute::explore(&program, saturate).ok() } else { None };
+    let over =
+        if program.order == Order::Any { brute::explore(&program, saturate).ok() } else { None };
     tally.count_if(over.is_some(), "definition: cut and saturated");
     let most: Option<Ultimate> = over.as_ref().map(|over| over.ultimate());
     let decided: Facts = certain.union(&contested).cloned().collect();
     let open: Facts = decided.union(&undecided).cloned().collect();
     within(&program, "facts that some run has ultimate are the library's", &least.possible, &open)?;
     tally.count_if(!least.contested().is_empty(), "definition: cut and diffluent");
-    within(&program, "facts contested within the cut are contested", &least.contested(), &contested)?;
+    within(
+        &program,
+        "facts contested within the cut are contested",
+        &least.contested(),
+        &contested,
+    )?;
     let lost: Facts = certain.intersection(&least.avoidable).cloned().collect();
     within(&program, "the library's certain facts cannot be lost", &lost, &Facts::new())?;
     if let Some(most) = most {
-        within(&program, "the library's facts are ultimate in some saturated run", &open, &most.possible)?;
-        within(&program, "the library's contested facts are contested when saturated", &contested, &most.contested())?;
+        within(
+            &program,
+            "the library's facts are ultimate in some saturated run",
+            &open,
+            &most.possible,
+        )?;
+        within(
+            &program,
+            "the library's contested facts are contested when saturated",
+            &contested,
+            &most.contested(),
+        )?;
         within(&program, "facts certain when saturated are certain", &most.certain(), &certain)?;
         tally.count_if(most == least, "definition: cut and saturated agree");
     }
     for index in 0..program.properties.len() {
         let violated = under.violated.contains(&index);
         let possible = over.as_ref().is_none_or(|over| over.violated.contains(&index));
-        if (violated && !matches!(claims(index), Status::Fails(_))) || (!possible && *claims(index) != Status::EXPLORED)
+        if (violated && !matches!(claims(index), Status::Fails(_)))
+            || (!possible && *claims(index) != Status::EXPLORED)
         {
             return Err(format!("assertion {index} is {:?}", claims(index)));
         }
@@ -178,8 +197,14 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     Ok(())
 }
 
-/// Compares what the library has found with a system that brute force has explored without exceeding a limit.
-fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+/// Compares what the library has found with a system that brute force has explored without
+/// exceeding a limit.
+fn compare_exactly(
+    program: &Program,
+    found: &Evidence,
+    under: &Explored,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let search = &found.statistics;
     let certain = set(found.certain.as_deref().unwrap_or_default());
     let (contested, undecided) = (set(&found.contested), set(&found.undecided));
@@ -211,7 +236,11 @@ fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally:
         tally.count("definition: exact, models compared");
         tally.count_if(models.len() > 2, "definition: exact, over two models");
         if found.models_complete && models != theirs {
-            return Err(format!("{} ultimate models, the library has {}", models.len(), theirs.len()));
+            return Err(format!(
+                "{} ultimate models, the library has {}",
+                models.len(),
+                theirs.len()
+            ));
         }
     }
     Ok(())
@@ -225,8 +254,8 @@ fn shown(program: &Program, facts: &Facts) -> Vec<String> {
     facts.iter().map(|f| program.show_fact(f.node, &f.fact)).collect()
 }
 
-/// Messages are sent once to a node that remembers which values arrived before which others. If F is the number of
-/// models, there are 2F + 1 states and 6F + 1 transitions.
+/// Messages are sent once to a node that remembers which values arrived before which others. If F
+/// is the number of models, there are 2F + 1 states and 6F + 1 transitions.
 #[test]
 fn the_definition_counts_orders() {
     for (names, models) in [(&["a"][..], 1), (&["a", "b"], 3), (&["a", "b", "c"], 13)] {
@@ -245,7 +274,8 @@ fn the_definition_counts_orders() {
     }
 }
 
-/// A message that is sent at every second step cannot arrive at every step. Saturated message counts do not show that.
+/// A message that is sent at every second step cannot arrive at every step. Saturated message
+/// counts do not show that.
 #[test]
 fn the_definition_pays_for_rates() {
     let text = "nodes s; up(#s); on(#S)@next :- up(#S), notin on(#S); f(#S)@async :- on(#S); o() :- f(); output o;";
@@ -262,7 +292,10 @@ fn the_definition_counts_copies() {
     let text = "nodes s; go(#s)@1; go(#s)@2; go(#s)@3; f(#S)@async :- go(#S); o() :- f(); came() :- f(); came()@next :- came();";
     let program = library::program(text).expect("valid");
     let exact = brute::explore(&program, limits(3, Excess::StopReason)).expect("small");
-    assert!(!exact.exceeded && brute::explore(&program, limits(2, Excess::StopReason)).expect("small").exceeded);
+    assert!(
+        !exact.exceeded
+            && brute::explore(&program, limits(2, Excess::StopReason)).expect("small").exceeded
+    );
     assert_eq!(shown(&program, &exact.ultimate().possible), ["came(#s)"]);
     assert_eq!(shown(&program, &exact.ultimate().certain()), ["came(#s)"]);
 }
@@ -293,10 +326,15 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 })?;
             }
             if found.contested.binary_search(fact).is_err() {
-                return Err(format!("{} is not contested", program.show_fact(fact.node, &fact.fact)));
+                return Err(format!(
+                    "{} is not contested",
+                    program.show_fact(fact.node, &fact.fact)
+                ));
             }
         }
-        None if !found.contested.is_empty() => return Err("contested facts and no witness".to_string()),
+        None if !found.contested.is_empty() => {
+            return Err("contested facts and no witness".to_string());
+        }
         None => {}
     }
     for (property, invariant) in program.properties.iter().zip(&found.properties) {
@@ -307,13 +345,21 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         }
     }
     let analysis = analysis::analyse(&program);
-    let plan =
-        verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested).searching(library::WHOLE);
-    let answer =
-        verify::decide(&verify::Problem::new(&program, &analysis).with_single_outcome(), plan, &budget, &mut |_| ());
+    let plan = verify::Plan::CHECK
+        .without_theorems()
+        .until(verify::plan::Until::AllContested)
+        .searching(library::WHOLE);
+    let answer = verify::decide(
+        &verify::Problem::new(&program, &analysis).with_single_outcome(),
+        plan,
+        &budget,
+        &mut |_| (),
+    );
     let answer = answer.map_err(|failure| format!("a rule fails: {:?}", failure.error))?;
     let violated = found.properties.iter().any(|i| matches!(i, Status::Fails(_)));
-    let unknown = found.cut.is_some() || !found.undecided.is_empty() || found.properties.contains(&Status::Open);
+    let unknown = found.cut.is_some()
+        || !found.undecided.is_empty()
+        || found.properties.contains(&Status::Open);
     let expected = match (violated, found.contested.is_empty(), unknown) {
         (true, _, _) => Verdict::Violated,
         (false, false, _) => Verdict::Diffluent,
@@ -322,16 +368,23 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
     };
     tally.count(expected.name());
     // Single runs may decide what a search leaves open. They were replayed.
-    if expected == Verdict::Inconclusive && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
+    if expected == Verdict::Inconclusive
+        && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated)
+    {
         tally.count("shown by runs");
         return Ok(());
     }
     if answer.verdict != expected || answer.witness.is_some() != found.outcome.fails() {
         let complaint = format!("verdict {:?}, expected {expected:?}", answer.verdict);
         let verdicts = [answer.verdict, expected];
-        let is_contradiction = verdicts.contains(&Verdict::Confluent) && !verdicts.contains(&Verdict::Inconclusive);
+        let is_contradiction =
+            verdicts.contains(&Verdict::Confluent) && !verdicts.contains(&Verdict::Inconclusive);
         let is_cut = found.bound().is_some() || answer.known.bound().is_some();
-        return if is_cut && !is_contradiction { tally.skip_at_limit(complaint) } else { Err(complaint) };
+        return if is_cut && !is_contradiction {
+            tally.skip_at_limit(complaint)
+        } else {
+            Err(complaint)
+        };
     }
     Ok(())
 }
@@ -357,7 +410,8 @@ fn reductions_keep_every_answer() {
 
 #[test]
 fn reductions_keep_every_answer_of_programs_in_parts() {
-    let tally = campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
+    let tally =
+        campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
     tally.share("cut without reductions").at_most(1, 2);
 }
 
@@ -368,7 +422,11 @@ fn what_is_proved_holds_in_small_instances() {
         1 => overwriting::program(seed),
         _ => random(seed),
     };
-    let tally = campaign(seeds::size(50, 250), programs, instances::what_is_proved_holds_in_small_instances);
+    let tally = campaign(
+        seeds::size(50, 250),
+        programs,
+        instances::what_is_proved_holds_in_small_instances,
+    );
     tally.share("proved, and confluent in all small instances").at_least(1, 10);
     tally.share("not proved, with a small instance that is not confluent").at_least(1, 5);
 }
@@ -418,21 +476,21 @@ fn reductions_keep_every_answer_of_programs_with_values_alike() {
     tally.share("states renamed, with aggregates").at_least(1, 200);
 }
 
-/// With symmetry, the search finds a loop that adds copies only late, and reaches a limit. The search without symmetry
-/// must not reach it.
+/// With symmetry, the search finds a loop that adds copies only late, and reaches a limit. The
+/// search without symmetry must not reach it.
 #[test]
 fn what_is_pumped_among_nodes_alike_is_noticed() {
     reductions::reductions_change_nothing(&alike::program(5284), &mut campaign::Tally::default())
         .expect("no search is cut");
 }
 
-/// Shows that the comparison of reductions finds bugs. Each deliberate bug gives a wrong answer for one of 2,000
-/// programs.
+/// Shows that the comparison of reductions finds bugs. Each deliberate bug gives a wrong answer for
+/// one of 2,000 programs.
 #[test]
 fn a_planted_mistake_in_a_reduction_is_caught() {
     use reduction::Mutation;
-    // Each mutation has the seed of a program that reveals it. The other programs are tried only if this one no longer
-    // does.
+    // Each mutation has the seed of a program that reveals it. The other programs are tried only if
+    // this one no longer does.
     let plain = [(Mutation::EarlyLatches, 14), (Mutation::Steady, 67), (Mutation::Senders, 130)];
     type Made<'f> = (fn(u64) -> Model, &'f [(Mutation, u64)]);
     let made: [Made; 3] = [
@@ -452,9 +510,14 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
 
 #[test]
 fn what_temporal_polarity_accepts_is_confluent() {
-    let tally = campaign(seeds::size(1000, 2500), guarded::program, polarity::what_is_accepted_is_confluent);
+    let tally = campaign(
+        seeds::size(1000, 2500),
+        guarded::program,
+        polarity::what_is_accepted_is_confluent,
+    );
     tally.share("accepted").at_least(1, 4);
-    seeds::share("outside Dedalus+", tally.of("accepted, outside Dedalus+"), tally.of("accepted")).at_least(1, 2);
+    seeds::share("outside Dedalus+", tally.of("accepted, outside Dedalus+"), tally.of("accepted"))
+        .at_least(1, 2);
     tally.share("refused, and diffluent").at_least(1, 10);
     tally.share("accepted, undecided").at_most(1, 50);
 }
@@ -462,7 +525,8 @@ fn what_temporal_polarity_accepts_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_by_meaning_is_confluent() {
-    let tally = campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
+    let tally =
+        campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
     tally.share("commuting updates").at_least(1, 20);
     tally.share("not proved, and diffluent").at_least(1, 7);
 }
@@ -481,17 +545,19 @@ fn what_temporal_polarity_accepts_of_other_programs_is_confluent() {
     tally.share("accepted, outside Dedalus+").at_least(1, 20);
 }
 
-/// Shows that the comparison finds bugs in the type system. Each deliberate bug accepts a diffluent program. The
-/// mutation about counters needs an infinite system, and has its own test.
+/// Shows that the comparison finds bugs in the type system. Each deliberate bug accepts a diffluent
+/// program. The mutation about counters needs an infinite system, and has its own test.
 #[test]
 fn a_planted_mistake_in_the_type_system_is_caught() {
-    let elsewhere = [Mutation::Counters, Mutation::Late, Mutation::Exactness, Mutation::Distribution];
+    let elsewhere =
+        [Mutation::Counters, Mutation::Late, Mutation::Exactness, Mutation::Distribution];
     let finite = Mutation::ALL.into_iter().filter(|mutation| !elsewhere.contains(mutation));
     // These programs reveal all mutations. The others are tried only if they no longer do.
     let known = [10, 21, 44, 56, 93, 395, 695, 797, 1321];
     for mutation in finite {
         let mut seeds = known.into_iter().chain(0..5000);
-        let caught = seeds.find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
+        let caught =
+            seeds.find(|&seed| polarity::is_caught(&guarded::program(seed).text(), mutation));
         println!("{mutation:?}: caught by the program of seed {caught:?}");
         assert!(caught.is_some(), "{mutation:?} is not caught");
     }
@@ -507,5 +573,8 @@ fn what_is_accepted_of_retry_loops_is_confluent() {
     tally.share("refused, and diffluent").at_least(1, 10);
     tally.share("refused as invalid").at_most(1, 10);
     let is_caught = |seed: &u64| polarity::is_caught(&retries::program(*seed), Mutation::Late);
-    assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "the comparison would not notice a mistake");
+    assert!(
+        (0..1000).into_par_iter().find_any(is_caught).is_some(),
+        "the comparison would not notice a mistake"
+    );
 }

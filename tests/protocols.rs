@@ -1,8 +1,9 @@
-//! Checks random programs that look like protocols: with terms, stale messages, heartbeats, quorums and symmetric nodes.
-//! Each goal must have the same answer with and without reductions, and so must the outcomes.
+//! Checks random programs that look like protocols: with terms, stale messages, heartbeats, quorums
+//! and symmetric nodes. Each goal must have the same answer with and without reductions, and so
+//! must the outcomes.
 //!
-//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one. With one program, the
-//! test prints it.
+//! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
+//! With one program, the test prints it.
 
 pub mod generate;
 mod questions;
@@ -41,7 +42,8 @@ struct Report {
 
 fn read(protocol: &Protocol) -> (Program, analysis::Analysis) {
     let input = Input::Text { name: "protocol.ded".to_string(), text: protocol.text.clone() };
-    let options = resolve::Options { faults: protocol.faults.clone(), ..resolve::Options::default() };
+    let options =
+        resolve::Options { faults: protocol.faults.clone(), ..resolve::Options::default() };
     let read = verify::read::read(&[input], &options);
     read.program.unwrap_or_else(|| panic!("{}\n{:?}", protocol.command(), read.diagnostics))
 }
@@ -54,8 +56,13 @@ pub fn protocol(seed: u64) -> Protocol {
 }
 
 /// Decides a problem by the search alone, so that no random run can find what a reduction loses.
-fn search(problem: &Problem<'_>, options: Options, max_transitions: usize) -> Result<Answer, String> {
-    let plan = if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
+fn search(
+    problem: &Problem<'_>,
+    options: Options,
+    max_transitions: usize,
+) -> Result<Answer, String> {
+    let plan =
+        if problem.goals.outcome { Plan::EXPLORE } else { Plan::CHECK.until(Until::AllDecided) };
     let plan = plan.searching(options).searches_only();
     let budget = Budget { max_transitions, ..Budget::default() };
     match catch_unwind(AssertUnwindSafe(|| decide(problem, plan, &budget, &mut |_| ()))) {
@@ -65,19 +72,30 @@ fn search(problem: &Problem<'_>, options: Options, max_transitions: usize) -> Re
     }
 }
 
-/// Returns the goals and the reductions of the searches to compare. A single goal lets reductions leave out most.
-fn searches(problem: &Problem<'_>, seed: u64, mutation: Option<Mutation>) -> Vec<(Goals, Reductions)> {
+/// Returns the goals and the reductions of the searches to compare. A single goal lets reductions
+/// leave out most.
+fn searches(
+    problem: &Problem<'_>,
+    seed: u64,
+    mutation: Option<Mutation>,
+) -> Vec<(Goals, Reductions)> {
     let all = Reductions { mutation, ..Reductions::ALL };
     let mut searches = vec![(problem.goals.clone(), all)];
     for &index in &problem.goals.properties {
         let persistent = !(seed + index as u64).is_multiple_of(3);
-        searches.push((Goals { outcome: false, properties: vec![index] }, Reductions { persistent, ..all }));
+        searches.push((
+            Goals { outcome: false, properties: vec![index] },
+            Reductions { persistent, ..all },
+        ));
     }
-    searches.extend(problem.goals.outcome.then(|| (Goals { outcome: true, properties: Vec::new() }, all)));
+    searches.extend(
+        problem.goals.outcome.then(|| (Goals { outcome: true, properties: Vec::new() }, all)),
+    );
     searches
 }
 
-/// Compares an answer with that of the search without reductions. Returns whether it leaves a goal open that is decided.
+/// Compares an answer with that of the search without reductions. Returns whether it leaves a goal
+/// open that is decided.
 fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, String> {
     let mut is_open = false;
     for goal in reduced.goals.iter() {
@@ -85,7 +103,9 @@ fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, 
             (Some(right), Some(given)) if right != given => {
                 let name = match goal {
                     verify::Goal::Outcome => "confluence".to_string(),
-                    verify::Goal::Property(index) => program.show_property(&program.properties[index]),
+                    verify::Goal::Property(index) => {
+                        program.show_property(&program.properties[index])
+                    }
                 };
                 return Err(format!("the answer on `{name}` is {given}, but must be {right}"));
             }
@@ -94,10 +114,15 @@ fn compare(program: &Program, whole: &Answer, reduced: &Answer) -> Result<bool, 
     }
     let (right, given) = (&whole.known, &reduced.known);
     if reduced.goals.outcome && right.models_complete && given.models_complete {
-        let outcomes =
-            |known: &verify::Evidence| (known.models.clone(), known.certain.clone(), known.contested.clone());
+        let outcomes = |known: &verify::Evidence| {
+            (known.models.clone(), known.certain.clone(), known.contested.clone())
+        };
         if outcomes(right) != outcomes(given) {
-            return Err(format!("the outcomes are {:?}, but must be {:?}", outcomes(given), outcomes(right)));
+            return Err(format!(
+                "the outcomes are {:?}, but must be {:?}",
+                outcomes(given),
+                outcomes(right)
+            ));
         }
     }
     Ok(is_open)
@@ -117,9 +142,14 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
         (Inputs, "may"),
         (History, "history"),
     ];
-    let mut cases: Vec<&str> = features.into_iter().filter(|case| program.has(case.0)).map(|case| case.1).collect();
+    let mut cases: Vec<&str> =
+        features.into_iter().filter(|case| program.has(case.0)).map(|case| case.1).collect();
     for class in symmetry::classes(program, None) {
-        cases.push(if program.node_of(class[0]).is_some() { "symmetric nodes" } else { "symmetric values" });
+        cases.push(if program.node_of(class[0]).is_some() {
+            "symmetric nodes"
+        } else {
+            "symmetric values"
+        });
     }
     for goal in whole.goals.iter() {
         let names = match goal {
@@ -127,7 +157,9 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
             verify::Goal::Property(index) => match &program.properties[index] {
                 property if property.promise.is_some() => continue,
                 property if property.kind.is_eventual() => ["finally is violated", "finally holds"],
-                property if program.is_global(property) => ["global never is violated", "global never holds"],
+                property if program.is_global(property) => {
+                    ["global never is violated", "global never holds"]
+                }
                 _ => ["local never is violated", "local never holds"],
             },
         };
@@ -141,7 +173,11 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
     let (program, analysis) = read(protocol);
     let problem = Problem::new(&program, &analysis);
     let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
-    let whole = match search(&problem, Options { reductions: Reductions::NONE, ..Options::DEFAULT }, MAX_TRANSITIONS) {
+    let whole = match search(
+        &problem,
+        Options { reductions: Reductions::NONE, ..Options::DEFAULT },
+        MAX_TRANSITIONS,
+    ) {
         Ok(whole) => whole,
         Err(text) => return Report { failures: vec![complaint(text)], ..Report::default() },
     };
@@ -151,8 +187,10 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
     let mut report = Report { cases: cases(&program, &whole), ..Report::default() };
     for (goals, reductions) in searches(&problem, seed, mutation) {
         // With a head start, a small search has the attempts beside it that only large ones have.
-        let options = Options { reductions, head_start: (seed as usize % 2) << 18, ..Options::DEFAULT };
-        let asked = format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
+        let options =
+            Options { reductions, head_start: (seed as usize % 2) << 18, ..Options::DEFAULT };
+        let asked =
+            format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
         let reduced = search(&Problem { goals, ..problem.clone() }, options, 10 * MAX_TRANSITIONS);
         match reduced.and_then(|reduced| compare(&program, &whole, &reduced)) {
             Ok(false) => {}
@@ -172,13 +210,24 @@ fn reductions_keep_all_answers() {
     if count == 1 {
         println!("{}", protocol(seeds::first()).command());
     }
-    let print = |report: &Report| report.failures.iter().take(1).for_each(|text| println!("{text}"));
-    let reports: Vec<Report> =
-        seeds::range(count).into_par_iter().map(|seed| check(&protocol(seed), seed, None)).inspect(print).collect();
+    let print =
+        |report: &Report| report.failures.iter().take(1).for_each(|text| println!("{text}"));
+    let reports: Vec<Report> = seeds::range(count)
+        .into_par_iter()
+        .map(|seed| check(&protocol(seed), seed, None))
+        .inspect(print)
+        .collect();
     let mut counts = std::collections::BTreeMap::new();
-    reports.iter().flat_map(|report| &report.cases).for_each(|&case| *counts.entry(case).or_insert(0) += 1);
+    reports
+        .iter()
+        .flat_map(|report| &report.cases)
+        .for_each(|&case| *counts.entry(case).or_insert(0) += 1);
     counts.iter().for_each(|(case, count)| println!("{count:>7}  {case}"));
-    assert_eq!(reports.iter().filter(|report| !report.failures.is_empty()).count(), 0, "programs get wrong answers");
+    assert_eq!(
+        reports.iter().filter(|report| !report.failures.is_empty()).count(),
+        0,
+        "programs get wrong answers"
+    );
 
     let [large, open] = ["too large", "open"].map(|case| counts.remove(case).unwrap_or(0));
     seeds::share("too large", large, count).at_most(1, 3);
@@ -188,29 +237,46 @@ fn reductions_keep_all_answers() {
 }
 
 /// Returns the snapshots with all their renamings.
-fn with_images(program: &Program, mut open: Vec<Vec<BTreeSet<Fact>>>) -> BTreeSet<Vec<BTreeSet<Fact>>> {
+fn with_images(
+    program: &Program,
+    mut open: Vec<Vec<BTreeSet<Fact>>>,
+) -> BTreeSet<Vec<BTreeSet<Fact>>> {
     let (classes, mut all) = (symmetry::classes(program, None), BTreeSet::new());
     while let Some(snapshot) = open.pop() {
         let is_new = all.insert(snapshot.clone());
         for pair in classes.iter().flat_map(|class| class.windows(2)).filter(|_| is_new) {
-            let value = |&value: &Value| symmetry::renamed(value, &|value| exchange((pair[0], pair[1]), value));
-            let fact = |fact: &Fact| Fact { relation: fact.relation, values: fact.values.iter().map(value).collect() };
-            let nodes =
-                program.nodes.iter().filter_map(|node| program.node_of(value(node))).map(|node| node.0 as usize);
-            open.push(nodes.chain([program.nodes.len()]).map(|at| snapshot[at].iter().map(fact).collect()).collect());
+            let value = |&value: &Value| {
+                symmetry::renamed(value, &|value| exchange((pair[0], pair[1]), value))
+            };
+            let fact = |fact: &Fact| Fact {
+                relation: fact.relation,
+                values: fact.values.iter().map(value).collect(),
+            };
+            let nodes = program
+                .nodes
+                .iter()
+                .filter_map(|node| program.node_of(value(node)))
+                .map(|node| node.0 as usize);
+            open.push(
+                nodes
+                    .chain([program.nodes.len()])
+                    .map(|at| snapshot[at].iter().map(fact).collect())
+                    .collect(),
+            );
         }
     }
     all
 }
 
-/// The only property is never violated, so both searches are complete. Its rule adds, so it may fail as far as the search
-/// knows, and no snapshot stands for another one.
+/// The only property is never violated, so both searches are complete. Its rule adds, so it may
+/// fail as far as the search knows, and no snapshot stands for another one.
 #[test]
 fn the_search_on_tables_reaches_the_same_snapshots() {
     let count = seeds::count(seeds::size(40, 300));
     let compare = |seed: u64| {
         let mut protocol = protocol(seed);
-        protocol.text += "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
+        protocol.text +=
+            "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
         let (mut program, _) = read(&protocol);
         let unseen = program.relation_named("unseen");
         program.properties.retain(|property| Some(property.relation) == unseen);
@@ -219,7 +285,11 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         let mut whole = Asynchronous::new(&program, &budget, &Counting::default());
         // A search that stops at a pumped message has seen only some of the snapshots.
         let is_complete = search::explore::explore(&mut whole, &budget).stopped.is_none();
-        let mut tables = Driver::new(TableSearch::new(&program, &budget, Reductions::ALL), &(), &mut Storage::Memory);
+        let mut tables = Driver::new(
+            TableSearch::new(&program, &budget, Reductions::ALL),
+            &(),
+            &mut Storage::Memory,
+        );
         if finish(&mut tables, &mut Storage::Memory) != End::Complete {
             return 0;
         }
@@ -243,7 +313,8 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
     seeds::share("compared", compared, count).at_least(1, 5);
 }
 
-/// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an answer wrong or open.
+/// Returns whether the comparison passes with the true reductions, and a deliberate bug makes an
+/// answer wrong or open.
 fn detects(protocol: &Protocol, seed: u64, mutation: Mutation) -> bool {
     let fails = |mutation| {
         let report = check(protocol, seed, mutation);
@@ -252,7 +323,8 @@ fn detects(protocol: &Protocol, seed: u64, mutation: Mutation) -> bool {
     fails(Some(mutation)) && !fails(None)
 }
 
-/// Each bug has the first seed that detected it. If the generator or a search changes, a later seed may be needed.
+/// Each bug has the first seed that detected it. If the generator or a search changes, a later seed
+/// may be needed.
 #[test]
 fn random_protocols_detect_deliberate_bugs() {
     for (mutation, first) in [
@@ -269,16 +341,21 @@ fn random_protocols_detect_deliberate_bugs() {
         (Mutation::Overlooked(Difference::Facts), 63),
         (Mutation::Overlooked(Difference::Named), 14),
     ] {
-        assert!((first..first + 1000).any(|seed| detects(&protocol(seed), seed, mutation)), "{mutation:?}");
+        assert!(
+            (first..first + 1000).any(|seed| detects(&protocol(seed), seed, mutation)),
+            "{mutation:?}"
+        );
     }
 }
 
 /// Random protocols seldom have what these bugs need.
 #[test]
 fn small_programs_detect_further_deliberate_bugs() {
-    let together = "nodes a, b; serial a; start(#a)@1; x(#b)@async :- start(); y(#b)@async :- start();
+    let together =
+        "nodes a, b; serial a; start(#a)@1; x(#b)@async :- start(); y(#b)@async :- start();
         both()@next :- x(), y(); bad() :- both();";
-    let revived = "nodes a, b; serial; durable seen; start(#b)@1; flag()@next :- start(); keep flag, seen;
+    let revived =
+        "nodes a, b; serial; durable seen; start(#b)@1; flag()@next :- start(); keep flag, seen;
         hello(#a)@async :- start(); old(#b)@async :- hello(); new(#b)@async :- hello();
         seen()@next :- new(), flag(); bad() :- old(), seen(), notin flag();";
     let once = "nodes a, b; serial; timer tick; start(#a)@1; single(#b)@async :- start();

@@ -14,7 +14,8 @@ fn race(input: Input) -> Option<String> {
     let Model { sources, program, analysis } = model.expect("a valid program");
     let budget = Budget::default();
     let problem = Problem::new(&program, &analysis);
-    let answer = decide(&problem, Plan::CHECK.without_proofs(), &budget, &mut |_| ()).expect("no rule fails");
+    let answer = decide(&problem, Plan::CHECK.without_proofs(), &budget, &mut |_| ())
+        .expect("no rule fails");
     assert_eq!(answer.verdict, Verdict::Diffluent);
 
     let race = first_race(&program, &analysis, &answer, &budget)?;
@@ -28,9 +29,18 @@ fn race_in_corpus(name: &str) -> Option<String> {
 #[test]
 fn negations_aggregates_and_joins_have_races() {
     for (name, expected) in [
-        ("papers/marriage", "i_do(groom): at n1, i_do(#n1, groom) from n1 races with i_do(#n1, bride) from n1"),
-        ("papers/gc-freed", "live(X): at n1, refers(#n1, r, x) from m1 races with addr(#n1, x) from m1"),
-        ("cart/destructive", "remove(I): at s, remove(#s, pen) from c races with add(#s, pen) from c"),
+        (
+            "papers/marriage",
+            "i_do(groom): at n1, i_do(#n1, groom) from n1 races with i_do(#n1, bride) from n1",
+        ),
+        (
+            "papers/gc-freed",
+            "live(X): at n1, refers(#n1, r, x) from m1 races with addr(#n1, x) from m1",
+        ),
+        (
+            "cart/destructive",
+            "remove(I): at s, remove(#s, pen) from c races with add(#s, pen) from c",
+        ),
         ("papers/join-unguarded", "q(): at n1, q(#n1) from n1 races with r(#n1) from n1"),
         (
             "counting/exact",

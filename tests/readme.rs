@@ -1,7 +1,9 @@
-//! Runs each command in the `console` blocks of the README, and compares its output with the text below it.
+//! Runs each command in the `console` blocks of the README, and compares its output with the text
+//! below it.
 //!
-//! With `WATERSHED_BLESS=1`, the output is written into the README instead (docs/readme.sh). The commands run one after
-//! the other in an empty directory that contains only the project's `benchmarks`.
+//! With `WATERSHED_BLESS=1`, the output is written into the README instead (docs/readme.sh). The
+//! commands run one after the other in an empty directory that contains only the project's
+//! `benchmarks`.
 
 #![cfg(unix)]
 
@@ -18,11 +20,13 @@ fn readme_shows_what_its_commands_print() {
     let page = root.join("README.md");
     let written = fs::read_to_string(&page).expect("README.md");
     let directory = tempfile::tempdir().expect("a directory for the commands");
-    std::os::unix::fs::symlink(root.join("benchmarks"), directory.path().join("benchmarks")).expect("a link");
+    std::os::unix::fs::symlink(root.join("benchmarks"), directory.path().join("benchmarks"))
+        .expect("a link");
 
     let (printed, commands) = commands::run_all(&written, directory.path());
     assert!(commands >= 5, "README shows {commands} commands");
-    commands::compare(&page, &written, &printed).unwrap_or_else(|difference| panic!("{difference}"));
+    commands::compare(&page, &written, &printed)
+        .unwrap_or_else(|difference| panic!("{difference}"));
 }
 
 #[test]
@@ -33,14 +37,21 @@ fn programs_of_the_readme_have_no_warnings() {
     let programs: Vec<&str> = page.split([' ', '\n', '(', ')', '`']).filter(is_program).collect();
     assert!(!programs.is_empty());
     for program in programs {
-        let (output, exit) = commands::run(&format!("watershed check -q --deny warnings {program}"), 0, &root);
+        let (output, exit) =
+            commands::run(&format!("watershed check -q --deny warnings {program}"), 0, &root);
         assert!(exit < 2, "{program}: {output}");
     }
 }
 
 #[test]
 fn only_time_and_memory_are_passed_over() {
-    assert_eq!(timeless("7 states, 0.01 s, 1.2 MiB peak memory"), timeless("7 states, 12.5 s, 340.0 MiB peak memory"));
-    assert_ne!(timeless("7 states, 0.01 s, 1.2 MiB peak memory"), timeless("8 states, 0.01 s, 1.2 MiB peak memory"));
+    assert_eq!(
+        timeless("7 states, 0.01 s, 1.2 MiB peak memory"),
+        timeless("7 states, 12.5 s, 340.0 MiB peak memory")
+    );
+    assert_ne!(
+        timeless("7 states, 0.01 s, 1.2 MiB peak memory"),
+        timeless("8 states, 0.01 s, 1.2 MiB peak memory")
+    );
     assert_ne!(timeless("a"), timeless("b"));
 }

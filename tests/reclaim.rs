@@ -1,8 +1,9 @@
-//! Frees storage in the programs of `benchmarks/programs/reclamation`. Their `// reclaim:` lines say which logs lose
-//! entries, and why other relations keep their facts: `derived; frees log; keeps member: join`.
+//! Frees storage in the programs of `benchmarks/programs/reclamation`. Their `// reclaim:` lines
+//! say which logs lose entries, and why other relations keep their facts:
+//! `derived; frees log; keeps member: join`.
 //!
-//! With a line `// growth:`, the storage must not depend on the number of events. `$i` is the number of a round of events,
-//! and `$h` that of the round before.
+//! With a line `// growth:`, the storage must not depend on the number of events. `$i` is the
+//! number of a round of events, and `$h` that of the round before.
 
 mod facts;
 mod replaced;
@@ -32,9 +33,15 @@ fn reclaimed(text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer
     reclaimed_within(MAX_STATES, text, faults, mutation)
 }
 
-fn reclaimed_within(max_states: usize, text: &str, faults: [u32; 2], mutation: Option<Mutation>) -> Answer {
+fn reclaimed_within(
+    max_states: usize,
+    text: &str,
+    faults: [u32; 2],
+    mutation: Option<Mutation>,
+) -> Answer {
     let (read, trees) = read(text);
-    let (program, analysis) = read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
+    let (program, analysis) =
+        read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = Options { faults, instance: Default::default(), mutation };
     let budget = Budget { max_states, ..Budget::default() };
     attempt(&program, &analysis, &trees, options, &budget, &mut |_| ()).expect("no rule fails")
@@ -51,8 +58,10 @@ fn line<'a>(text: &'a str, word: &str) -> Option<&'a str> {
 
 #[test]
 fn the_expected_logs_lose_entries() {
-    let mut files: Vec<PathBuf> =
-        std::fs::read_dir(FOLDER).expect("a folder").map(|entry| entry.expect("an entry").path()).collect();
+    let mut files: Vec<PathBuf> = std::fs::read_dir(FOLDER)
+        .expect("a folder")
+        .map(|entry| entry.expect("an entry").path())
+        .collect();
     files.sort();
     assert!(files.len() >= 28);
     let mut open = Vec::new();
@@ -62,7 +71,8 @@ fn the_expected_logs_lose_entries() {
         // Comparing the outputs of this program takes more states than the others need.
         let max_states = if file.ends_with("broadcast.ded") { 10 * MAX_STATES } else { MAX_STATES };
         let answer = reclaimed_within(max_states, &text, [1, 1], None);
-        let expected = line(&text, "reclaim").unwrap_or_else(|| panic!("{name} has no line `// reclaim:`"));
+        let expected =
+            line(&text, "reclaim").unwrap_or_else(|| panic!("{name} has no line `// reclaim:`"));
         let mut parts = expected.split("; ");
         let verdict = parts.next().expect("a verdict");
         let is_open = answer.verdict().name() == "inconclusive";
@@ -74,16 +84,24 @@ fn the_expected_logs_lose_entries() {
         for part in parts {
             if let Some(logs) = part.strip_prefix("frees ") {
                 for log in logs.split(", ") {
-                    assert!(answer.written.plan.freed.contains_key(log), "{name}: {log} keeps its facts");
+                    assert!(
+                        answer.written.plan.freed.contains_key(log),
+                        "{name}: {log} keeps its facts"
+                    );
                 }
             }
             for kept in part.strip_prefix("keeps ").into_iter().flat_map(|kept| kept.split(", ")) {
                 let (relation, reason) = kept.split_once(": ").expect("a reason");
-                let found = answer.written.plan.kept.get(relation).map(|reason| reason.keyword().name());
+                let found =
+                    answer.written.plan.kept.get(relation).map(|reason| reason.keyword().name());
                 assert_eq!(found, Some(reason), "{name}: {relation}");
             }
         }
-        assert!(answer.difference().is_none(), "{name}: other outputs after\n{}", answer.written.text);
+        assert!(
+            answer.difference().is_none(),
+            "{name}: other outputs after\n{}",
+            answer.written.text
+        );
         let Some(checks) = &answer.checks else { continue };
         let is_compared = matches!(checks.outputs.comparison, Comparison::Same);
         assert!(
@@ -93,18 +111,30 @@ fn the_expected_logs_lose_entries() {
         if is_open {
             open.push(file.file_stem().expect("a name").display().to_string());
         }
-        let [Some(before), Some(after)] = &answer.storage else { panic!("{name}: the storage is not measured") };
+        let [Some(before), Some(after)] = &answer.storage else {
+            panic!("{name}: the storage is not measured")
+        };
         for log in answer.written.plan.freed.keys() {
-            let [before, after] = [before, after].map(|stored| stored.relations.get(log).copied().unwrap_or(0));
+            let [before, after] =
+                [before, after].map(|stored| stored.relations.get(log).copied().unwrap_or(0));
             assert!(after <= before, "{name}: {log} eventually has {after} facts, {before} before");
         }
         if let Some(events) = line(&text, "growth") {
             let [few, many] = [4, 12].map(|rounds| {
                 let stored = after_events(&answer.written.text, events, rounds);
-                let kept: usize = answer.written.plan.kept.keys().filter_map(|kept| stored.relations.get(kept)).sum();
+                let kept: usize = answer
+                    .written
+                    .plan
+                    .kept
+                    .keys()
+                    .filter_map(|kept| stored.relations.get(kept))
+                    .sum();
                 stored.end - kept.min(stored.end)
             });
-            assert!(many <= few, "{name}: {few} facts are stored after 4 rounds of events, and {many} after 12");
+            assert!(
+                many <= few,
+                "{name}: {few} facts are stored after 4 rounds of events, and {many} after 12"
+            );
         }
     }
     println!("not decided with faults: {open:?}");
@@ -113,14 +143,18 @@ fn the_expected_logs_lose_entries() {
 
 /// Measures the storage of a program with other events.
 fn after_events(text: &str, events: &str, rounds: u64) -> Stored {
-    let is_event = |line: &&str| line.contains(")@") && !line.contains(":-") && !line.starts_with("//");
+    let is_event =
+        |line: &&str| line.contains(")@") && !line.contains(":-") && !line.starts_with("//");
     let rules: Vec<&str> = text.lines().filter(|line| !is_event(line)).collect();
     let more: Vec<String> = (1..=rounds)
-        .map(|round| events.replace("$i", &round.to_string()).replace("$h", &(round - 1).to_string()))
+        .map(|round| {
+            events.replace("$i", &round.to_string()).replace("$h", &(round - 1).to_string())
+        })
         .collect();
     let (read, trees) = read(&format!("{}\n{}\n", rules.join("\n"), more.join("\n")));
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
-    stored(&program, &Relations::read(&program, &trees), &Budget::default()).expect("a run that repeats itself")
+    stored(&program, &Relations::read(&program, &trees), &Budget::default())
+        .expect("a run that repeats itself")
 }
 
 #[test]
@@ -141,7 +175,11 @@ fn the_checks_notice_each_missing_condition() {
         let text = program(name);
         assert!(reclaimed(&text, [0, 1], None).difference().is_none(), "{name}");
         let wrong = reclaimed(&text, [0, 1], Some(mutation));
-        assert!(wrong.difference().is_some(), "{mutation:?} is not noticed in {name}:\n{}", wrong.written.text);
+        assert!(
+            wrong.difference().is_some(),
+            "{mutation:?} is not noticed in {name}:\n{}",
+            wrong.written.text
+        );
     }
 }
 
@@ -162,7 +200,10 @@ fn the_measured_storage_shows_missing_conditions() {
         expired(P) :- expire(P); expired(P)@next :- expired(P);
         bill(I, G, P) :- ordered(I, G), priced(G, P), notin expired(P); bill(I, G, P)@next :- bill(I, G, P);";
     for (mutation, text) in [(Mutation::Returns, &relay), (Mutation::Returns, &forward)] {
-        assert!(end(text, Some(mutation)) > end(text, None), "{mutation:?} is not noticed in\n{text}");
+        assert!(
+            end(text, Some(mutation)) > end(text, None),
+            "{mutation:?} is not noticed in\n{text}"
+        );
     }
     let ordered = |mutation| {
         let answer = reclaimed(orders, [0, 0], mutation);

@@ -1,4 +1,5 @@
-//! Tests reductions on small programs, where eager messages and the size of the search can be computed by hand.
+//! Tests reductions on small programs, where eager messages and the size of the search can be
+//! computed by hand.
 
 use crate::unreduced::{Verified, compare};
 use dedalus::program::{Program, resolve};
@@ -10,7 +11,8 @@ use verify::instance::{Options, explore_instance};
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+    let (program, diagnostics) =
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }
 
@@ -23,7 +25,11 @@ fn explored_with(text: &str, options: Options) -> Evidence {
     let program = program(text);
     let found = explore_instance(&program, &Budget::default(), options, &mut |_| ());
     let unreduced = Options { reductions: Reductions::NONE, ..options };
-    let verified = compare(&program, &explore_instance(&program, &Budget::default(), unreduced, &mut |_| ()), &found);
+    let verified = compare(
+        &program,
+        &explore_instance(&program, &Budget::default(), unreduced, &mut |_| ()),
+        &found,
+    );
     assert_eq!(verified, Verified::Same, "{text}");
     found
 }
@@ -34,8 +40,10 @@ fn reduced(text: &str) -> Evidence {
 
 /// Searches with a mutation of the reductions.
 fn with_flaw(text: &str, mutation: Mutation) -> Evidence {
-    let options =
-        Options { reductions: Reductions { mutation: Some(mutation), ..Reductions::ALL }, ..Options::default() };
+    let options = Options {
+        reductions: Reductions { mutation: Some(mutation), ..Reductions::ALL },
+        ..Options::default()
+    };
     explore_instance(&program(text), &Budget::default(), options, &mut |_| ())
 }
 
@@ -56,13 +64,17 @@ const FIRST: &str = "output first; first(X)@next :- m(X), notin taken(); first(X
 /// A search must check its limits even if each level has only a few states.
 #[test]
 fn limits_are_checked_while_levels_are_narrow() {
-    let text = "nodes a, b;  output o;  start(#a)@2;  clock(#a, 0)@1;  clock(N + 1)@next :- clock(N);
+    let text =
+        "nodes a, b;  output o;  start(#a)@2;  clock(#a, 0)@1;  clock(N + 1)@next :- clock(N);
         hit(#b)@async :- start(#a);  o(#b) :- hit(#b);";
-    let input = dedalus::syntax::load::Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let (program, _) = verify::read::read(&[input], &Default::default()).program.expect("a program");
+    let input =
+        dedalus::syntax::load::Input::Text { name: "test.ded".to_string(), text: text.to_string() };
+    let (program, _) =
+        verify::read::read(&[input], &Default::default()).program.expect("a program");
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
-    let mut system = explorer::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
+    let mut system =
+        explorer::system::asynchronous::Asynchronous::new(&program, &budget, &counting);
     let mut search = search::explore::ReferenceSearch::new(&mut system, budget.clone(), None);
     while search.progress().expanded < 1_000 {
         assert!(search.step(&mut system));
@@ -78,7 +90,11 @@ fn forty_one_shot_messages_take_at_most_four_transitions_each() {
         let found = reduced(&one_shots(40, nodes, rules));
         assert!(found.cut.is_none() && found.contested.is_empty() && found.undecided.is_empty());
         assert_eq!(found.statistics.tables.unwrap_or_default().early, eager);
-        assert!(found.statistics.transitions <= 160, "{} transitions", found.statistics.transitions);
+        assert!(
+            found.statistics.transitions <= 160,
+            "{} transitions",
+            found.statistics.transitions
+        );
     }
 }
 
@@ -96,7 +112,10 @@ fn small_scatters_and_gathers_are_as_without_reductions() {
 #[test]
 fn what_a_latch_remembers_is_not_eager() {
     let latched = explored(&one_shots(2, false, FIRST));
-    assert_eq!((latched.statistics.tables.unwrap_or_default().early, latched.contested.len()), (0, 2));
+    assert_eq!(
+        (latched.statistics.tables.unwrap_or_default().early, latched.contested.len()),
+        (0, 2)
+    );
 }
 
 /// Two of three votes are enough. It does not matter which two these are, or how they are counted.
@@ -118,7 +137,8 @@ fn only_an_exact_count_depends_on_batches() {
     assert_eq!((exact.statistics.tables.unwrap_or_default().early, exact.contested.len()), (0, 1));
 }
 
-/// A message that changes the state for one step only must not be dropped. The run of a witness must show this change.
+/// A message that changes the state for one step only must not be dropped. The run of a witness
+/// must show this change.
 #[test]
 fn a_message_that_is_carried_for_one_step_is_delivered() {
     let text = "nodes x, y; output s; go(#y)@1; go2(#y)@2;
@@ -129,7 +149,12 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
     let program = program(text);
     let analysis = analysis::analyse(&program);
     let options = verify::Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
-    let answer = verify::decide(&verify::Problem::new(&program, &analysis), options, &Budget::default(), &mut |_| ());
+    let answer = verify::decide(
+        &verify::Problem::new(&program, &analysis),
+        options,
+        &Budget::default(),
+        &mut |_| (),
+    );
     assert!(answer.expect("no rule errs").witness.is_some());
 }
 
@@ -137,8 +162,9 @@ fn a_message_that_is_carried_for_one_step_is_delivered() {
 #[test]
 fn flooding_with_resends_is_small() {
     let nodes: Vec<String> = (0..10).map(|i| format!("n{i}")).collect();
-    let links: String =
-        (0..10).map(|i| format!("link(#n{i}, n{});\nlink(#n{i}, n{});\n", (i + 1) % 10, (i + 9) % 10)).collect();
+    let links: String = (0..10)
+        .map(|i| format!("link(#n{i}, n{});\nlink(#n{i}, n{});\n", (i + 1) % 10, (i + 9) % 10))
+        .collect();
     let text = format!(
         "output known; nodes {};\n{links}known(#n0, a); known(#n3, b); known(#n7, c);
         known(#M, X)@async :- known(#N, X), link(#N, M); known(X)@next :- known(X);",
@@ -150,8 +176,8 @@ fn flooding_with_resends_is_small() {
     assert!(found.statistics.transitions < 10_000, "{} transitions", found.statistics.transitions);
 }
 
-/// A message is silent only if it causes no other messages. Here, the reply to a reply must arrive one step after
-/// another message.
+/// A message is silent only if it causes no other messages. Here, the reply to a reply must arrive
+/// one step after another message.
 #[test]
 fn what_is_answered_is_not_silent() {
     let text = "output ok; nodes a, b, c, d; go(#a)@1; go(#c)@1;
@@ -162,8 +188,8 @@ fn what_is_answered_is_not_silent() {
     assert_eq!(found.contested.len(), 1);
 }
 
-/// Two messages that cause the same message are not eager. If they arrive in one step, they cause one copy. If they
-/// arrive in two steps, they cause two.
+/// Two messages that cause the same message are not eager. If they arrive in one step, they cause
+/// one copy. If they arrive in two steps, they cause two.
 #[test]
 fn causes_of_one_message_do_not_meet() {
     let text = |cause: &str| {
@@ -216,9 +242,9 @@ fn a_batch_that_sends_something_else_is_tried() {
     );
 }
 
-/// Two tokens move forever between two symmetric nodes, so each node has a token again and again. But a token that
-/// moves leads to a renaming of the state before it. So in a graph with one state for all renamings, a node could be
-/// without a token forever.
+/// Two tokens move forever between two symmetric nodes, so each node has a token again and again.
+/// But a token that moves leads to a renaming of the state before it. So in a graph with one state
+/// for all renamings, a node could be without a token forever.
 #[test]
 fn states_that_recur_are_not_renamed() {
     let text = "output quiet; peer(#a, b); peer(#b, a); start(#a)@1; start(#b)@1;
@@ -227,7 +253,8 @@ fn states_that_recur_are_not_renamed() {
     let options = Options { is_large: true, ..Options::default() };
     let found = explored_with(text, options);
     assert!(
-        found.contested.is_empty() && found.statistics.tables.is_some_and(|savings| savings.symmetric == 2),
+        found.contested.is_empty()
+            && found.statistics.tables.is_some_and(|savings| savings.symmetric == 2),
         "{found:?}"
     );
 }
@@ -250,7 +277,8 @@ fn observers_see_the_order_of_steps_of_different_nodes() {
     assert!(matches!(found.properties[0], verify::knowledge::Status::Fails(_)));
 }
 
-/// Returns a program with a race at each of n nodes: whether it waits for a step before its message arrives.
+/// Returns a program with a race at each of n nodes: whether it waits for a step before its message
+/// arrives.
 fn races(n: usize) -> String {
     let waits: String = (1..=n).map(|i| format!("waiting(#s{i});")).collect();
     one_shots(
@@ -267,12 +295,15 @@ fn races(n: usize) -> String {
 fn independent_races_have_all_combinations_of_outcomes() {
     for n in 1..=3 {
         let found = explored(&races(n));
-        assert_eq!((found.contested.len(), found.models_found, found.models_complete), (n, 1 << n, true));
+        assert_eq!(
+            (found.contested.len(), found.models_found, found.models_complete),
+            (n, 1 << n, true)
+        );
     }
 }
 
-/// Each of two nodes sends in its second step, and a message can arrive in its first. Either of these arrivals is
-/// possible, but not both: each node would have to be ahead of the other.
+/// Each of two nodes sends in its second step, and a message can arrive in its first. Either of
+/// these arrivals is possible, but not both: each node would have to be ahead of the other.
 #[test]
 fn two_nodes_cannot_both_be_ahead() {
     let text = "nodes a, b; output x, y; go(#a)@2; go(#b)@2; one(#a)@1; one(#b)@1;
@@ -284,12 +315,14 @@ fn two_nodes_cannot_both_be_ahead() {
 
 fn order_recording(n: usize) -> String {
     let all: String = (1..=n).map(|i| format!("all(#s, x{i});")).collect();
-    let rules = "seen(X) :- m(X); seen(X)@next :- seen(X); before(X, Y) :- seen(X), all(Y), notin seen(Y);
+    let rules =
+        "seen(X) :- m(X); seen(X)@next :- seen(X); before(X, Y) :- seen(X), all(Y), notin seen(Y);
         before(X, Y)@next :- before(X, Y); output before;";
     one_shots(n, false, &format!("{rules}{all}"))
 }
 
-/// Each pair of messages decides one fact. All pairs are symmetric, so most models are listed as renamings.
+/// Each pair of messages decides one fact. All pairs are symmetric, so most models are listed as
+/// renamings.
 #[test]
 fn pairs_of_messages_decide_their_order() {
     let found = explored(&order_recording(3));

@@ -33,7 +33,8 @@ fn diagnostics_are_sorted_by_file_place_and_code() {
     let mut sources = SourceMap::new();
     let a = sources.add("a", "aaaa\n");
     let b = sources.add("b", "bbbb\n");
-    let at = |code, file, start| Diagnostic::at(code, Span::new(file, start, start + 1), "expected", "");
+    let at =
+        |code, file, start| Diagnostic::at(code, Span::new(file, start, start + 1), "expected", "");
     let list = [
         at(codes::BAD_ESCAPE, b, 0),
         at(codes::BAD_ESCAPE, a, 2),
@@ -95,7 +96,11 @@ fn terminal_escapes_of_the_text_are_not_obeyed() {
 #[test]
 fn huge_lines_and_spans_are_given_in_short() {
     let text = drawn(&format!("p({} $);", "a, ".repeat(100_000)));
-    assert!(text.contains("dir/a.ded:1:300004") && text.len() < 1000, "{} {text:.2000}", text.len());
+    assert!(
+        text.contains("dir/a.ded:1:300004") && text.len() < 1000,
+        "{} {text:.2000}",
+        text.len()
+    );
     let mut sources = SourceMap::new();
     let a = sources.add("a", "p(a);\n".repeat(1000));
     let long = Diagnostic::at(codes::UNEXPECTED_TOKEN, Span::new(a, 0, 6000), "m", "all of it");

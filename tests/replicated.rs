@@ -1,5 +1,5 @@
-//! Tests replicated data types. Each one is proved confluent for all instances, or refused with a counterexample that
-//! replays. If it is proved, no random instance may be diffluent.
+//! Tests replicated data types. Each one is proved confluent for all instances, or refused with a
+//! counterexample that replays. If it is proved, no random instance may be diffluent.
 //!
 //! `WATERSHED_BLESS=1 cargo test replicated::` writes the table in `docs/replicated-types.md`.
 
@@ -40,7 +40,11 @@ const TYPES: [(&str, &str, bool); 24] = [
     ("max register that keeps nothing else", "crdt/max-register-in-place.ded", true),
     ("last-writer-wins register, unique stamps", "kvs/last-writer-wins-unique.ded", true),
     ("last-writer-wins register, ties to the last to come", "kvs/last-writer-wins-ties.ded", false),
-    ("last-writer-wins register that keeps nothing else", "kvs/last-writer-wins-in-place.ded", true),
+    (
+        "last-writer-wins register that keeps nothing else",
+        "kvs/last-writer-wins-in-place.ded",
+        true,
+    ),
     ("multi-value register", "crdt/multi-value-register.ded", true),
     ("grow-only counter, per-node maxima", "crdt/grow-only-counter.ded", true),
     ("PN counter, per-node maxima", "crdt/pn-counter.ded", true),
@@ -58,7 +62,11 @@ const TYPES: [(&str, &str, bool); 24] = [
 const WITH_LATTICES: [(&str, &str, &str); 9] = [
     ("max register", "crdt/max-register-in-place.ded", "lattices/max-register.ded"),
     ("min register", "crdt/min-register.ded", "lattices/min-register.ded"),
-    ("last-writer-wins register", "kvs/last-writer-wins-in-place.ded", "lattices/last-writer-wins.ded"),
+    (
+        "last-writer-wins register",
+        "kvs/last-writer-wins-in-place.ded",
+        "lattices/last-writer-wins.ded",
+    ),
     ("multi-value register", "crdt/multi-value-register.ded", "lattices/kvs-dominating-set.ded"),
     ("grow-only counter", "crdt/grow-only-counter.ded", "lattices/grow-only-counter.ded"),
     ("PN counter", "crdt/pn-counter.ded", "lattices/pn-counter.ded"),
@@ -71,11 +79,14 @@ const WITH_LATTICES: [(&str, &str, &str); 9] = [
 #[cfg(feature = "z3")]
 fn lines(file: &str) -> usize {
     let text = std::fs::read_to_string(corpus().join(file)).expect("a text");
-    let counts = |line: &&str| line.contains(":-") || line.starts_with("lattice") || line.starts_with("keep");
+    let counts = |line: &&str| {
+        line.contains(":-") || line.starts_with("lattice") || line.starts_with("keep")
+    };
     text.lines().filter(|line| !line.starts_with("//")).filter(counts).count()
 }
 
-/// Returns what `prove` answers for a file. Those in [`TYPES`] are not proved again, because the first table checks them.
+/// Returns what `prove` answers for a file. Those in [`TYPES`] are not proved again, because the
+/// first table checks them.
 #[cfg(feature = "z3")]
 fn answer_for(file: &str) -> &'static str {
     if let Some(&(_, _, proved)) = TYPES.iter().find(|one| one.1 == file) {
@@ -110,7 +121,10 @@ fn with_lattices() -> String {
     }
     let [plain, merging] = proved;
     assert!(merging > plain);
-    let _ = write!(page, "\nOf these types, {merging} are proved with a lattice, and {plain} without.\n");
+    let _ = write!(
+        page,
+        "\nOf these types, {merging} are proved with a lattice, and {plain} without.\n"
+    );
     page
 }
 
@@ -125,7 +139,8 @@ fn load(file: &str) -> (Program, Analysis) {
 
 fn outcome(program: &Program, analysis: &Analysis) -> Found {
     let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
-    let found = prove(&problem, &Budget::default(), instance::Options::default(), &mut |_| (), &mut |_| ());
+    let found =
+        prove(&problem, &Budget::default(), instance::Options::default(), &mut |_| (), &mut |_| ());
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 
@@ -158,12 +173,19 @@ fn the_table_says_what_prove_finds() {
             }
             None => {
                 assert!(!proved, "{name} is not proved");
-                let witness = found.own.witness.unwrap_or_else(|| panic!("{name} is refused without two runs"));
+                let witness = found
+                    .own
+                    .witness
+                    .unwrap_or_else(|| panic!("{name} is refused without two runs"));
                 for (schedule, holds) in witness.schedules.iter().zip([true, false]) {
-                    check_claim(&program, schedule, &witness.fact, holds, &Budget::default()).expect("it replays");
+                    check_claim(&program, schedule, &witness.fact, holds, &Budget::default())
+                        .expect("it replays");
                 }
                 let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-                ("refused".to_string(), format!("`{fact}` becomes permanently true in some runs only"))
+                (
+                    "refused".to_string(),
+                    format!("`{fact}` becomes permanently true in some runs only"),
+                )
             }
         };
         let class = analysis.classification.class.name();
@@ -189,8 +211,8 @@ fn the_marriage_is_refused() {
     assert!(outcome(&program, &analysis).own.witness.is_some());
 }
 
-/// Returns the program with random facts of EDB relations. Their values occur in the same column of the file. They are
-/// at any node, and events are at steps 1 to 3.
+/// Returns the program with random facts of EDB relations. Their values occur in the same column of
+/// the file. They are at any node, and events are at steps 1 to 3.
 fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
     let mut instance = program.clone();
     instance.facts.retain(|given| program.relation(given.fact.relation).kind == Kind::Idb);
@@ -199,11 +221,13 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
         if !relation.is_edb() || relation.builtin {
             continue;
         }
-        let given: Vec<&InitialFact> = program.facts.iter().filter(|given| given.fact.relation == id).collect();
+        let given: Vec<&InitialFact> =
+            program.facts.iter().filter(|given| given.fact.relation == id).collect();
         let Some(first) = given.first() else { continue };
         let columns: Vec<Vec<Value>> = (0..relation.arity)
             .map(|column| {
-                let mut pool: BTreeSet<Value> = given.iter().map(|given| given.fact.values[column]).collect();
+                let mut pool: BTreeSet<Value> =
+                    given.iter().map(|given| given.fact.values[column]).collect();
                 if pool.iter().any(|value| matches!(value, Value::Int(_))) {
                     pool.extend([Value::Int(0), Value::Int(2)]);
                 }
@@ -213,12 +237,18 @@ fn random_instance(program: &Program, rng: &mut ChaCha8Rng) -> Program {
         let most = if relation.kind == Kind::Event { 2 } else { 3 };
         for _ in 0..rng.random_range(0..=most) {
             let values = columns.iter().map(|pool| pool[rng.random_range(0..pool.len())]).collect();
-            let node = program.node_ids().nth(rng.random_range(0..program.nodes.len())).expect("a node");
+            let node =
+                program.node_ids().nth(rng.random_range(0..program.nodes.len())).expect("a node");
             let when = match relation.kind {
                 Kind::Event => When::Step(rng.random_range(1..=3)),
                 _ => When::Always,
             };
-            instance.facts.push(InitialFact { node, when, fact: Fact { relation: id, values }, span: first.span });
+            instance.facts.push(InitialFact {
+                node,
+                when,
+                fact: Fact { relation: id, values },
+                span: first.span,
+            });
         }
     }
     instance.facts.sort_unstable();
@@ -236,12 +266,17 @@ fn no_random_instance_of_what_is_proved_is_diffluent() {
         let mut ended = 0;
         for number in 0..instances {
             let instance = random_instance(&program, &mut rng);
-            let by_form = analyse(&program).theorem.is_none() || analyse(&instance).theorem.is_some();
+            let by_form =
+                analyse(&program).theorem.is_none() || analyse(&instance).theorem.is_some();
             assert!(by_form, "{name}: instance {number} is not proved");
-            let found = explore_instance(&instance, &budget, instance::Options::default(), &mut |_| ());
+            let found =
+                explore_instance(&instance, &budget, instance::Options::default(), &mut |_| ());
             assert_eq!(found.contested, [], "{name}: instance {number}");
             ended += u64::from(found.cut.is_none());
-            assert!(!matches!(found.cut, Some(StopReason::RuntimeError { .. })), "{name}: instance {number}");
+            assert!(
+                !matches!(found.cut, Some(StopReason::RuntimeError { .. })),
+                "{name}: instance {number}"
+            );
         }
         println!("{name}: {ended} of {instances} instances explored to the end");
         seeds::share(&format!("{name}: cut"), instances - ended, instances).at_most(1, 10);

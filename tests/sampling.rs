@@ -16,22 +16,31 @@ fn answer(text: &str, order: Order, budget: &Budget, until: Until) -> Option<Ans
     answer_by(Plan::CHECK.without_theorems(), text, order, budget, until)
 }
 
-fn answer_by(plan: Plan, text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
+fn answer_by(
+    plan: Plan,
+    text: &str,
+    order: Order,
+    budget: &Budget,
+    until: Until,
+) -> Option<Answer> {
     let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let read = read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
+    let read =
+        read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
     decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()
 }
 
 /// Returns the plan of `check` with nothing but its random runs.
 fn without_search() -> Plan {
-    let shares = Plan::CHECK.shares.iter().copied().filter(|(kind, _)| kind.method == Method::Testing);
+    let shares =
+        Plan::CHECK.shares.iter().copied().filter(|(kind, _)| kind.method == Method::Testing);
     Plan { shares: Vec::from_iter(shares).leak(), ..Plan::CHECK }
 }
 
 /// Returns the answer that random runs give without a search.
 pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> Answer {
-    decide(problem, without_search().until(Until::AllDecided), budget, &mut |_| ()).expect("no rule fails")
+    decide(problem, without_search().until(Until::AllDecided), budget, &mut |_| ())
+        .expect("no rule fails")
 }
 
 /// Returns a program with a register that keeps the last of n writes.
@@ -46,31 +55,47 @@ fn register(writes: usize) -> String {
 #[test]
 fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
     for (writes, order) in [(24, Order::Any), (60, Order::Any), (60, Order::Fifo)] {
-        let answer =
-            answer(&register(writes), order, &Budget::default(), Until::AllContested).expect("a program in order");
-        assert_eq!((answer.verdict, answer.basis), (Verdict::Diffluent, Basis::Runs), "{writes} writes, {order:?}");
+        let answer = answer(&register(writes), order, &Budget::default(), Until::AllContested)
+            .expect("a program in order");
+        assert_eq!(
+            (answer.verdict, answer.basis),
+            (Verdict::Diffluent, Basis::Runs),
+            "{writes} writes, {order:?}"
+        );
         assert_eq!(answer.known.cut, Some(StopReason::Bound(Bound::Transitions)));
         assert_eq!(answer.known.contested.len(), writes);
         assert!(answer.known.certain.is_none() && !answer.known.models_complete);
         let witness = answer.witness.expect("two runs");
-        assert!(witness.schedules.iter().all(|schedule| schedule.stem.len() + schedule.cycle.len() <= 6));
+        assert!(
+            witness
+                .schedules
+                .iter()
+                .all(|schedule| schedule.stem.len() + schedule.cycle.len() <= 6)
+        );
     }
 }
 
 #[test]
 fn a_search_ends_when_enough_is_known() {
-    let all = answer(&register(8), Order::Any, &Budget::default(), Until::Violated).expect("a program in order");
+    let all = answer(&register(8), Order::Any, &Budget::default(), Until::Violated)
+        .expect("a program in order");
     assert_eq!(all.known.cut, None, "no runs are taken of what is small");
-    let enough = answer(&register(16), Order::Any, &Budget::default(), Until::Violated).expect("a program in order");
+    let enough = answer(&register(16), Order::Any, &Budget::default(), Until::Violated)
+        .expect("a program in order");
     assert_eq!(enough.verdict, Verdict::Diffluent);
-    assert!(enough.known.statistics.transitions < 1 << 21, "{} transitions", enough.known.statistics.transitions);
+    assert!(
+        enough.known.statistics.transitions < 1 << 21,
+        "{} transitions",
+        enough.known.statistics.transitions
+    );
     assert_eq!(enough.known.contested.len(), 16);
 }
 
 #[test]
 fn a_violation_in_a_system_too_large_is_found() {
     let text = format!("{}\nnever lost; lost() :- value(7), set(3);", register(40));
-    let answer = answer(&text, Order::Any, &Budget::default(), Until::AllContested).expect("a program in order");
+    let answer = answer(&text, Order::Any, &Budget::default(), Until::AllContested)
+        .expect("a program in order");
     assert_eq!(answer.verdict, Verdict::Violated);
     assert!(matches!(answer.known.properties[..], [Status::Fails(_)]));
     assert_eq!(answer.violations.len(), 1);
@@ -91,7 +116,8 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
         text += &format!("link(#n{node}, n{});", node + 1);
         text.extend((1..=9).map(|number| format!("number(#n{node}, {number});")));
     }
-    let answer = answer(&text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
+    let answer =
+        answer(&text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
     assert_eq!((answer.verdict, answer.basis), (Verdict::Violated, Basis::Runs));
 }
 
@@ -100,13 +126,17 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
 fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
     let raft = include_str!("sampling/raft-two-changes.ded");
     for text in [raft, &raft.replace("output agreed;", "")] {
-        let answer = answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
+        let answer =
+            answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
         let transitions = answer.known.statistics.transitions;
         assert!(transitions < 1 << 20, "{transitions} transitions");
         let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
-        let (program, _) = read(&[input], &resolve::Options::default()).program.expect("a valid program");
-        let violates = |run: &_| check_violation(&program, run, &program.properties[0], &Budget::default()).is_ok();
+        let (program, _) =
+            read(&[input], &resolve::Options::default()).program.expect("a valid program");
+        let violates = |run: &_| {
+            check_violation(&program, run, &program.properties[0], &Budget::default()).is_ok()
+        };
         let run = &answer.violations[0].schedule;
         assert!(violates(run));
         for step in 0..run.stem.len() {
@@ -120,17 +150,24 @@ fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
 #[test]
 fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
     let count = seeds::count(120);
-    let whole = Budget { max_states: 20_000, max_transitions: 100_000, max_facts: 10_000, ..Budget::default() };
+    let whole = Budget {
+        max_states: 20_000,
+        max_transitions: 100_000,
+        max_facts: 10_000,
+        ..Budget::default()
+    };
     let (mut diffluent, mut shown) = (0, 0);
     for seed in seeds::range(count) {
         let fragment = if seed % 4 == 0 { Fragment::DedalusS } else { Fragment::Dedalus };
         let text = generator::program(seed, fragment).text();
         let order = if seed % 5 == 4 { Order::Fifo } else { Order::Any };
-        let Some(found) = answer(&text, order, &whole, Until::AllContested).filter(|answer| answer.known.cut.is_none())
+        let Some(found) = answer(&text, order, &whole, Until::AllContested)
+            .filter(|answer| answer.known.cut.is_none())
         else {
             continue;
         };
-        let cut = answer_by(without_search(), &text, order, &whole, Until::AllContested).expect("no rule errs");
+        let cut = answer_by(without_search(), &text, order, &whole, Until::AllContested)
+            .expect("no rule errs");
         let findings = &found.known;
         let is_open = |fact| findings.contested.contains(fact) || findings.undecided.contains(fact);
         assert!(cut.known.contested.iter().all(is_open), "{text}");

@@ -1,4 +1,5 @@
-//! Tests `watershed serve` over HTTP: who may ask, what a request can read, its limits, and damaged requests.
+//! Tests `watershed serve` over HTTP: who may ask, what a request can read, its limits, and damaged
+//! requests.
 //!
 //! `browser.rs` tests the page, and `serve/reach.rs` the search for steps that make a fact true.
 
@@ -30,7 +31,9 @@ impl Served {
     pub fn new(arguments: &[&str]) -> Served {
         let mut child = command(arguments).args(["--port", "0"]).spawn().expect("watershed runs");
         let mut line = String::new();
-        BufReader::new(child.stdout.take().expect("a pipe")).read_line(&mut line).expect("an address");
+        BufReader::new(child.stdout.take().expect("a pipe"))
+            .read_line(&mut line)
+            .expect("an address");
         Served { child, host: line.split('/').nth(2).unwrap_or_default().to_string() }
     }
 
@@ -65,7 +68,10 @@ impl Drop for Served {
 
 fn post(path: &str, body: impl ToString) -> String {
     let body = body.to_string();
-    format!("POST {path} HTTP/1.1\r\nHost: HOST\r\nOrigin: http://HOST\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+    format!(
+        "POST {path} HTTP/1.1\r\nHost: HOST\r\nOrigin: http://HOST\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 fn request(text: &str, walk: Value) -> Value {
@@ -95,7 +101,11 @@ fn only_the_own_page_may_ask() {
         ("\0", "", 400),
         ("GET /", &"x".repeat(100_000), 400),
     ] {
-        assert_eq!(served.send(&format!("{target} HTTP/1.1\r\n{headers}\r\n\r\n")).0, status, "{target} {headers}");
+        assert_eq!(
+            served.send(&format!("{target} HTTP/1.1\r\n{headers}\r\n\r\n")).0,
+            status,
+            "{target} {headers}"
+        );
     }
 }
 
@@ -122,7 +132,10 @@ fn requests_neither_read_nor_write_files() {
     std::fs::create_dir(path("lib")).expect("a directory");
     let texts = [
         ("main.ded", "include \"./lib/rules.ded\";"),
-        ("lib/rules.ded", "include \"../main.ded\"; include \"facts.ded\"; never bad; bad() :- p();"),
+        (
+            "lib/rules.ded",
+            "include \"../main.ded\"; include \"facts.ded\"; never bad; bad() :- p();",
+        ),
         ("facts.ded", "nodes a; p(#a);"),
         ("secret.ded", "password(#a, swordfish);"),
     ];
@@ -134,28 +147,40 @@ fn requests_neither_read_nor_write_files() {
 
     // The answer does not even say whether a file exists.
     for name in ["secret.ded", &path("secret.ded"), "missing.ded", "/dev/stdin"] {
-        let answer = served.ask(&json!({ "files": [[path("main.ded"), format!("include {name:?};")]], "options": {} }));
+        let answer = served.ask(
+            &json!({ "files": [[path("main.ded"), format!("include {name:?};")]], "options": {} }),
+        );
         assert_eq!(answer["diagnostics"][0]["code"], "E0612", "{answer}");
     }
-    for name in [path("secret.ded"), format!("--output-file={}", path("secret.ded")), "-".to_string()] {
+    for name in
+        [path("secret.ded"), format!("--output-file={}", path("secret.ded")), "-".to_string()]
+    {
         let answer = served.ask(&json!({ "files": [[name, "nodes a; p(#a);"]], "options": {} }));
-        assert!(answer["verdict"].is_object() && !answer.to_string().contains("swordfish"), "{answer}");
+        assert!(
+            answer["verdict"].is_object() && !answer.to_string().contains("swordfish"),
+            "{answer}"
+        );
     }
     for option in ["witness", "output-file", "checkpoint", "include"] {
-        let answer = served.ask(&json!({ "files": start["files"], "options": { option: path("secret.ded") } }));
+        let answer = served
+            .ask(&json!({ "files": start["files"], "options": { option: path("secret.ded") } }));
         assert_eq!(answer["diagnostics"][0]["code"], "E2002", "{answer}");
     }
     let valuation = format!("?v == 1; include {:?}", path("secret.ded"));
-    let answer = served.ask(&json!({ "files": [["a.ded", "p(#a, ?v);"]], "options": { "valuation": valuation } }));
+    let answer = served
+        .ask(&json!({ "files": [["a.ded", "p(#a, ?v);"]], "options": { "valuation": valuation } }));
     assert!(answer["verdict"].is_null() && !answer.to_string().contains("swordfish"), "{answer}");
-    texts.iter().for_each(|(name, text)| assert_eq!(std::fs::read_to_string(path(name)).expect("a file"), *text));
+    texts.iter().for_each(|(name, text)| {
+        assert_eq!(std::fs::read_to_string(path(name)).expect("a file"), *text)
+    });
 }
 
 #[test]
 fn limits_end_a_request_but_not_the_server() {
-    for (limits, word) in
-        [(["--timeout=1", "--max-memory=4G"], "time"), (["--timeout=600", "--max-memory=4M"], "memory")]
-    {
+    for (limits, word) in [
+        (["--timeout=1", "--max-memory=4G"], "time"),
+        (["--timeout=600", "--max-memory=4M"], "memory"),
+    ] {
         let served = Served::new(&limits);
         for walk in [Value::Null, json!({ "schedule": "", "action": { "reach": "bad" } })] {
             let (_, body) = served.send(&post("/ask", request(ENDLESS, walk)));
@@ -169,12 +194,16 @@ fn limits_end_a_request_but_not_the_server() {
 fn abandoned_requests_make_room() {
     let served = Served::new(&["--timeout=240"]);
     let started = std::time::Instant::now();
-    let endless = post("/ask", request(ENDLESS, json!({ "schedule": "", "action": { "reach": "bad" } })));
+    let endless =
+        post("/ask", request(ENDLESS, json!({ "schedule": "", "action": { "reach": "bad" } })));
     let abandoned = [(); 6].map(|()| served.connect(&endless));
     std::thread::sleep(std::time::Duration::from_millis(300));
     drop(abandoned);
     assert_eq!(served.ask(&request(ENDLESS, json!({ "schedule": "a" })))["view"]["steps"], 1);
-    assert!(started.elapsed().as_secs() < 200, "the request waited for the timeout of the abandoned ones");
+    assert!(
+        started.elapsed().as_secs() < 200,
+        "the request waited for the timeout of the abandoned ones"
+    );
 }
 
 #[test]
@@ -206,12 +235,15 @@ fn mistakes_have_codes() {
         assert!(served.send(&post("/ask", body)).1.contains("E2002"));
     }
     let port = served.host.split(':').nth(1).expect("a port");
-    for (arguments, code) in
-        [(["--port", port], "E2001"), (["--timeout", "soon"], "E06"), (["--", "missing.ded"], "E06")]
-    {
+    for (arguments, code) in [
+        (["--port", port], "E2001"),
+        (["--timeout", "soon"], "E06"),
+        (["--", "missing.ded"], "E06"),
+    ] {
         let output = command(&arguments).output().expect("watershed runs");
         assert!(
-            output.status.code() == Some(2) && String::from_utf8_lossy(&output.stderr).contains(code),
+            output.status.code() == Some(2)
+                && String::from_utf8_lossy(&output.stderr).contains(code),
             "{output:?}"
         );
     }

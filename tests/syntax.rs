@@ -1,4 +1,5 @@
-//! Tests the lexer, the parser and the printer: the trees of valid texts, and the diagnostics of invalid ones.
+//! Tests the lexer, the parser and the printer: the trees of valid texts, and the diagnostics of
+//! invalid ones.
 
 mod codes;
 mod mistakes;

@@ -1,4 +1,5 @@
-//! Checks the theories for proofs: each has a model, and the arguments that rely on a theory follow from it.
+//! Checks the theories for proofs: each has a model, and the arguments that rely on a theory follow
+//! from it.
 #![cfg(feature = "z3")]
 
 use prover::smt::script::{Answer, WORK, satisfiable};

@@ -1,21 +1,39 @@
-//! What the default answer says about real bugs. The tests look for phrases, because a change in the search can yield another run.
+//! What the default answer says about real bugs. The tests look for phrases, because a change in
+//! the search can yield another run.
 
 use crate::cli::invocation::{watershed, with_input};
 use crate::seeds;
 use rayon::prelude::*;
 
-/// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*` stands for any text within a line.
-/// Phrases are looked for among the reasons, unless they say what a guard `needs`.
+/// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*`
+/// stands for any text within a line. Phrases are looked for among the reasons, unless they say
+/// what a guard `needs`.
 const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("01-deleted-value-wins.ded", 45, &["keeps register*no rule for register reacts to del"]),
-    ("02-delete-without-tombstone.ded", 45, &["line 28: row(T, N, V)@next", "line 29: delete row()"]),
+    (
+        "02-delete-without-tombstone.ded",
+        45,
+        &["line 28: row(T, N, V)@next", "line 29: delete row()"],
+    ),
     ("03-cells-of-an-old-row.ded", 45, &["changes length on sync(", "but keeps cell["]),
-    ("04-two-deletes.ded", 70, &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("]),
+    (
+        "04-two-deletes.ded",
+        70,
+        &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("],
+    ),
     ("05-reset-then-old-key-paced.ded", 80, &["a sets entry[k1]*on answer(b", "line 48: takes("]),
     ("06-stale-transfer-paced.ded", 70, &["c sets shown = 1", "line 45: admits(D)"]),
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
-    ("08-watermark-after-restart.ded --restarts 1 --faulty reader", 95, &["not durable: mark", "line 32: result("]),
-    ("09-stale-informer.ded", 45, &["sends no put*having cached", "line 46: writes(", "on list_event(*too late"]),
+    (
+        "08-watermark-after-restart.ded --restarts 1 --faulty reader",
+        95,
+        &["not durable: mark", "line 32: result("],
+    ),
+    (
+        "09-stale-informer.ded",
+        45,
+        &["sends no put*having cached", "line 46: writes(", "on list_event(*too late"],
+    ),
     ("10-tree-moves.ded", 45, &["line 27 needs notin above(X, Y)", "line 27: edge("]),
     (
         "11-stuck-leaving.ded --restarts 2",
@@ -27,16 +45,37 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         45,
         &["line 41 needs S >= T, but has S = 1, T = 2", "sends update(2) to replica, *it is lost"],
     ),
-    ("13-heartbeats-block-election-one-candidate.ded", 45, &["line 39 needs notin leased(_)", "line 24: heartbeat("]),
-    ("14-restart-while-asleep.ded --restarts 1 --faulty follower", 45, &["line 37: read_index(", "not durable: known"]),
+    (
+        "13-heartbeats-block-election-one-candidate.ded",
+        45,
+        &["line 39 needs notin leased(_)", "line 24: heartbeat("],
+    ),
+    (
+        "14-restart-while-asleep.ded --restarts 1 --faulty follower",
+        45,
+        &["line 37: read_index(", "not durable: known"],
+    ),
     ("protocols/raft-mutant-any-log.ded", 45, &["sends answer(*2, yes)", "line 52: grants(C)"]),
     ("protocols/incarnation.ded", 50, &["line 18 needs S != dead", "line 18: news("]),
-    ("protocols/lease-transfer.ded --restarts 1 --faulty n1", 45, &["line 28: serves(", "not durable: transferring"]),
+    (
+        "protocols/lease-transfer.ded --restarts 1 --faulty n1",
+        45,
+        &["line 28: serves(", "not durable: transferring"],
+    ),
     ("protocols/producer.ded --omissions 1", 45, &["line 22: append("]),
-    ("protocols/sync-dropped.ded --omissions 1", 45, &["line 27: outgoing(", "sends sync(*and it is lost"]),
-    ("protocols/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3", 45, &["not durable: voted"]),
+    (
+        "protocols/sync-dropped.ded --omissions 1",
+        45,
+        &["line 27: outgoing(", "sends sync(*and it is lost"],
+    ),
+    (
+        "protocols/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3",
+        45,
+        &["not durable: voted"],
+    ),
     ("protocols/read-index.ded", 45, &["sends result(r2*line 36"]),
-    // The reasons should also cite the vote for ballot 1 after the one for ballot 2, which is only among the steps.
+    // The reasons should also cite the vote for ballot 1 after the one for ballot 2, which is only
+    // among the steps.
     ("protocols/paxos-mutant-vote-without-promise.ded", 45, &["line 41: votes("]),
     // They quote the faulty reply, but cite the one of a node that has no open write.
     ("protocols/hint-resurrects.ded", 50, &["line 33: flush_ok("]),
@@ -55,41 +94,58 @@ fn trace_of(answer: &str) -> &str {
 }
 
 fn has_phrase(text: &str, phrase: &str) -> bool {
-    text.lines().any(|line| phrase.split('*').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some())
+    text.lines().any(|line| {
+        phrase.split('*').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some()
+    })
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_')
 }
 
-/// Checks what holds for every trace: nothing is cut or generated, and the printed commands replay it with the same faults.
+/// Checks what holds for every trace: nothing is cut or generated, and the printed commands replay
+/// it with the same faults.
 fn check_form(answer: &str, program: &str) {
     let trace = trace_of(answer);
-    assert!(!trace.contains('…') && trace.lines().skip(1).all(|line| line.chars().count() <= 120), "{answer}");
-    let generated =
-        words(trace).find(|word| word.len() > 1 && word.contains('_') && !words(program).any(|own| own == *word));
+    assert!(
+        !trace.contains('…') && trace.lines().skip(1).all(|line| line.chars().count() <= 120),
+        "{answer}"
+    );
+    let generated = words(trace).find(|word| {
+        word.len() > 1 && word.contains('_') && !words(program).any(|own| own == *word)
+    });
     assert_eq!(generated, None, "{program}\n{answer}");
     assert!(!has_phrase(trace, "view 1") && !trace.contains("input may "), "{answer}");
     let headline = trace.lines().next().expect("a headline");
     if let Some(count) = headline.strip_suffix(" steps").and_then(|text| text.rsplit(' ').next()) {
         let steps = trace.split("\nWhy ").next().expect("steps");
-        let labels = steps.lines().filter_map(|line| line.get(2..6)?.split_whitespace().next()?.parse::<usize>().ok());
+        let labels = steps
+            .lines()
+            .filter_map(|line| line.get(2..6)?.split_whitespace().next()?.parse::<usize>().ok());
         assert_eq!(labels.max(), count.parse().ok(), "{answer}");
     }
-    for (_, command) in
-        answer.lines().filter(|line| line.starts_with("Replay")).filter_map(|line| line.split_once(": watershed "))
+    for (_, command) in answer
+        .lines()
+        .filter(|line| line.starts_with("Replay"))
+        .filter_map(|line| line.split_once(": watershed "))
     {
         if command.ends_with("witness.json") {
             continue;
         }
         let pieces = command.split('\'').enumerate();
-        let arguments: Vec<&str> = pieces
-            .flat_map(|(at, piece)| if at % 2 == 1 { vec![piece] } else { piece.split_whitespace().collect() })
-            .collect();
+        let arguments: Vec<&str> =
+            pieces
+                .flat_map(|(at, piece)| {
+                    if at % 2 == 1 { vec![piece] } else { piece.split_whitespace().collect() }
+                })
+                .collect();
         let replayed = with_input(&[&arguments[..], &["-v"]].concat(), program);
         assert!(replayed.stdout.starts_with("reproduced"), "{command}\n{replayed:#?}");
         for fault in ["RESTARTS", "CRASHES", "(lost)", "(duplicated)"] {
-            assert!(replayed.stdout.matches(fault).count() <= trace.matches(fault).count(), "{fault}\n{answer}");
+            assert!(
+                replayed.stdout.matches(fault).count() <= trace.matches(fault).count(),
+                "{fault}\n{answer}"
+            );
         }
     }
 }
@@ -97,7 +153,8 @@ fn check_form(answer: &str, program: &str) {
 #[test]
 fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
-        let folder = if arguments.starts_with(char::is_numeric) { "tests/cases/bugs" } else { "benchmarks" };
+        let folder =
+            if arguments.starts_with(char::is_numeric) { "tests/cases/bugs" } else { "benchmarks" };
         let command = format!("check {folder}/{arguments}");
         let arguments: Vec<&str> = command.split(' ').collect();
         let answer = watershed(&arguments).stdout;
@@ -107,7 +164,10 @@ fn real_bugs_are_named_within_six_reasons() {
         let (steps, reasons) = trace.split_once("\nWhy ").unwrap_or_else(|| panic!("{answer}"));
         let steps = steps.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            reasons.lines().filter(|line| line.trim_start().starts_with(|c: char| c.is_numeric() || c == '-')).count()
+            reasons
+                .lines()
+                .filter(|line| line.trim_start().starts_with(|c: char| c.is_numeric() || c == '-'))
+                .count()
                 <= 6,
             "{answer}"
         );
@@ -124,15 +184,24 @@ fn real_bugs_are_named_within_six_reasons() {
 fn the_faulty_rule_of_a_liveness_mutant_is_named() {
     let mutants: Vec<&str> = include_str!("traces/mutants.txt").lines().skip(1).collect();
     mutants.par_iter().for_each(|mutant| {
-        let [model, options, right, wrong, phrase] = Vec::from_iter(mutant.split('|'))[..] else { panic!("{mutant}") };
-        let model = std::fs::read_to_string(format!("tests/traces/models/{model}.ded")).expect("a model");
+        let [model, options, right, wrong, phrase] = Vec::from_iter(mutant.split('|'))[..] else {
+            panic!("{mutant}")
+        };
+        let model =
+            std::fs::read_to_string(format!("tests/traces/models/{model}.ded")).expect("a model");
         let (before, after) = model.split_once(right).expect("the text to replace");
-        let arguments = Vec::from_iter(["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()));
+        let arguments = Vec::from_iter(
+            ["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()),
+        );
         let answer = with_input(&arguments, &format!("{before}{wrong}{after}")).stdout;
 
-        let (_, reasons) = trace_of(&answer).split_once("\nWhy ").unwrap_or_else(|| panic!("{mutant}\n{answer}"));
+        let (_, reasons) =
+            trace_of(&answer).split_once("\nWhy ").unwrap_or_else(|| panic!("{mutant}\n{answer}"));
         let quote = format!("line {}: ", before.matches('\n').count() + 1);
-        assert!(has_phrase(reasons, if phrase.is_empty() { &quote } else { phrase }), "{mutant}\n{answer}");
+        assert!(
+            has_phrase(reasons, if phrase.is_empty() { &quote } else { phrase }),
+            "{mutant}\n{answer}"
+        );
     });
 }
 
@@ -142,12 +211,19 @@ fn liveness_reasons_leave_out_what_misleads() {
         ("slot-not-freed.ded", "line 18: slots(", "reaches its limit"),
         ("slot-not-freed.ded", "line 9 needs F > 0", "but not status["),
         ("commit-poll-not-resumed.ded --restarts 1", "line 12: poll(", "sends no tell"),
-        ("commit-abort-needs-all.ded", "in the end, coord derives no decision(abort)", "at a point in the loop"),
+        (
+            "commit-abort-needs-all.ded",
+            "in the end, coord derives no decision(abort)",
+            "at a point in the loop",
+        ),
         ("transfer-never-advances.ded", "only rewrites expect = 0", "needs expect = 1"),
     ] {
         let command = format!("check tests/traces/{arguments}");
         let answer = watershed(&Vec::from_iter(command.split(' '))).stdout;
-        assert!(answer.contains(wanted) && !answer.contains(misleading), "{wanted}\n{misleading}\n{answer}");
+        assert!(
+            answer.contains(wanted) && !answer.contains(misleading),
+            "{wanted}\n{misleading}\n{answer}"
+        );
     }
 }
 
@@ -166,20 +242,24 @@ fn a_timer_that_a_restart_erases_is_traced_to_its_rule() {
 
 #[test]
 fn a_test_for_a_free_slot_is_not_the_limit_of_a_counter() {
-    let program = include_str!("traces/slot-not-freed.ded").replace("report(W, _, ok)", "report(W, _, _)");
+    let program =
+        include_str!("traces/slot-not-freed.ded").replace("report(W, _, ok)", "report(W, _, _)");
     let output = with_input(&["check", "-"], &program);
     assert!(output.stdout.starts_with("holds") && !output.stderr.contains("W2130"), "{output:#?}");
 }
 
 #[test]
 fn a_false_goal_cites_its_closest_rule_and_the_steps_show_timers() {
-    let program = "nodes a, b; serial; start(#a)@1; timer retry; keep tried; keep got; finally done;
+    let program =
+        "nodes a, b; serial; start(#a)@1; timer retry; keep tried; keep got; finally done;
         done() :- tried(#a), got(#b, 2);
         done() :- got(#b, 3);
         retry()@async :- start(); retry()@async :- retry(), notin tried(); tried()@next :- retry();
         put(#b, 1)@async :- retry(); got(X)@next :- put(X);";
     let answer = with_input(&["check", "-"], program).stdout;
-    for phrase in ["line 2: done()", "done is false*a has tried; b has no got(2)", "starts*sets timer retry"] {
+    for phrase in
+        ["line 2: done()", "done is false*a has tried; b has no got(2)", "starts*sets timer retry"]
+    {
         assert!(has_phrase(&answer, phrase), "{phrase}\n{answer}");
     }
     assert_eq!(answer.matches("sets retry again").count(), 1, "{answer}");
@@ -206,7 +286,8 @@ fn only_a_long_run_is_folded_and_it_keeps_a_delete_without_effect() {
 fn the_diagram_has_an_arrow_for_each_hop_and_a_cross_for_a_lost_message() {
     let program = "nodes a, b, c, d; go(#a)@1; keep got; finally got; one(#b)@async :- go(); two(#c)@async :- one();
         three(#d)@async :- two(); got() :- three();";
-    let picture = with_input(&["check", "-", "--omissions=1", "--faulty=c", "--format=svg"], program).stdout;
+    let picture =
+        with_input(&["check", "-", "--omissions=1", "--faulty=c", "--format=svg"], program).stdout;
     assert_eq!(picture.matches(" end\"").count(), 2, "{picture}");
     assert_eq!(picture.matches("class=\"lost\"").count(), 1, "{picture}");
 }
@@ -238,21 +319,27 @@ fn traces_of_random_programs_are_well_formed() {
 #[test]
 fn the_second_run_moves_one_delivery() {
     let answer = watershed(&["check", "tests/cases/bugs/09-stale-informer.ded"]).stdout;
-    let race = answer.lines().find(|line| line.contains("The runs part at controller")).expect("a race");
+    let race =
+        answer.lines().find(|line| line.contains("The runs part at controller")).expect("a race");
     assert!(race.contains("takes timer work") && race.contains("takes list_event("), "{answer}");
 }
 
-const NAMED: &str = "nodes a, b; never got; go(#a)@1; ask(#b, a, 2)@async :- go(); got() :- ask(_, _);";
+const NAMED: &str =
+    "nodes a, b; never got; go(#a)@1; ask(#b, a, 2)@async :- go(); got() :- ask(_, _);";
 
 #[test]
 fn declared_columns_appear_in_traces_and_json() {
     let program = format!("{NAMED} message ask(from, term);");
-    assert!(with_input(&["check", "-"], &program).stdout.contains("sends ask(from: a, term: 2) to b"));
+    assert!(
+        with_input(&["check", "-"], &program).stdout.contains("sends ask(from: a, term: 2) to b")
+    );
     let json = with_input(&["check", "-", "--format=json"], &program).json();
-    assert_eq!(json["invariants"][0]["schedule"][1]["columns"]["ask(#b, a, 2)"]["term"], "2", "{json}");
+    assert_eq!(
+        json["invariants"][0]["schedule"][1]["columns"]["ask(#b, a, 2)"]["term"], "2",
+        "{json}"
+    );
     assert!(with_input(&["fmt", "-"], &program).stdout.contains("message ask(from, term);"));
-    let first_column =
-        "never got; message ask(to, term); go(a)@1; up(b); ask(b, 2)@async :- go(_); got(N) :- ask(N, _);";
+    let first_column = "never got; message ask(to, term); go(a)@1; up(b); ask(b, 2)@async :- go(_); got(N) :- ask(N, _);";
     assert!(with_input(&["check", "-"], first_column).stdout.contains("sends ask(term: 2) to b"));
 }
 
@@ -446,16 +533,21 @@ const ONCE_FALSE: &[(&str, &str, &str)] = &[
 fn traces_say_nothing_that_is_false_of_the_run() {
     for (rules, right, wrong) in ONCE_FALSE {
         let restarts = if rules.contains("restarted") { "1" } else { "0" };
-        let answer =
-            with_input(&["check", "-", "--restarts", restarts], &format!("nodes a, b; go(#a)@1; {rules}")).stdout;
+        let answer = with_input(
+            &["check", "-", "--restarts", restarts],
+            &format!("nodes a, b; go(#a)@1; {rules}"),
+        )
+        .stdout;
         assert!(has_phrase(&answer, right) && !answer.contains(wrong), "{rules}\n{answer}");
     }
 }
 
 #[test]
 fn programs_with_named_messages_can_be_rewritten() {
-    let log = std::fs::read_to_string("benchmarks/programs/reclamation/broadcast.ded").expect("a program");
-    let race = "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
+    let log = std::fs::read_to_string("benchmarks/programs/reclamation/broadcast.ded")
+        .expect("a program");
+    let race =
+        "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
         got(X) :- msg(X, _); o() :- n(), notin got(1); keep got, o;";
     for (command, program) in [("reclaim", log.as_str()), ("coordinate", race)] {
         let output = with_input(&[command, "-"], &format!("{program} message msg(id, value);"));
@@ -465,7 +557,8 @@ fn programs_with_named_messages_can_be_rewritten() {
 
 #[test]
 fn a_replayed_witness_explains_the_property_that_it_claims() {
-    let program = "nodes a; e(#a, 1)@1; f(#a, 2)@1; x() :- e(1); y() :- f(2); reachable x; never y;";
+    let program =
+        "nodes a; e(#a, 1)@1; f(#a, 2)@1; x() :- e(1); y() :- f(2); reachable x; never y;";
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("runs.json").display().to_string();
     with_input(&["check", "-", "--witness", &file], program);
@@ -475,20 +568,35 @@ fn a_replayed_witness_explains_the_property_that_it_claims() {
 
 #[test]
 fn reasons_reach_the_guard_of_an_input() {
-    let lock = std::fs::read_to_string("benchmarks/proofs/invariants/rw-lock.ded").expect("a program");
-    let answer = with_input(&["check", "-"], &lock.replace("notin holder(_, _);", "notin holder(_, write);")).stdout;
-    assert!(answer.contains("eligible(C, write) :- queue(C, write), notin holder(_, write);"), "{answer}");
+    let lock =
+        std::fs::read_to_string("benchmarks/proofs/invariants/rw-lock.ded").expect("a program");
+    let answer = with_input(
+        &["check", "-"],
+        &lock.replace("notin holder(_, _);", "notin holder(_, write);"),
+    )
+    .stdout;
+    assert!(
+        answer.contains("eligible(C, write) :- queue(C, write), notin holder(_, write);"),
+        "{answer}"
+    );
 }
 
 #[test]
 fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message() {
     let store = std::fs::read_to_string("benchmarks/store.ded").expect("a program");
     let answer = with_input(&["check", "-"], &store.replace("R != N", "R > N")).stdout;
-    assert!(has_phrase(&answer, "replica2 sends no update(*to replica1") && answer.contains("R > N;"), "{answer}");
+    assert!(
+        has_phrase(&answer, "replica2 sends no update(*to replica1") && answer.contains("R > N;"),
+        "{answer}"
+    );
     let set = "nodes a, b; output member; keep added; go(#a)@1; added(#b)@async :- go(); removed(#b)@async :- go();
         removed()@next :- removed(), added(); member() :- added(), notin removed();";
     let answer = with_input(&["check", "-"], set).stdout;
-    assert!(answer.contains("b drops removed") && answer.contains("removed()@next :- removed(), added();"), "{answer}");
+    assert!(
+        answer.contains("b drops removed")
+            && answer.contains("removed()@next :- removed(), added();"),
+        "{answer}"
+    );
 }
 
 #[test]

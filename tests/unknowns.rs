@@ -1,5 +1,5 @@
-//! Compares the cases that Watershed finds for unknown inputs with an enumeration of their values, and checks typical
-//! programs.
+//! Compares the cases that Watershed finds for unknown inputs with an enumeration of their values,
+//! and checks typical programs.
 #![cfg(feature = "z3")]
 
 use crate::seeds;
@@ -50,10 +50,13 @@ fn of_values(open: &Open, valuation: &Valuation) -> Verdict {
     let read = open.with(valuation);
     let (program, analysis) = read.program.as_ref().expect("a program");
     let options = Plan::CHECK.without_theorems();
-    decide(&Problem::new(program, analysis), options, &Budget::default(), &mut |_| ()).expect("no rule errs").verdict
+    decide(&Problem::new(program, analysis), options, &Budget::default(), &mut |_| ())
+        .expect("no rule errs")
+        .verdict
 }
 
-/// Returns integer values for all ways in which `unknowns` can be ordered relative to each other and to zero.
+/// Returns integer values for all ways in which `unknowns` can be ordered relative to each other
+/// and to zero.
 fn order_types(unknowns: &[String]) -> Vec<BTreeMap<String, i64>> {
     // A way is a list of classes in ascending order. The empty name stands for zero.
     let mut ways: Vec<Vec<Vec<&str>>> = vec![vec![vec![""]]];
@@ -76,20 +79,24 @@ fn order_types(unknowns: &[String]) -> Vec<BTreeMap<String, i64>> {
     let valued = |way: &Vec<Vec<&str>>| {
         let zero = way.iter().position(|class| class.contains(&"")).expect("zero is in some class");
         let classes = way.iter().enumerate();
-        let value = |place: usize| i64::try_from(place).expect("few") - i64::try_from(zero).expect("few");
-        let members = classes.flat_map(|(place, class)| class.iter().map(move |name| (name.to_string(), value(place))));
+        let value =
+            |place: usize| i64::try_from(place).expect("few") - i64::try_from(zero).expect("few");
+        let members = classes.flat_map(|(place, class)| {
+            class.iter().map(move |name| (name.to_string(), value(place)))
+        });
         members.filter(|(name, _)| !name.is_empty()).collect()
     };
     ways.iter().map(valued).collect()
 }
 
-/// Returns the verdicts for the orders that satisfy the assumptions, or for a sample of them, and the number of all
-/// these orders.
+/// Returns the verdicts for the orders that satisfy the assumptions, or for a sample of them, and
+/// the number of all these orders.
 fn by_enumeration(open: &Open) -> (BTreeSet<Verdict>, usize) {
     let names: Vec<String> = open.unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
     let mut met = Vec::new();
     for values in order_types(&names) {
-        let constants = values.into_iter().map(|(name, value)| (name, TermKind::from(value))).collect();
+        let constants =
+            values.into_iter().map(|(name, value)| (name, TermKind::from(value))).collect();
         let valuation = Valuation { constants, given: Vec::new() };
         if open.unknowns.broken(&valuation).is_none() {
             met.push(valuation);
@@ -113,12 +120,14 @@ fn by_enumeration(open: &Open) -> (BTreeSet<Verdict>, usize) {
 
 #[test]
 fn cases_say_what_the_order_types_of_three_writers_say() {
-    for (file, verdicts) in
-        [("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..]), ("writers-unique.ded", &[Verdict::Confluent])]
-    {
+    for (file, verdicts) in [
+        ("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..]),
+        ("writers-unique.ded", &[Verdict::Confluent]),
+    ] {
         let open = open_file(file);
         let outcome = answer(&open, true);
-        let found: BTreeSet<Verdict> = outcome.searched.cases.iter().map(|case| case.verdict).collect();
+        let found: BTreeSet<Verdict> =
+            outcome.searched.cases.iter().map(|case| case.verdict).collect();
         assert_eq!(found, verdicts.iter().copied().collect(), "{file}");
         let (enumerated, types) = by_enumeration(&open);
         let counts = outcome.searched.counts;
@@ -139,7 +148,10 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
 fn the_first_case_that_differs_has_values_that_replay() {
     let open = open_file("writers.ded");
     let outcome = answer(&open, false);
-    assert_eq!((outcome.answer.verdict, outcome.answer.scope), (Verdict::Diffluent, Scope::ThisInstance));
+    assert_eq!(
+        (outcome.answer.verdict, outcome.answer.scope),
+        (Verdict::Diffluent, Scope::ThisInstance)
+    );
     assert!(outcome.answer.witness.is_some());
     let text = outcome.searched.valuation().expect("values");
     let valuation = open.valuation(text).expect("the text of a valuation is read");
@@ -155,7 +167,8 @@ fn amounts_are_decided_for_all_values() {
     assert_eq!((covered.verdict, covered.basis), (Verdict::Confluent, Basis::Explored));
 }
 
-const FIRST: &str = "nodes a, b, r; output kept; m(#r, X)@async :- put(X); some() :- kept(_); most(max<X>) :- m(X);
+const FIRST: &str =
+    "nodes a, b, r; output kept; m(#r, X)@async :- put(X); some() :- kept(_); most(max<X>) :- m(X);
     kept(X)@next :- most(X), notin some(); kept(X)@next :- kept(X);";
 
 #[test]
@@ -166,20 +179,33 @@ fn assumptions_affect_the_verdict() {
     assert_eq!(with("put(#a, ?x)@1; put(#b, 3)@1; assume ?x * 2 == 6;"), Verdict::Confluent);
     assert_eq!(with("put(#a, ?x)@1; put(#b, 3)@1; assume ?x > 2, ?x < 4;"), Verdict::Confluent);
     assert_eq!(with("put(#a, ?x)@1; put(#b, 3)@1; assume ?x > 2, ?x < 5;"), Verdict::Diffluent);
-    // Exactly one symbol lies between the limits in the first program, and it is `"p\u{0}"`. The second program has the
-    // same limits.
-    assert_eq!(with(r#"put(#a, ?x)@1; put(#b, "p\u{0}")@1; assume ?x > p, ?x < "p\u{0}\u{0}";"#), Verdict::Confluent);
-    assert_eq!(with(r#"put(#a, ?x)@1; put(#b, q)@1; assume ?x > p, ?x < "p\u{0}\u{0}";"#), Verdict::Diffluent);
+    // Exactly one symbol lies between the limits in the first program, and it is `"p\u{0}"`. The
+    // second program has the same limits.
+    assert_eq!(
+        with(r#"put(#a, ?x)@1; put(#b, "p\u{0}")@1; assume ?x > p, ?x < "p\u{0}\u{0}";"#),
+        Verdict::Confluent
+    );
+    assert_eq!(
+        with(r#"put(#a, ?x)@1; put(#b, q)@1; assume ?x > p, ?x < "p\u{0}\u{0}";"#),
+        Verdict::Diffluent
+    );
     // Division truncates toward zero, and the remainder has the sign of the dividend.
-    assert_eq!(with("put(#a, ?x)@1; put(#b, -3)@1; assume ?x / 2 == -1, ?x % 2 == -1;"), Verdict::Confluent);
-    assert_eq!(with("put(#a, ?x)@1; put(#b, -3)@1; assume ?x / -2 == 1, ?x % -2 == -1;"), Verdict::Confluent);
+    assert_eq!(
+        with("put(#a, ?x)@1; put(#b, -3)@1; assume ?x / 2 == -1, ?x % 2 == -1;"),
+        Verdict::Confluent
+    );
+    assert_eq!(
+        with("put(#a, ?x)@1; put(#b, -3)@1; assume ?x / -2 == 1, ?x % -2 == -1;"),
+        Verdict::Confluent
+    );
     assert_eq!(with("maybe put(#a, ?x)@1; put(#b, 3)@1;"), Verdict::Diffluent);
     assert_eq!(with("maybe put(#a, 3)@1; put(#b, 3)@1;"), Verdict::Confluent);
 }
 
 #[test]
 fn assumptions_that_nothing_meets_are_no_proof() {
-    let open = open_text(&format!("{FIRST} put(#a, ?x)@1; put(#b, ?y)@1; assume ?x < ?y, ?y < ?x;"));
+    let open =
+        open_text(&format!("{FIRST} put(#a, ?x)@1; put(#b, ?y)@1; assume ?x < ?y, ?y < ?x;"));
     let outcome = search(
         &open,
         |_| true,
@@ -213,7 +239,13 @@ fn an_integer_that_may_be_too_great_is_a_bound() {
     };
     let outcome = answer(&open_text(&text("")), true);
     assert_eq!(outcome.answer.basis.to_string(), "bound:integer");
-    assert!(outcome.searched.cases.iter().any(|case| case.conditions == ["?x + 1 does not fit in 64 bits"]));
+    assert!(
+        outcome
+            .searched
+            .cases
+            .iter()
+            .any(|case| case.conditions == ["?x + 1 does not fit in 64 bits"])
+    );
     assert_eq!(verdict_of(&text("assume ?x < 100;")), (Verdict::Confluent, 1));
 }
 
@@ -251,19 +283,31 @@ fn aggregates_over_unknowns() {
         ("min<X>", ", ?x > 4, ?y > 4", Verdict::Confluent),
         ("min<X>", ", ?x > 4, ?y < 4", Verdict::Diffluent),
     ] {
-        assert_eq!(verdict_of(&text(aggregate, &format!("{two}{more};"))).0, verdict, "{aggregate}{more}");
+        assert_eq!(
+            verdict_of(&text(aggregate, &format!("{two}{more};"))).0,
+            verdict,
+            "{aggregate}{more}"
+        );
     }
 }
 
 #[test]
 fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
-    let open = open_text("output p; p(X)@next :- q(X); p(X)@next :- p(X); maybe q(#a, 1)@1; maybe q(#b, 2)@1;");
+    let open = open_text(
+        "output p; p(X)@next :- q(X); p(X)@next :- p(X); maybe q(#a, 1)@1; maybe q(#b, 2)@1;",
+    );
     let outcome = answer(&open, true);
     assert_eq!(outcome.searched.cases.len(), 4);
     let nothing = open.valuation("notin q(#a, 1)@1, notin q(#b, 2)@1").expect("a valuation");
     let (program, _) = open.with(&nothing).program.expect("a program");
     let q = program.relation_named("q").expect("the rules read it");
-    assert_eq!((program.nodes.len(), program.facts.iter().filter(|given| given.fact.relation == q).count()), (2, 0));
+    assert_eq!(
+        (
+            program.nodes.len(),
+            program.facts.iter().filter(|given| given.fact.relation == q).count()
+        ),
+        (2, 0)
+    );
 }
 
 /// A valuation says only once whether such a fact is given.
@@ -271,9 +315,11 @@ fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
 fn a_fact_that_is_written_twice_is_one() {
     let open = open_text(&format!("{FIRST} maybe put(#a, 1)@1; put(#b, 2)@1; maybe put(#a, 1)@1;"));
     let outcome = answer(&open, true);
-    let values: Vec<&str> = outcome.searched.cases.iter().map(|case| case.valuation.as_str()).collect();
+    let values: Vec<&str> =
+        outcome.searched.cases.iter().map(|case| case.valuation.as_str()).collect();
     assert_eq!(values, ["notin put(#a, 1)@1", "put(#a, 1)@1"]);
-    let verdicts = values.iter().map(|text| of_values(&open, &open.valuation(text).expect("a valuation")));
+    let verdicts =
+        values.iter().map(|text| of_values(&open, &open.valuation(text).expect("a valuation")));
     assert_eq!(verdicts.collect::<Vec<_>>(), [Verdict::Confluent, Verdict::Diffluent]);
 }
 
@@ -288,7 +334,8 @@ fn relations_that_nothing_reads_may_be_empty() {
     }
 }
 
-/// Observers see no facts of a node before its first step. So the negation of a static fact can be true in a snapshot.
+/// Observers see no facts of a node before its first step. So the negation of a static fact can be
+/// true in a snapshot.
 #[test]
 fn observers_see_nothing_until_each_node_has_taken_a_step() {
     let text = "nodes a, b; never worse; peer(#a, b); up(#b, ?y); q(#a, ?x)@1; assume ?x == ?y;
@@ -307,8 +354,9 @@ fn violations_are_found_after_divergence() {
     assert!(cases.iter().any(|case| case.verdict == Verdict::Diffluent));
 }
 
-/// Returns the verdict that follows from trying each valuation of `?x`, `?y` and one `maybe` fact, or `None` if the
-/// assumptions allow none. The values cover all ways to be equal to the nodes, to 1 and 2, and to each other.
+/// Returns the verdict that follows from trying each valuation of `?x`, `?y` and one `maybe` fact,
+/// or `None` if the assumptions allow none. The values cover all ways to be equal to the nodes, to
+/// 1 and 2, and to each other.
 fn verdict_by_enumeration(open: &Open) -> Option<Verdict> {
     let symbols = ["a", "b"].map(|node| TermKind::from(node.to_string()));
     let values: Vec<TermKind> = (1..=4_i64).map(TermKind::from).chain(symbols).collect();
@@ -337,7 +385,8 @@ fn is_allowed(open: &Open, valuation: &Valuation) -> bool {
 
 #[test]
 fn assumptions_exclude_exactly_the_valuations_that_break_them() {
-    const INPUTS: &str = "nodes a, b; p(#a, ?x); p(#b, ?y); maybe p(#b, 2); e(#a, ?x)@1; e(#a, ?y)@2; go(#a);";
+    const INPUTS: &str =
+        "nodes a, b; p(#a, ?x); p(#b, ?y); maybe p(#b, 2); e(#a, ?x)@1; e(#a, ?y)@2; go(#a);";
     const ASSUMPTIONS: [&str; 9] = [
         "assume shared p;",
         "assume once e;",
@@ -365,17 +414,22 @@ fn assumptions_exclude_exactly_the_valuations_that_break_them() {
             let open = open_text(&text);
             let goals = Problem::new(&open.program, &open.analysis).goals;
             let plan = Plan::CHECK.without_theorems();
-            let verdict = match search(&open, |_| true, goals, plan, &Budget::default(), &mut |_| ()) {
-                Ok(found) => {
-                    for case in &found.searched.cases {
-                        let valuation = open.valuation(&case.valuation).expect("a valuation");
-                        assert!(is_allowed(&open, &valuation), "{text} with {}", case.valuation);
+            let verdict =
+                match search(&open, |_| true, goals, plan, &Budget::default(), &mut |_| ()) {
+                    Ok(found) => {
+                        for case in &found.searched.cases {
+                            let valuation = open.valuation(&case.valuation).expect("a valuation");
+                            assert!(
+                                is_allowed(&open, &valuation),
+                                "{text} with {}",
+                                case.valuation
+                            );
+                        }
+                        Some(found.answer.verdict)
                     }
-                    Some(found.answer.verdict)
-                }
-                Err(NoAnswer::Assumption(_)) => None,
-                Err(other) => panic!("{text}: {other:?}"),
-            };
+                    Err(NoAnswer::Assumption(_)) => None,
+                    Err(other) => panic!("{text}: {other:?}"),
+                };
             assert_eq!(verdict, verdict_by_enumeration(&open), "{text}");
             verdicts.insert(verdict);
         }
@@ -398,16 +452,22 @@ impl verify::family::Watcher for InterimAnswers {
 #[test]
 fn an_interim_answer_keeps_its_counterexample_and_claims_nothing_about_later_cases() {
     let violation = "never now; now() :- node(_), notin z();";
-    let divergence = "output w; keep w; go(#a, 1)@1; go(#a, 2)@1; m(#b, X)@async :- go(X); w() :- m(1), m(2);";
+    let divergence =
+        "output w; keep w; go(#a, 1)@1; go(#a, 2)@1; m(#b, X)@async :- go(X); w() :- m(1), m(2);";
     for (rules, verdict) in [(violation, Verdict::Violated), (divergence, Verdict::Diffluent)] {
-        let open = open_text(&format!("nodes a, b; maybe z(#a); never later; later() :- z(); {rules}"));
+        let open =
+            open_text(&format!("nodes a, b; maybe z(#a); never later; later() :- z(); {rules}"));
         let goals = Problem::new(&open.program, &open.analysis).goals;
         let mut interim = InterimAnswers::default();
-        search(&open, |_| true, goals.clone(), Plan::EXPLORE, &Budget::default(), &mut interim).expect("an answer");
+        search(&open, |_| true, goals.clone(), Plan::EXPLORE, &Budget::default(), &mut interim)
+            .expect("an answer");
 
         assert_eq!(interim.0[0].verdict, verdict);
         for answer in &interim.0 {
-            assert!(goals.iter().all(|goal| answer.goal_status(goal).holds() != Some(true)), "{rules}");
+            assert!(
+                goals.iter().all(|goal| answer.goal_status(goal).holds() != Some(true)),
+                "{rules}"
+            );
         }
     }
 }
@@ -419,6 +479,7 @@ fn an_interrupted_proof_still_gets_values() {
     budget.interrupted.store(true, Ordering::Relaxed);
 
     let goals = Problem::new(&open.program, &open.analysis).goals;
-    let (text, _) = watershed::prove::question::choose_values(&open, goals, &budget).expect("values");
+    let (text, _) =
+        watershed::prove::question::choose_values(&open, goals, &budget).expect("values");
     assert_eq!(text, "?n == 4");
 }

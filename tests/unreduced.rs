@@ -21,28 +21,42 @@ pub fn compare(program: &Program, whole: &Evidence, reduced: &Evidence) -> Verif
     for (one, other) in [(whole, reduced), (reduced, whole)] {
         let certain: BTreeSet<&LocatedFact> = one.certain.iter().flatten().collect();
         if let Some(fact) = other.contested.iter().find(|fact| certain.contains(fact)) {
-            return Verified::Different(format!("{} is certain by one search and contested by the other", show(fact)));
+            return Verified::Different(format!(
+                "{} is certain by one search and contested by the other",
+                show(fact)
+            ));
         }
         for (number, (one, other)) in one.properties.iter().zip(&other.properties).enumerate() {
             if one.holds() && other.fails() {
                 let name = program.show_property(&program.properties[number]);
-                return Verified::Different(format!("`{name}` holds in one search and is violated in the other"));
+                return Verified::Different(format!(
+                    "`{name}` holds in one search and is violated in the other"
+                ));
             }
         }
     }
-    let is_open_in_one = |index| whole.status(Goal::Property(index)) != reduced.status(Goal::Property(index));
-    if !is_complete(whole) || !is_complete(reduced) || (0..program.properties.len()).any(is_open_in_one) {
+    let is_open_in_one =
+        |index| whole.status(Goal::Property(index)) != reduced.status(Goal::Property(index));
+    if !is_complete(whole)
+        || !is_complete(reduced)
+        || (0..program.properties.len()).any(is_open_in_one)
+    {
         return Verified::AsFarAsDecided;
     }
     let pairs = [
-        ("certain", whole.certain.clone().unwrap_or_default(), reduced.certain.clone().unwrap_or_default()),
+        (
+            "certain",
+            whole.certain.clone().unwrap_or_default(),
+            reduced.certain.clone().unwrap_or_default(),
+        ),
         ("contested", whole.contested.clone(), reduced.contested.clone()),
     ];
     // A search that was dismissed and started again for the other goals has not listed all facts.
     let are_listed = whole.certain.is_some() == reduced.certain.is_some();
     for (what, whole, reduced) in pairs {
         if are_listed && whole != reduced {
-            let list = |facts: &[LocatedFact]| facts.iter().map(show).collect::<Vec<_>>().join(", ");
+            let list =
+                |facts: &[LocatedFact]| facts.iter().map(show).collect::<Vec<_>>().join(", ");
             return Verified::Different(format!(
                 "{what}: {} without reductions, {} with",
                 list(&whole),

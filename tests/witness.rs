@@ -1,5 +1,5 @@
-//! Replays runs, and tests the reasons why claims are refused. Also tests simulation, shortening, pictures and witness
-//! files.
+//! Replays runs, and tests the reasons why claims are refused. Also tests simulation, shortening,
+//! pictures and witness files.
 
 #![allow(clippy::unwrap_used)] // A test that panics fails, and says where.
 
@@ -33,18 +33,21 @@ fn program(text: &str) -> Program {
 }
 
 fn schedule(program: &Program, text: &str) -> Schedule {
-    parse::parse(program, "schedule", text).unwrap_or_else(|(_, diagnostics)| panic!("{text}\n{diagnostics:#?}"))
+    parse::parse(program, "schedule", text)
+        .unwrap_or_else(|(_, diagnostics)| panic!("{text}\n{diagnostics:#?}"))
 }
 
 fn fact(program: &Program, text: &str) -> LocatedFact {
-    parse::parse_fact(program, "fact", text, None).unwrap_or_else(|(_, diagnostics)| panic!("{text}\n{diagnostics:#?}"))
+    parse::parse_fact(program, "fact", text, None)
+        .unwrap_or_else(|(_, diagnostics)| panic!("{text}\n{diagnostics:#?}"))
 }
 
 fn budget() -> Budget {
     Budget { max_facts: 1000, max_transitions: 2000, ..Budget::default() }
 }
 
-/// The marriage ceremony of the paper (semantics §4). If the groom's message arrives late, he stays a runaway forever.
+/// The marriage ceremony of the paper (semantics §4). If the groom's message arrives late, he stays
+/// a runaway forever.
 const MARRIAGE: &str = "
     nodes n1;
     output i_do, runaway;

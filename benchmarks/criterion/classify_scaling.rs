@@ -1,7 +1,9 @@
-//! Prints the table of classification times in `benchmarks/README.md`: `cargo bench --bench classify-scaling`.
+//! Prints the table of classification times in `benchmarks/README.md`:
+//! `cargo bench --bench classify-scaling`.
 //!
-//! Each time is that of the fastest of several runs, because other programs on the machine can only add time. The
-//! command fails if the time per rule of the largest program is at least three times that of the smallest.
+//! Each time is that of the fastest of several runs, because other programs on the machine can only
+//! add time. The command fails if the time per rule of the largest program is at least three times
+//! that of the smallest.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
 #[path = "../generators/family.rs"]
@@ -23,7 +25,8 @@ fn main() -> ExitCode {
         let count = reading::classify(&text).0.rules.len();
         let best = (0..RUNS).map(|_| reading::classify(&text).2).min().expect("some runs");
         let milliseconds = |time: Duration| format!("{:.1} ms", time.as_secs_f64() * 1e3);
-        let [parse, resolve, analyse, total] = [best.parse, best.resolve, best.analyse, best.total].map(milliseconds);
+        let [parse, resolve, analyse, total] =
+            [best.parse, best.resolve, best.analyse, best.total].map(milliseconds);
         let each = best.total.as_secs_f64() * 1e6 / count as f64;
         println!("| {count} | {parse} | {resolve} | {analyse} | {total} | {each:.2} µs |");
         per_rule.push(each);

@@ -1,5 +1,5 @@
-//! Measures single local steps with two evaluators, and whole searches of order-recording, in which every local step is
-//! new.
+//! Measures single local steps with two evaluators, and whole searches of order-recording, in which
+//! every local step is new.
 
 #[path = "../generators/family.rs"]
 mod family;
@@ -16,15 +16,16 @@ use semantics::eval::LocalStep;
 use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
 
-/// Returns the last node of order-recording, and an input for one of its steps: its static facts, and half of the
-/// messages as seen.
+/// Returns the last node of order-recording, and an input for one of its steps: its static facts,
+/// and half of the messages as seen.
 fn input(program: &Program) -> (NodeId, BTreeSet<Fact>) {
     let node = program.node_ids().last().expect("the program has nodes");
     let here = program.facts.iter().filter(|fact| fact.node == node && fact.when == When::Always);
     let mut facts: BTreeSet<Fact> = here.map(|fact| fact.fact.clone()).collect();
     let relation = |name| program.relation_named(name).expect("the program has this relation");
     let (all, seen) = (relation("all"), relation("seen"));
-    let messages: Vec<_> = facts.iter().filter(|fact| fact.relation == all).map(|fact| fact.values.clone()).collect();
+    let messages: Vec<_> =
+        facts.iter().filter(|fact| fact.relation == all).map(|fact| fact.values.clone()).collect();
     let half = messages.len() / 2;
     facts.extend(messages.into_iter().take(half).map(|values| Fact { relation: seen, values }));
     (node, facts)
@@ -58,7 +59,11 @@ fn order_recording(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::from_parameter(messages), |bench| {
             bench.iter(|| {
                 let budget = Budget::default();
-                let mut system = Asynchronous::new(&program, &budget, &Counting { cap: 1, ..Counting::default() });
+                let mut system = Asynchronous::new(
+                    &program,
+                    &budget,
+                    &Counting { cap: 1, ..Counting::default() },
+                );
                 let found = explore(&mut system, &budget);
                 assert_eq!(found.graph.states.len() as u64, 2 * models + 1);
             });

@@ -1,4 +1,5 @@
-//! Prints the time from a keystroke to each answer of the language server, on a program with 3,000 rules.
+//! Prints the time from a keystroke to each answer of the language server, on a program with 3,000
+//! rules.
 //!
 //! The command fails if the median of 20 tries of a request is 100 ms or more.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]

@@ -1,5 +1,5 @@
-//! Reads and analyzes a program text, and measures each stage. It measures processor time, which does not depend on
-//! other programs of the machine.
+//! Reads and analyzes a program text, and measures each stage. It measures processor time, which
+//! does not depend on other programs of the machine.
 
 use analysis::{Analysis, analyse};
 use cpu_time::ThreadTime;

@@ -1,4 +1,5 @@
-//! A shopping cart: n additions, one removal, and a checkout that waits for all of them or for none.
+//! A shopping cart: n additions, one removal, and a checkout that waits for all of them or for
+//! none.
 
 use super::lines;
 
@@ -8,9 +9,9 @@ pub fn manifest(additions: usize) -> String {
     format!(
         "\
 // The disorderly cart with a manifest: the checkout says how many operations the session had, and
-// the order is worked out when all {operations} of them are logged. {} pens are ordered in every run.
-// Source: the sealed disorderly cart of Alvaro et al., Consistency analysis in Bloom (2011), and
-// Blazes (2014), written from its description.
+// the order is worked out when all {operations} of them are logged. {} pens are ordered in every
+// run. Source: the sealed disorderly cart of Alvaro et al., Consistency analysis in Bloom (2011),
+// and Blazes (2014), written from its description.
 
 {}do_checkout(#c, {operations})@3;
 
@@ -36,11 +37,10 @@ ordered(I, N)@next :- ordered(I, N);
 pub fn latched(additions: usize) -> String {
     format!(
         "\
-// A shopping cart kept as two logs, one of additions and one of removals: {additions} pens are added, one is
-// removed. The logs do not depend on the order of arrival, but the order is worked out when the
-// checkout arrives, from what is logged by then.
-// Source: the disorderly cart of Alvaro et al., Consistency analysis in Bloom (2011), written from
-// its description.
+// A shopping cart kept as two logs, one of additions and one of removals: {additions} pens are
+// added, one is removed. The logs do not depend on the order of arrival, but the order is worked
+// out when the checkout arrives, from what is logged by then. Source: the disorderly cart of Alvaro
+// et al., Consistency analysis in Bloom (2011), written from its description.
 
 {}do_checkout(#c)@3;
 

@@ -1,6 +1,6 @@
-//! Generates programs for word count and ad reporting, for any number of workers. There are three versions of each:
-//! without coordination, with seals, and with a fixed order. Each message is sent only once, so the messages of a run
-//! can be counted.
+//! Generates programs for word count and ad reporting, for any number of workers. There are three
+//! versions of each: without coordination, with seals, and with a fixed order. Each message is sent
+//! only once, so the messages of a run can be counted.
 
 use std::fmt::Write as _;
 
@@ -17,7 +17,8 @@ pub enum Coordination {
 
 impl Coordination {
     /// All kinds of coordination.
-    pub const ALL: [Coordination; 3] = [Coordination::None, Coordination::Sealed, Coordination::Ordered];
+    pub const ALL: [Coordination; 3] =
+        [Coordination::None, Coordination::Sealed, Coordination::Ordered];
 
     /// Returns the name that tables use.
     pub fn name(self) -> &'static str {
@@ -31,7 +32,8 @@ impl Coordination {
 
 /// The number of batches of words.
 const BATCHES: usize = 4;
-/// The number of words for each worker in each batch, and of clicks for each campaign at each ad server.
+/// The number of words for each worker in each batch, and of clicks for each campaign at each ad
+/// server.
 const SHARE: usize = 2;
 /// The number of campaigns. Each one has an ad that gets all clicks, and an ad that nobody clicks.
 const CAMPAIGNS: usize = 2;
@@ -42,9 +44,9 @@ fn names(prefix: &str, count: usize) -> Vec<String> {
     (1..=count).map(|at| format!("{prefix}{at}")).collect()
 }
 
-/// Generates word count. Workers count the words that they receive, and send the counts to one store. With
-/// [`Coordination::Ordered`], the next batch starts when the store has the counts of the last batch from every worker.
-/// Transactional topologies commit in the same way.
+/// Generates word count. Workers count the words that they receive, and send the counts to one
+/// store. With [`Coordination::Ordered`], the next batch starts when the store has the counts of
+/// the last batch from every worker. Transactional topologies commit in the same way.
 pub fn word_count(workers: usize, coordination: Coordination) -> String {
     let names = names("w", workers);
     let mut text = format!("nodes source, store, {};\noutput db;\n", names.join(", "));
@@ -52,11 +54,13 @@ pub fn word_count(workers: usize, coordination: Coordination) -> String {
     for batch in 1..=BATCHES {
         for worker in &names {
             for word in 1..=SHARE {
-                let _ = writeln!(text, "token(#source, {batch}, {word}, of_{worker}, {worker}){when};");
+                let _ =
+                    writeln!(text, "token(#source, {batch}, {word}, of_{worker}, {worker}){when};");
             }
         }
     }
-    // If the workers wait, each word carries the number of words that its worker gets from the batch.
+    // If the workers wait, each word carries the number of words that its worker gets from the
+    // batch.
     let (send, columns) = match coordination {
         Coordination::None => ("token(B, I, Word, W)", "B, I, Word"),
         Coordination::Sealed => ("token(B, I, Word, W), share(K)", "B, I, Word, K"),
@@ -89,15 +93,20 @@ turn(C)@next :- committed(B), notin passed(B), token(C, _, _, _), C == B + 1;\n"
     text
 }
 
-/// Generates ad reporting. Ad servers send clicks to all report servers. An analyst asks each report server for the ads
-/// of a campaign that have few clicks.
+/// Generates ad reporting. Ad servers send clicks to all report servers. An analyst asks each
+/// report server for the ads of a campaign that have few clicks.
 ///
-/// With [`Coordination::Sealed`], each ad server announces how many clicks a campaign has there. With
-/// [`Coordination::Ordered`], clicks and questions go through one sequencer, which numbers one of them in each step.
+/// With [`Coordination::Sealed`], each ad server announces how many clicks a campaign has there.
+/// With [`Coordination::Ordered`], clicks and questions go through one sequencer, which numbers one
+/// of them in each step.
 pub fn ad_reporting(servers: usize, coordination: Coordination) -> String {
     let (ads, reports) = (names("a", servers), names("r", REPLICAS));
     let sequencer = if coordination == Coordination::Ordered { ", sequencer" } else { "" };
-    let mut text = format!("nodes analyst, {}, {}{sequencer};\noutput reply;\n", ads.join(", "), reports.join(", "));
+    let mut text = format!(
+        "nodes analyst, {}, {}{sequencer};\noutput reply;\n",
+        ads.join(", "),
+        reports.join(", ")
+    );
     for report in &reports {
         let _ = writeln!(text, "report({report});");
     }
@@ -116,7 +125,8 @@ pub fn ad_reporting(servers: usize, coordination: Coordination) -> String {
         }
     }
     let _ = writeln!(text, "many({});\nservers({servers});\nshare({SHARE});", servers * SHARE);
-    let replies = "reply(R, C, Id) :- answer(R, C, Id);\nreply(R, C, Id)@next :- reply(R, C, Id);\n";
+    let replies =
+        "reply(R, C, Id) :- answer(R, C, Id);\nreply(R, C, Id)@next :- reply(R, C, Id);\n";
     let keeps = "clicked(S, C, Id, U) :- click(S, C, Id, U);\nclicked(S, C, Id, U)@next :- clicked(S, C, Id, U);
 popular(C, Id) :- clicks(C, Id, N), many(K), N >= K;\n";
     let direct = "click(#R, S, C, Id, U)@async :- shown(#S, C, Id, U), report(R);

@@ -1,4 +1,5 @@
-//! What a run of a program costs, by running it: in rounds, each node with all that is in flight to it.
+//! What a run of a program costs, by running it: in rounds, each node with all that is in flight to
+//! it.
 
 use dedalus::program::resolve;
 use dedalus::source::SourceMap;
@@ -34,6 +35,10 @@ pub fn cost(text: &str) -> Cost {
     Cost {
         messages: stem.iter().map(|record| record.sent.len()).sum(),
         rounds: stem.len().div_ceil(program.nodes.len()),
-        model: lasso.ultimate_model(&program).iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect(),
+        model: lasso
+            .ultimate_model(&program)
+            .iter()
+            .map(|fact| program.show_fact(fact.node, &fact.fact))
+            .collect(),
     }
 }

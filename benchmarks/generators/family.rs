@@ -1,7 +1,8 @@
 //! Generators of larger instances of the corpus's protocols, and of programs with many rules.
 //!
-//! Each is written in the style of `benchmarks/programs`; the smallest sizes are the corpus's own instances up to the
-//! names of nodes. `cargo run --release --example generate -- --help` lists them.
+//! Each is written in the style of `benchmarks/programs`; the smallest sizes are the corpus's own
+//! instances up to the names of nodes. `cargo run --release --example generate -- --help` lists
+//! them.
 
 mod cart;
 mod flooding;
@@ -32,7 +33,8 @@ pub enum Receiver {
 /// A family of programs with its size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::Subcommand)]
 pub enum Family {
-    /// n one-shot messages to one node that records which it saw while which were missing (diffluent)
+    /// n one-shot messages to one node that records which it saw while which were missing
+    /// (diffluent)
     OrderRecording {
         #[arg(long)]
         messages: usize,
@@ -49,7 +51,8 @@ pub enum Family {
         #[arg(long)]
         messages: usize,
     },
-    /// k values that go round a ring of n nodes, each of which sends them again at every step (confluent)
+    /// k values that go round a ring of n nodes, each of which sends them again at every step
+    /// (confluent)
     Flooding {
         #[arg(long)]
         nodes: usize,
@@ -83,7 +86,8 @@ pub enum Family {
         #[arg(long)]
         nodes: usize,
     },
-    /// A key-value store with two replicas and n writers of one key; the highest stamp wins (confluent)
+    /// A key-value store with two replicas and n writers of one key; the highest stamp wins
+    /// (confluent)
     Store {
         #[arg(long)]
         writers: usize,
@@ -91,7 +95,8 @@ pub enum Family {
         #[arg(long)]
         overwrite: bool,
     },
-    /// A cart with n additions and one removal, ordered when the checkout's manifest is complete (confluent)
+    /// A cart with n additions and one removal, ordered when the checkout's manifest is complete
+    /// (confluent)
     Cart {
         #[arg(long)]
         additions: usize,
@@ -104,7 +109,8 @@ pub enum Family {
         #[arg(long)]
         nodes: usize,
     },
-    /// About n rules: chains, joins, messages, persistence and strata of negation, for measuring classification
+    /// About n rules: chains, joins, messages, persistence and strata of negation, for measuring
+    /// classification
     Layered {
         #[arg(long)]
         rules: usize,
@@ -119,7 +125,9 @@ impl Family {
             Family::Scatter { nodes, receiver } => scatter::program(nodes, receiver),
             Family::Gather { messages } => gather::program(messages),
             Family::Flooding { nodes, values } => flooding::program(nodes, values),
-            Family::TwoPhaseCommit { agents, votes, resend: false } => two_phase_commit::once(agents, votes),
+            Family::TwoPhaseCommit { agents, votes, resend: false } => {
+                two_phase_commit::once(agents, votes)
+            }
             Family::TwoPhaseCommit { agents, resend: true, .. } => two_phase_commit::resend(agents),
             Family::ThreePhaseCommit { agents } => three_phase_commit::program(agents),
             Family::Paxos { acceptors, proposers } => paxos::program(acceptors, proposers),

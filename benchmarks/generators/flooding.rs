@@ -6,8 +6,8 @@ use super::{lines, list};
 pub fn program(nodes: usize, values: usize) -> String {
     format!(
         "\
-// Flooding on a ring of {nodes} nodes: whoever holds a value sends it to its successor at every step. Every
-// node ends with every value, of which there are {values}.
+// Flooding on a ring of {nodes} nodes: whoever holds a value sends it to its successor at every
+// step. Every node ends with every value, of which there are {values}.
 
 nodes {};
 output log;

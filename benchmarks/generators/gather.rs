@@ -5,8 +5,8 @@ use super::lines;
 pub fn program(messages: usize) -> String {
     format!(
         "\
-// {messages} messages go from node c, once, to node s, which keeps what it has seen. Whatever the order and
-// the batches, it ends with all of them. With n messages there are 2^n + 1 states.
+// {messages} messages go from node c, once, to node s, which keeps what it has seen. Whatever the
+// order and the batches, it ends with all of them. With n messages there are 2^n + 1 states.
 
 nodes c, s;
 output seen;

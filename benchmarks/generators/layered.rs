@@ -1,4 +1,5 @@
-//! Programs with many rules that look like programs people write: services in a row, each asking the next.
+//! Programs with many rules that look like programs people write: services in a row, each asking
+//! the next.
 
 use std::fmt::Write as _;
 
@@ -11,7 +12,8 @@ const LAYERS: usize = 8;
 /// A program with `rules` rules, rounded up to whole services.
 pub fn program(rules: usize) -> String {
     let services = rules.div_ceil(RULES).max(1);
-    let mut text = format!("// {} rules: {services} services in {LAYERS} layers.\n\n", services * RULES);
+    let mut text =
+        format!("// {} rules: {services} services in {LAYERS} layers.\n\n", services * RULES);
     text.push_str("nodes a, b, c;\n\n");
     for i in 0..services {
         service(&mut text, i).expect("writing to a string does not fail");
@@ -19,11 +21,15 @@ pub fn program(rules: usize) -> String {
     text
 }
 
-/// Service `i`: takes requests, keeps them, joins them with its table, answers those that are not blocked, and passes
-/// them on. What blocks it is decided in the layer below.
+/// Service `i`: takes requests, keeps them, joins them with its table, answers those that are not
+/// blocked, and passes them on. What blocks it is decided in the layer below.
 fn service(text: &mut String, i: usize) -> std::fmt::Result {
     let next = i + LAYERS;
-    let blocked = if i.is_multiple_of(LAYERS) { format!("closed{i}(X)") } else { format!("refused{}(X, _)", i - 1) };
+    let blocked = if i.is_multiple_of(LAYERS) {
+        format!("closed{i}(X)")
+    } else {
+        format!("refused{}(X, _)", i - 1)
+    };
     writeln!(
         text,
         "table{i}(#a, k{}, v{}); table{i}(#b, k{}, v{}); closed{i}(#a, k{});\n\

@@ -1,13 +1,14 @@
-//! n one-shot messages to one node that records, for each pair, which was seen while the other was missing.
+//! n one-shot messages to one node that records, for each pair, which was seen while the other was
+//! missing.
 
 use super::lines;
 
 pub fn program(messages: usize) -> String {
     format!(
         "\
-// {messages} messages go from node c, once, to node s, which records for each pair which was seen while
-// the other was missing. So each ordered partition of the messages into batches leaves a record of its
-// own: 1, 3, 13, 75, 541, 4683, 47293, 545835 for 1 to 8 messages.
+// {messages} messages go from node c, once, to node s, which records for each pair which was seen
+// while the other was missing. So each ordered partition of the messages into batches leaves a
+// record of its own: 1, 3, 13, 75, 541, 4683, 47293, 545835 for 1 to 8 messages.
 
 m(#S, X)@async :- go(#C, S, X);
 seen(X) :- m(X);

@@ -1,4 +1,5 @@
-//! Single-decree Paxos with any number of acceptors and proposers, each with one ballot and a wish of its own.
+//! Single-decree Paxos with any number of acceptors and proposers, each with one ballot and a wish
+//! of its own.
 
 use super::{lines, list};
 
@@ -6,12 +7,12 @@ pub fn program(acceptors: usize, proposers: usize) -> String {
     let majority = acceptors / 2 + 1;
     format!(
         "\
-// Single-decree Paxos: {proposers} proposers, each with one ballot and a wish of its own, and {acceptors}
-// acceptors. An acceptor that gets several requests in one step reads the prepares first. A value is
-// chosen when {majority} acceptors have accepted it in one ballot; `disagree`, two different chosen values,
-// never holds. What each acceptor ends with depends on the race, if there is one. Learners are left out:
-// the observer rule reads the acceptors instead.
-// Source: the synod protocol (Lamport, Paxos made simple, 2001), written from its description.
+// Single-decree Paxos: {proposers} proposers, each with one ballot and a wish of its own, and
+// {acceptors} acceptors. An acceptor that gets several requests in one step reads the prepares
+// first. A value is chosen when {majority} acceptors have accepted it in one ballot; `disagree`,
+// two different chosen values, never holds. What each acceptor ends with depends on the race, if
+// there is one. Learners are left out: the observer rule reads the acceptors instead. Source: the
+// synod protocol (Lamport, Paxos made simple, 2001), written from its description.
 
 nodes {}, {};
 output accepted;

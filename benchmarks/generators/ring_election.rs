@@ -6,10 +6,10 @@ use super::lines;
 pub fn program(nodes: usize) -> String {
     format!(
         "\
-// Leader election on a one-way ring of {nodes} nodes: each sends its number on; a node passes on numbers
-// above its own and drops the others; who gets its own number back is the leader and says so. The
-// highest number wins in every run, and `two` leaders never are.
-// Source: Chang and Roberts (1979), written from its description.
+// Leader election on a one-way ring of {nodes} nodes: each sends its number on; a node passes on
+// numbers above its own and drops the others; who gets its own number back is the leader and says
+// so. The highest number wins in every run, and `two` leaders never are. Source: Chang and Roberts
+// (1979), written from its description.
 
 {}{}{}output leader;
 never two;

@@ -34,7 +34,11 @@ waited()@next :- waited();
 ",
         ),
     };
-    let waiting = if receiver == Receiver::Wait { lines(nodes, |i| format!("waiting(#r{i});")) } else { String::new() };
+    let waiting = if receiver == Receiver::Wait {
+        lines(nodes, |i| format!("waiting(#r{i});"))
+    } else {
+        String::new()
+    };
     format!(
         "\
 // Node c sends one message, once, to each of {nodes} nodes,

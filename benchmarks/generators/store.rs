@@ -5,10 +5,10 @@ use super::{lines, list};
 pub fn highest_stamp(writers: usize) -> String {
     format!(
         "\
-// A last-writer-wins register whose stamps are unique: every put is kept, and the value is the one with
-// the highest stamp. Both replicas end with v{writers}, whatever came last. Each of {writers} clients sends once.
-// Source: last-writer-wins by time stamps (Johnson and Thomas, RFC 677, 1975), written from its
-// description.
+// A last-writer-wins register whose stamps are unique: every put is kept, and the value is the one
+// with the highest stamp. Both replicas end with v{writers}, whatever came last. Each of {writers}
+// clients sends once. Source: last-writer-wins by time stamps (Johnson and Thomas, RFC 677, 1975),
+// written from its description.
 
 nodes {}, r, s;
 output value;
@@ -30,10 +30,10 @@ value(V) :- newest(S), put(S, V);
 pub fn last_to_come(writers: usize) -> String {
     format!(
         "\
-// A replicated register without any order: {writers} clients each put a value at both replicas, and a
-// replica keeps what came last. The replicas can end with different values, and stay so.
-// Source: the replicated key-value store of Alvaro et al., Consistency analysis in Bloom (2011),
-// written from its description.
+// A replicated register without any order: {writers} clients each put a value at both replicas, and
+// a replica keeps what came last. The replicas can end with different values, and stay so. Source:
+// the replicated key-value store of Alvaro et al., Consistency analysis in Bloom (2011), written
+// from its description.
 
 nodes {}, r, s;
 output value;

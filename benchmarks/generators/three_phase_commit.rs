@@ -5,9 +5,9 @@ use super::{lines, list};
 pub fn program(agents: usize) -> String {
     format!(
         "\
-// Three-phase commit without failures, a coordinator c and {agents} participants that vote yes: votes are
-// collected, then everybody is prepared, and only when all have acknowledged that does anybody
-// commit. `unready` (a node commits while a participant is not prepared) never holds.
+// Three-phase commit without failures, a coordinator c and {agents} participants that vote yes:
+// votes are collected, then everybody is prepared, and only when all have acknowledged that does
+// anybody commit. `unready` (a node commits while a participant is not prepared) never holds.
 // Source: three-phase commit (Skeen, Nonblocking commit protocols, 1981), written from its
 // description.
 

@@ -5,10 +5,10 @@ use super::{lines, list};
 pub fn program(nodes: usize) -> String {
     format!(
         "\
-// Mutual exclusion by a token that goes round a ring of {nodes} nodes for ever: a node is in its critical
-// section in the step in which the token comes, and passes it on in its next step. `overlap`, two nodes
-// in the critical section, never holds. It never falls quiet; every node is served.
-// Source: token-ring mutual exclusion (Le Lann 1977), written from its description.
+// Mutual exclusion by a token that goes round a ring of {nodes} nodes for ever: a node is in its
+// critical section in the step in which the token comes, and passes it on in its next step.
+// `overlap`, two nodes in the critical section, never holds. It never falls quiet; every node is
+// served. Source: token-ring mutual exclusion (Le Lann 1977), written from its description.
 
 nodes {};
 output served;

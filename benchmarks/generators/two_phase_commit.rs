@@ -1,5 +1,5 @@
-//! Two-phase commit with n agents: all vote yes, one votes no, each votes either, or the coordinator's patience ends; every
-//! message once, or again at every step.
+//! Two-phase commit with n agents: all vote yes, one votes no, each votes either, or the
+//! coordinator's patience ends; every message once, or again at every step.
 
 use super::{lines, list};
 
@@ -28,7 +28,8 @@ and {agents} participants that all vote yes. The coordinator decides
         Votes::OneNo => format!(
             "\
 and {agents} participants of which the last votes no. It aborts at
-// once, the coordinator aborts at the first no it reads. Everybody aborts, and nobody ever commits."
+// once, the coordinator aborts at the first no it reads. Everybody aborts, and nobody ever
+// commits."
         ),
         Votes::Either => format!(
             "\
@@ -69,7 +70,9 @@ verdict(abort) :- alarm(), missing(), notin announced();
     let ballots = match votes {
         Votes::Either => String::new(),
         Votes::Yes | Votes::Timeout => lines(agents, |i| format!("ballot(#p{i}, yes);")),
-        Votes::OneNo => lines(agents, |i| format!("ballot(#p{i}, {});", if i == agents { "no" } else { "yes" })),
+        Votes::OneNo => {
+            lines(agents, |i| format!("ballot(#p{i}, {});", if i == agents { "no" } else { "yes" }))
+        }
     };
     let vote = match votes {
         Votes::Either => {
@@ -122,8 +125,9 @@ split(#A) :- decided(#A, commit), decided(#B, abort);
 pub fn resend(agents: usize) -> String {
     format!(
         "\
-// Two-phase commit with {agents} participants and retries for ever: every message is sent again at every
-// step once its cause holds. There is no abort, so nothing is negated, and it commits in every run.
+// Two-phase commit with {agents} participants and retries for ever: every message is sent again at
+// every step once its cause holds. There is no abort, so nothing is negated, and it commits in
+// every run.
 
 nodes c, {};
 output commit;

@@ -1,8 +1,9 @@
 //! Finds the async rules that feed each relation.
 //!
-//! Complete sets would need quadratic space, and readers want only the first few rules. So each set has at most
-//! [`Channels::SHOWN`] rules, those with the smallest numbers. The union of two truncated sets is the same as the
-//! truncated union. So one pass over the components in order is sufficient.
+//! Complete sets would need quadratic space, and readers want only the first few rules. So each set
+//! has at most [`Channels::SHOWN`] rules, those with the smallest numbers. The union of two
+//! truncated sets is the same as the truncated union. So one pass over the components in order is
+//! sufficient.
 
 use crate::dependency::Dependencies;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
@@ -65,13 +66,17 @@ impl Channels {
     }
 }
 
-/// Finds for each relation the async rules whose messages influence it at the node where they arrive. Indexed by
-/// [`RelationId`].
+/// Finds for each relation the async rules whose messages influence it at the node where they
+/// arrive. Indexed by [`RelationId`].
 ///
-/// The search goes back along deductive and inductive rules, up to the first async rule on each path. Paths through a
-/// relation for which `carries` returns false are ignored, and such a relation has no rules in the result. The time is
-/// linear in the size of the program.
-pub fn channels(program: &Program, dependencies: &Dependencies, carries: impl Fn(RelationId) -> bool) -> Vec<Channels> {
+/// The search goes back along deductive and inductive rules, up to the first async rule on each
+/// path. Paths through a relation for which `carries` returns false are ignored, and such a
+/// relation has no rules in the result. The time is linear in the size of the program.
+pub fn channels(
+    program: &Program,
+    dependencies: &Dependencies,
+    carries: impl Fn(RelationId) -> bool,
+) -> Vec<Channels> {
     let local = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && carries(head);
     let mut found = vec![Channels::default(); program.relations.len()];
     for (index, rule) in program.rules.iter().enumerate() {

@@ -1,8 +1,8 @@
 //! Finds the smallest sublanguage that contains a program, and all reasons why no smaller one does.
 //!
-//! The sublanguages are defined as in the paper: Dedalus⁺ ⊂ Dedalusˢ ⊂ Dedalus (*Confluence analysis for distributed
-//! programs*, §3–4; semantics §4). Observer rules do not matter. Proofs and extensions of the theorems have no
-//! influence on the result.
+//! The sublanguages are defined as in the paper: Dedalus⁺ ⊂ Dedalusˢ ⊂ Dedalus (*Confluence
+//! analysis for distributed programs*, §3–4; semantics §4). Observer rules do not matter. Proofs
+//! and extensions of the theorems have no influence on the result.
 
 use crate::dependency::{CycleFinder, Dependencies, Sign};
 use crate::persistence;
@@ -16,8 +16,8 @@ use std::fmt;
 pub enum Class {
     /// No facts with `@k`, negation and aggregation only on EDB relations, and guarded asynchrony.
     DedalusPlus,
-    /// No facts with `@k`, guarded asynchrony, and no recursion through negation or aggregation, even through `@next`
-    /// and `@async`.
+    /// No facts with `@k`, guarded asynchrony, and no recursion through negation or aggregation,
+    /// even through `@next` and `@async`.
     DedalusS,
     /// All programs.
     Dedalus,
@@ -106,7 +106,9 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
     events(program, &mut reasons);
     unguarded(program, &mut reasons);
     nonmonotone(program, dependencies, &mut reasons);
-    for (relation, found) in (0..).map(RelationId).zip(&program.relations).filter(|(_, one)| one.lattice.is_some()) {
+    for (relation, found) in
+        (0..).map(RelationId).zip(&program.relations).filter(|(_, one)| one.lattice.is_some())
+    {
         reasons.push(Reason {
             keeps_out_of: Class::DedalusS,
             kind: ReasonKind::Merges,
@@ -133,7 +135,8 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
     reason = "the instance only supplies examples: each relation gets a reason either way"
 )]
 fn events(program: &Program, reasons: &mut Vec<Reason>) {
-    let mut given: BTreeMap<(RelationId, u64, &[dedalus::program::Value]), (&InitialFact, usize)> = BTreeMap::new();
+    let mut given: BTreeMap<(RelationId, u64, &[dedalus::program::Value]), (&InitialFact, usize)> =
+        BTreeMap::new();
     let mut has_event = vec![false; program.relations.len()];
     for initial in &program.facts {
         let relation = initial.fact.relation;
@@ -171,8 +174,12 @@ fn events(program: &Program, reasons: &mut Vec<Reason>) {
             remedy: how,
         });
     }
-    let derived = program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
-    let inputs = (0..).map(RelationId).zip(&program.relations).filter(|(_, relation)| relation.kind == Kind::Event);
+    let derived =
+        program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
+    let inputs = (0..)
+        .map(RelationId)
+        .zip(&program.relations)
+        .filter(|(_, relation)| relation.kind == Kind::Event);
     for id in derived.chain(inputs.map(|(id, _)| id)) {
         if std::mem::replace(&mut has_event[id.0 as usize], true) {
             continue;
@@ -180,7 +187,11 @@ fn events(program: &Program, reasons: &mut Vec<Reason>) {
         let relation = program.relation(id);
         let (kind, message, remedy) = if relation.is_edb() {
             let message = "is declared `event`: its facts are given at single steps";
-            (ReasonKind::EventRelation, message, "drop the declaration if its facts hold at every step")
+            (
+                ReasonKind::EventRelation,
+                message,
+                "drop the declaration if its facts hold at every step",
+            )
         } else {
             let message = "has a fact that is given at a single step";
             (ReasonKind::EventFact, message, "give it without `@`, so that it holds at every step")
@@ -210,7 +221,10 @@ fn unguarded(program: &Program, reasons: &mut Vec<Reason>) {
                     format!("add `{};`", persistence_rule(program, relation)),
                 )
             } else {
-                (format!("`{name}` is an extension of Dedalus"), "use facts and messages instead".to_string())
+                (
+                    format!("`{name}` is an extension of Dedalus"),
+                    "use facts and messages instead".to_string(),
+                )
             };
             reasons.push(Reason {
                 keeps_out_of: Class::DedalusS,
@@ -229,21 +243,36 @@ fn unguarded(program: &Program, reasons: &mut Vec<Reason>) {
 fn nonmonotone(program: &Program, dependencies: &Dependencies, reasons: &mut Vec<Reason>) {
     let mut cycles = CycleFinder::new(dependencies);
     for (relation, head, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive || program.relation(relation).is_edb() || program.is_hidden(head) {
+        if dependency.sign == Sign::Positive
+            || program.relation(relation).is_edb()
+            || program.is_hidden(head)
+        {
             continue;
         }
         let name = &program.relation(relation).name;
         let cyclic = dependencies.on_cycle(relation, head);
         let (does, advice, off_cycle, on_cycle) = match dependency.sign {
-            Sign::Negated => ("negates", "negate", ReasonKind::NegatedIdb, ReasonKind::NegatedCycle),
-            Sign::Exact => ("reads the final value of", "use `exact` on", ReasonKind::ExactIdb, ReasonKind::ExactCycle),
-            Sign::Positive | Sign::Aggregated => {
-                ("aggregates over", "aggregate over", ReasonKind::AggregatedIdb, ReasonKind::AggregatedCycle)
+            Sign::Negated => {
+                ("negates", "negate", ReasonKind::NegatedIdb, ReasonKind::NegatedCycle)
             }
+            Sign::Exact => (
+                "reads the final value of",
+                "use `exact` on",
+                ReasonKind::ExactIdb,
+                ReasonKind::ExactCycle,
+            ),
+            Sign::Positive | Sign::Aggregated => (
+                "aggregates over",
+                "aggregate over",
+                ReasonKind::AggregatedIdb,
+                ReasonKind::AggregatedCycle,
+            ),
         };
         let (kind, message, remedy) = if program.table_written_by(relation).is_some() {
-            let message =
-                format!("`{}` is a table, whose updates are defined with negation", program.source_name(relation));
+            let message = format!(
+                "`{}` is a table, whose updates are defined with negation",
+                program.source_name(relation)
+            );
             (
                 if cyclic { on_cycle } else { off_cycle },
                 message,
@@ -257,7 +286,11 @@ fn nonmonotone(program: &Program, dependencies: &Dependencies, reasons: &mut Vec
                 format!("make `{name}` independent of `{}`", program.relation(head).name),
             )
         } else {
-            (off_cycle, format!("this literal {does} the derived relation `{name}`"), format!("{advice} inputs only"))
+            (
+                off_cycle,
+                format!("this literal {does} the derived relation `{name}`"),
+                format!("{advice} inputs only"),
+            )
         };
         reasons.push(Reason {
             keeps_out_of: if cyclic { Class::DedalusS } else { Class::DedalusPlus },
@@ -275,7 +308,8 @@ fn nonmonotone(program: &Program, dependencies: &Dependencies, reasons: &mut Vec
 pub fn persistence_rule(program: &Program, relation: RelationId) -> String {
     let relation = program.relation(relation);
     let location = (program.spelling == Spelling::FirstColumn).then(|| "N".to_string());
-    let columns: Vec<String> = location.into_iter().chain((1..=relation.arity).map(|i| format!("X{i}"))).collect();
+    let columns: Vec<String> =
+        location.into_iter().chain((1..=relation.arity).map(|i| format!("X{i}"))).collect();
     let atom = format!("{}({})", relation.name, columns.join(", "));
     format!("{atom}@next :- {atom}")
 }

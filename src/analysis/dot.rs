@@ -1,9 +1,10 @@
 //! Draws the dependency graph for Graphviz.
 //!
-//! Line style and label show the kind of each edge. Deductive rules are solid, inductive rules dashed with `next`, and
-//! async rules dotted with `async`. Negated literals have the label `not`, and aggregated ones `agg`. Points of order
-//! are bold and labeled. EDB relations are boxes and IDB relations are ellipses; persisted relations have a double
-//! border. Parallel edges that look the same are drawn once. The output is deterministic.
+//! Line style and label show the kind of each edge. Deductive rules are solid, inductive rules
+//! dashed with `next`, and async rules dotted with `async`. Negated literals have the label `not`,
+//! and aggregated ones `agg`. Points of order are bold and labeled. EDB relations are boxes and IDB
+//! relations are ellipses; persisted relations have a double border. Parallel edges that look the
+//! same are drawn once. The output is deterministic.
 
 use crate::dependency::{Dependencies, Dependency, Sign};
 use crate::order::asynchronous;
@@ -61,7 +62,8 @@ fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> 
 pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
     let persisted = persistence::persisted(program);
     let outputs: BTreeSet<RelationId> = program.outputs.iter().copied().collect();
-    let mut text = String::from("digraph dependencies {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
+    let mut text =
+        String::from("digraph dependencies {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
     for (index, relation) in program.relations.iter().enumerate() {
         if relation.observer || program.is_hidden(RelationId(index as u32)) {
             continue;

@@ -1,18 +1,20 @@
 //! Checks that no rule of an instance can fail with a runtime error, for any order of deliveries.
 //!
-//! The analysis finds for each column what kinds of value it can contain ([`Content`]). It starts without any values,
-//! and adds those of facts and of rules until nothing changes. This is sound: each value reaches a column through a
-//! chain of rules that starts at a fact or a constant.
+//! The analysis finds for each column what kinds of value it can contain ([`Content`]). It starts
+//! without any values, and adds those of facts and of rules until nothing changes. This is sound:
+//! each value reaches a column through a chain of rules that starts at a fact or a constant.
 //!
-//! A rule cannot fail under these conditions. All values that it uses in arithmetic and in checked comparisons are
-//! integers. It divides only by constants other than 0. It reads and merges only values of the declared types. Values
-//! beyond 64 bits are a limit of the tool, not a runtime error.
+//! A rule cannot fail under these conditions. All values that it uses in arithmetic and in checked
+//! comparisons are integers. It divides only by constants other than 0. It reads and merges only
+//! values of the declared types. Values beyond 64 bits are a limit of the tool, not a runtime
+//! error.
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{Behavior, BinaryOperator};
 use dedalus::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Rule, Term, Value, VariableId,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, Rule, Term, Value,
+    VariableId,
 };
 
 /// Maximum number of passes. If the fixpoint is not reached by then, the result is unknown.
@@ -40,7 +42,9 @@ impl Content {
         match (self, other) {
             (Nothing, one) | (one, Nothing) => one,
             (Integers { natural: a }, Integers { natural: b }) => Integers { natural: a && b },
-            (Collections { natural: a }, Collections { natural: b }) => Collections { natural: a && b },
+            (Collections { natural: a }, Collections { natural: b }) => {
+                Collections { natural: a && b }
+            }
             _ => Anything,
         }
     }
@@ -69,17 +73,22 @@ impl Content {
     fn of(value: Value) -> Content {
         match (value.integer(), value.elements(), value.entries()) {
             (Some(integer), ..) => Integers { natural: integer >= 0 },
-            (_, Some(elements), _) => elements.iter().map(|&one| Self::of(one)).fold(Nothing, Content::or).collected(),
-            (.., Some(entries)) => entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::or).collected(),
+            (_, Some(elements), _) => {
+                elements.iter().map(|&one| Self::of(one)).fold(Nothing, Content::or).collected()
+            }
+            (.., Some(entries)) => {
+                entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::or).collected()
+            }
             _ => Anything,
         }
     }
 }
 
-/// Returns whether no rule fails with a runtime error in any reachable step of this instance. The analysis
-/// is conservative, so `false` means "unknown".
+/// Returns whether no rule fails with a runtime error in any reachable step of this instance. The
+/// analysis is conservative, so `false` means "unknown".
 pub fn is_faultless(program: &Program) -> bool {
-    let misplaces_timer = program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
+    let misplaces_timer =
+        program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
     !misplaces_timer && are_faultless(program, program.rules.iter().chain(&program.observers))
 }
 
@@ -93,10 +102,13 @@ pub fn are_faultless<'r>(program: &Program, asked: impl IntoIterator<Item = &'r 
 
     let rules = || program.rules.iter().chain(&program.observers);
     let contents = program.relations.iter();
-    let contents = contents.map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
+    let contents = contents
+        .map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
     let mut columns = Columns { program, contents: contents.collect() };
     for (relation, contents) in program.relations.iter().zip(&mut columns.contents) {
-        if let (true, Some(last)) = (relation.lattice.as_ref().is_some_and(creates_values), contents.last_mut()) {
+        if let (true, Some(last)) =
+            (relation.lattice.as_ref().is_some_and(creates_values), contents.last_mut())
+        {
             *last = Anything;
         }
     }
@@ -146,7 +158,9 @@ impl Columns<'_> {
             HeadTerm::Expr(expr) => self.of(rule, expr),
             HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
                 Behavior::Count => Integers { natural: true },
-                Behavior::Arithmetic => Integers { natural: self.of_variable(rule, aggregate.variable).is_natural() },
+                Behavior::Arithmetic => {
+                    Integers { natural: self.of_variable(rule, aggregate.variable).is_natural() }
+                }
                 Behavior::Best(_) => self.of_variable(rule, aggregate.variable),
             },
         }
@@ -154,14 +168,18 @@ impl Columns<'_> {
 
     /// Returns what an expression can be whenever its evaluation succeeds.
     fn of(&self, rule: &Rule, expr: &Expr) -> Content {
-        let all = |parts: &[Expr]| parts.iter().map(|part| self.of(rule, part)).fold(Nothing, Content::or);
+        let all = |parts: &[Expr]| {
+            parts.iter().map(|part| self.of(rule, part)).fold(Nothing, Content::or)
+        };
         match expr {
             Expr::Constant(value) => Content::of(*value),
             Expr::Variable(variable) => self.of_variable(rule, *variable),
-            Expr::Negate(_) | Expr::Binary(BinaryOperator::Subtract, ..) => Integers { natural: false },
-            Expr::Binary(_, left, right) => {
-                Integers { natural: self.of(rule, left).is_natural() && self.of(rule, right).is_natural() }
+            Expr::Negate(_) | Expr::Binary(BinaryOperator::Subtract, ..) => {
+                Integers { natural: false }
             }
+            Expr::Binary(_, left, right) => Integers {
+                natural: self.of(rule, left).is_natural() && self.of(rule, right).is_natural(),
+            },
             Expr::Apply(function, parts) => match function {
                 Function::Size | Function::Sum | Function::Above(_) => Integers { natural: true },
                 Function::Join(lattice) if creates_values(lattice) => Anything,
@@ -171,9 +189,11 @@ impl Columns<'_> {
                     let values = parts.iter().skip(1).step_by(2).map(|value| self.of(rule, value));
                     values.fold(Nothing, Content::or).collected()
                 }
-                Function::Tuple | Function::Entries | Function::Versions(_) | Function::Values | Function::Own(_) => {
-                    Anything
-                }
+                Function::Tuple
+                | Function::Entries
+                | Function::Versions(_)
+                | Function::Values
+                | Function::Own(_) => Anything,
             },
         }
     }
@@ -182,15 +202,20 @@ impl Columns<'_> {
         for atom in &rule.positive {
             let contents = &self.contents[atom.relation.0 as usize];
             let mut columns = atom.terms[atom.terms.len() - contents.len()..].iter().zip(contents);
-            if let Some((_, content)) = columns.find(|(term, _)| **term == Term::Variable(variable)) {
+            if let Some((_, content)) = columns.find(|(term, _)| **term == Term::Variable(variable))
+            {
                 return *content;
             }
         }
         // The recursion ends, because an equation can use only variables that are bound before it.
         for condition in &rule.conditions {
             match condition {
-                Condition::Bind { variable: own, value, .. } if *own == variable => return self.of(rule, value),
-                Condition::Member { pattern: Pattern::Bind(own), value, each: true, .. } if *own == variable => {
+                Condition::Bind { variable: own, value, .. } if *own == variable => {
+                    return self.of(rule, value);
+                }
+                Condition::Member { pattern: Pattern::Bind(own), value, each: true, .. }
+                    if *own == variable =>
+                {
                     // The keys of a map can be anything.
                     let is_set = self.lattice(rule, value) == Some(&Lattice::Set);
                     return if is_set { self.of(rule, value).inside() } else { Anything };
@@ -211,7 +236,10 @@ impl Columns<'_> {
     /// Returns the declared type of a variable that an atom binds in a column that merges.
     fn lattice(&self, rule: &Rule, expr: &Expr) -> Option<&Lattice> {
         let Expr::Variable(variable) = expr else { return None };
-        let atoms = rule.positive.iter().filter(|atom| atom.terms.last() == Some(&Term::Variable(*variable)));
+        let atoms = rule
+            .positive
+            .iter()
+            .filter(|atom| atom.terms.last() == Some(&Term::Variable(*variable)));
         atoms.into_iter().find_map(|atom| self.program.relation(atom.relation).lattice.as_ref())
     }
 
@@ -231,7 +259,9 @@ impl Columns<'_> {
                 entry.len() == 2 && self.fits(rule, &entry[1], values)
             }
             (Expr::Apply(Function::Map, entry), Lattice::Dom(types)) => {
-                entry.len() == 2 && self.fits(rule, &entry[0], &types.0) && self.fits(rule, &entry[1], &types.1)
+                entry.len() == 2
+                    && self.fits(rule, &entry[0], &types.0)
+                    && self.fits(rule, &entry[1], &types.1)
             }
             (Expr::Apply(Function::Join(own), parts), _) => {
                 own == lattice && parts.iter().all(|part| self.fits(rule, part, lattice))
@@ -245,7 +275,8 @@ impl Columns<'_> {
             Condition::Compare { left, right, checked, .. } => {
                 self.is_safe(rule, left)
                     && self.is_safe(rule, right)
-                    && (!checked || (self.of(rule, left).is_integer() && self.of(rule, right).is_integer()))
+                    && (!checked
+                        || (self.of(rule, left).is_integer() && self.of(rule, right).is_integer()))
             }
             Condition::Bind { value, .. } => self.is_safe(rule, value),
             Condition::Member { pattern, value, each, .. } => {
@@ -269,11 +300,12 @@ impl Columns<'_> {
                     || self.of_variable(rule, aggregate.variable).is_integer()
             }
         });
-        let merges = match (&self.program.relation(rule.head.relation).lattice, rule.head.terms.last()) {
-            (Some(lattice), Some(HeadTerm::Expr(expr))) => self.fits(rule, expr, lattice),
-            (Some(lattice), _) => matches!(lattice, Lattice::Max | Lattice::Min),
-            (None, _) => true,
-        };
+        let merges =
+            match (&self.program.relation(rule.head.relation).lattice, rule.head.terms.last()) {
+                (Some(lattice), Some(HeadTerm::Expr(expr))) => self.fits(rule, expr, lattice),
+                (Some(lattice), _) => matches!(lattice, Lattice::Max | Lattice::Min),
+                (None, _) => true,
+            };
         let destination = match &rule.head.destination {
             Destination::At(expr) => self.is_safe(rule, expr),
             Destination::Here | Destination::Everywhere => true,
@@ -283,15 +315,23 @@ impl Columns<'_> {
 
     /// Whether the evaluation of the expression cannot fail.
     fn is_safe(&self, rule: &Rule, expr: &Expr) -> bool {
-        let is_collection =
-            |expr: &Expr| matches!(self.lattice(rule, expr), Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_)));
+        let is_collection = |expr: &Expr| {
+            matches!(
+                self.lattice(rule, expr),
+                Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_))
+            )
+        };
         expr.parts().all(|part| match part {
             Expr::Constant(_) | Expr::Variable(_) => true,
             Expr::Negate(inner) => self.of(rule, inner).is_integer(),
             Expr::Binary(operator, left, right) => {
-                let divides = matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
-                let by_number = matches!(&**right, Expr::Constant(Value::Int(number)) if *number != 0);
-                (!divides || by_number) && self.of(rule, left).is_integer() && self.of(rule, right).is_integer()
+                let divides =
+                    matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
+                let by_number =
+                    matches!(&**right, Expr::Constant(Value::Int(number)) if *number != 0);
+                (!divides || by_number)
+                    && self.of(rule, left).is_integer()
+                    && self.of(rule, right).is_integer()
             }
             Expr::Apply(function, parts) => match function {
                 Function::Tuple | Function::Set | Function::Min | Function::Max => true,
@@ -303,7 +343,10 @@ impl Columns<'_> {
                 Function::Size => is_collection(&parts[0]),
                 Function::Sum => {
                     is_collection(&parts[0])
-                        && matches!(self.of(rule, &parts[0]), Nothing | Collections { natural: true })
+                        && matches!(
+                            self.of(rule, &parts[0]),
+                            Nothing | Collections { natural: true }
+                        )
                 }
                 Function::Entries => matches!(self.lattice(rule, &parts[0]), Some(Lattice::Map(_))),
                 Function::Above(lattice) | Function::Join(lattice) => {

@@ -1,27 +1,31 @@
 //! Finds counters: columns that recursive arithmetic may fill with infinitely many values.
 //!
-//! The graph for this analysis has a node for each column of each relation and for each variable of each rule. An edge
-//! says that values flow from one to the other, unchanged or through arithmetic. Only edges with arithmetic, `count` or
-//! `sum` create new values.
+//! The graph for this analysis has a node for each column of each relation and for each variable of
+//! each rule. An edge says that values flow from one to the other, unchanged or through arithmetic.
+//! Only edges with arithmetic, `count` or `sum` create new values.
 //!
-//! If no such edge is on a cycle, every column is finite. To see this, take the components in order: each adds finitely
-//! many new values to those that flow into it. The same argument shows that weakly acyclic dependencies in data
-//! exchange are safe (Fagin et al. 2005).
+//! If no such edge is on a cycle, every column is finite. To see this, take the components in
+//! order: each adds finitely many new values to those that flow into it. The same argument shows
+//! that weakly acyclic dependencies in data exchange are safe (Fagin et al. 2005).
 //!
-//! An edge is harmless if its rule limits the values: `N + 1` if N has an upper bound, `N - 1` if N has a lower bound,
-//! any arithmetic on variables with finitely many values, and `% 10`. Locations do not count as columns, because facts
-//! outside the network are dropped.
+//! An edge is harmless if its rule limits the values: `N + 1` if N has an upper bound, `N - 1` if N
+//! has a lower bound, any arithmetic on variables with finitely many values, and `% 10`. Locations
+//! do not count as columns, because facts outside the network are dropped.
 //!
-//! Tuples, sets and maps create new values without arithmetic: `p((X, X))@next :- p(X)`. So an edge also says how many
-//! levels of nesting it adds, or removes if a pattern takes a value apart. A cycle that adds levels is a counter.
+//! Tuples, sets and maps create new values without arithmetic: `p((X, X))@next :- p(X)`. So an edge
+//! also says how many levels of nesting it adds, or removes if a pattern takes a value apart. A
+//! cycle that adds levels is a counter.
 //!
-//! A column that merges has one value for each key. So arithmetic is harmless if it never goes beyond this value:
-//! `D + W` in a column of type `min` if W is at least 0, and `D - W` in one of type `max`. The value then changes
-//! finitely often, because its first value is a bound. There are two conditions:
+//! A column that merges has one value for each key. So arithmetic is harmless if it never goes
+//! beyond this value: `D + W` in a column of type `min` if W is at least 0, and `D - W` in one of
+//! type `max`. The value then changes finitely often, because its first value is a bound. There are
+//! two conditions:
 //!
-//! - On a cycle through `@next` or `@async`, the relation must be persisted. Otherwise, each step has new first values.
-//! - The computed values must not create new keys, because each key has its own first value. So edges also lead from
-//!   the key to the column that merges, and all columns on the cycle must merge in the same way.
+//! - On a cycle through `@next` or `@async`, the relation must be persisted. Otherwise, each step
+//!   has new first values.
+//! - The computed values must not create new keys, because each key has its own first value. So
+//!   edges also lead from the key to the column that merges, and all columns on the cycle must
+//!   merge in the same way.
 
 use crate::dependency::Dependencies;
 use crate::ranges::{Ranges, mirrored, variables};
@@ -31,7 +35,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
 use dedalus::program::{
-    Atom, Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
+    Atom, Condition, Expr, HeadTerm, Pattern, Program, RelationId, Rule, RuleId, RuleKind, Term,
+    Value, VariableId,
 };
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -56,7 +61,8 @@ pub struct Counter {
     pub extent: Extent,
     /// A relation on the cycle, and the index of its column that grows.
     pub column: (RelationId, usize),
-    /// A column on the cycle that carries the values from step to step, so that they show in the states of a search.
+    /// A column on the cycle that carries the values from step to step, so that they show in the
+    /// states of a search.
     pub stored: Option<(RelationId, usize)>,
 }
 
@@ -99,8 +105,13 @@ struct Flow {
 /// The nodes are columns of relations, or `None` for variables of rules.
 type Flows = DiGraph<Option<(RelationId, usize)>, Flow>;
 
-/// Returns the graph for the `rules` that are `wanted`, and the node of the first column of each relation.
-fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(RuleId) -> bool) -> (Flows, Vec<usize>) {
+/// Returns the graph for the `rules` that are `wanted`, and the node of the first column of each
+/// relation.
+fn flows(
+    program: &Program,
+    rules: &[Rule],
+    wanted: impl Fn(RuleId) -> bool,
+) -> (Flows, Vec<usize>) {
     let mut graph = DiGraph::new();
     let mut first_column = Vec::with_capacity(program.relations.len());
     for (index, relation) in program.relations.iter().enumerate() {
@@ -116,19 +127,30 @@ fn flows(program: &Program, rules: &[Rule], wanted: impl Fn(RuleId) -> bool) -> 
     (graph, first_column)
 }
 
-/// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each extent. The time is
-/// linear in the size of the program.
-pub fn counters(program: &Program, dependencies: &Dependencies, recurrence: &Recurrence) -> Vec<Counter> {
+/// Finds the counters of a program, sorted by rule. Each rule has at most one counter for each
+/// extent. The time is linear in the size of the program.
+pub fn counters(
+    program: &Program,
+    dependencies: &Dependencies,
+    recurrence: &Recurrence,
+) -> Vec<Counter> {
     counters_among(program, dependencies, recurrence, |_| true)
 }
 
-/// Returns the counters that deserve a warning: those that can go on after all events and all `may` rules with a limit are
-/// used up. Theorems and proofs must read all counters instead, because they do not assume these limits.
-pub fn unlimited(program: &Program, dependencies: &Dependencies, counters: &[Counter]) -> Vec<Counter> {
-    let is_limited =
-        |rule: &Rule| program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some());
+/// Returns the counters that deserve a warning: those that can go on after all events and all `may`
+/// rules with a limit are used up. Theorems and proofs must read all counters instead, because they
+/// do not assume these limits.
+pub fn unlimited(
+    program: &Program,
+    dependencies: &Dependencies,
+    counters: &[Counter],
+) -> Vec<Counter> {
+    let is_limited = |rule: &Rule| {
+        program.may_rules().any(|input| input.offer == rule.head.relation && input.limit.is_some())
+    };
     let recurrence = Recurrence::assuming(program, dependencies, is_limited);
-    let mut unlimited = counters_among(program, dependencies, &recurrence, |rule| recurrence.rule(rule));
+    let mut unlimited =
+        counters_among(program, dependencies, &recurrence, |rule| recurrence.rule(rule));
     // A single input is enough to start an endless step.
     unlimited.retain(|counter| counter.extent == Extent::OverTime);
     unlimited.extend(counters.iter().filter(|counter| counter.extent == Extent::OneStep).cloned());
@@ -144,9 +166,12 @@ fn counters_among(
     wanted: impl Fn(RuleId) -> bool,
 ) -> Vec<Counter> {
     // Only the edges of recursive rules can be on a cycle.
-    let is_recursive =
-        |rule: &Rule| rule.positive.iter().any(|atom| dependencies.on_cycle(atom.relation, rule.head.relation));
-    let (graph, _) = flows(program, &program.rules, |id| wanted(id) && is_recursive(&program.rules[id.0 as usize]));
+    let is_recursive = |rule: &Rule| {
+        rule.positive.iter().any(|atom| dependencies.on_cycle(atom.relation, rule.head.relation))
+    };
+    let (graph, _) = flows(program, &program.rules, |id| {
+        wanted(id) && is_recursive(&program.rules[id.0 as usize])
+    });
     if !graph.edge_weights().any(|flow| flow.over_time != Growth::None || flow.deeper > 0) {
         return Vec::new();
     }
@@ -169,8 +194,10 @@ fn counters_among(
     for edge in graph.edge_references() {
         let (from, to) = (edge.source().index(), edge.target().index());
         let &Flow { rule, kind, in_step, over_time, deeper } = edge.weight();
-        let in_step = in_step.on(merges_in_step[in_a_step[from]]) || deeper > 0 && deepens_in_step[in_a_step[from]];
-        let over_time = over_time.on(merges[everywhere[from]]) || deeper > 0 && deepens[everywhere[from]];
+        let in_step = in_step.on(merges_in_step[in_a_step[from]])
+            || deeper > 0 && deepens_in_step[in_a_step[from]];
+        let over_time =
+            over_time.on(merges[everywhere[from]]) || deeper > 0 && deepens[everywhere[from]];
         let extent = if in_step && kind == RuleKind::Deductive && in_a_step[from] == in_a_step[to] {
             Extent::OneStep
         } else if over_time
@@ -192,7 +219,8 @@ fn counters_among(
     counters
 }
 
-/// Returns for each component a column that one of its inductive rules writes, or else one that an async rule writes.
+/// Returns for each component a column that one of its inductive rules writes, or else one that an
+/// async rule writes.
 fn stored_columns(graph: &Flows, component: &[usize]) -> Vec<Option<(RelationId, usize)>> {
     let mut stored = vec![None; graph.node_count()];
     for kind in [RuleKind::Inductive, RuleKind::Async] {
@@ -218,24 +246,29 @@ fn taking_time(graph: &Flows, component: &[usize]) -> Vec<bool> {
 
 /// Finds the comparisons that limit a counter, each as its rule and its index among the conditions.
 ///
-/// Without its comparisons, some rule could count from step to step forever. A limit compares a column on this cycle
-/// with a fixed value, and becomes false if the counter goes on. It is in the rule that counts, or in one on which this
-/// rule depends. A rule counts down if it subtracts.
+/// Without its comparisons, some rule could count from step to step forever. A limit compares a
+/// column on this cycle with a fixed value, and becomes false if the counter goes on. It is in the
+/// rule that counts, or in one on which this rule depends. A rule counts down if it subtracts.
 ///
-/// A column that one rule counts up and another down, such as a number of free slots, has no limits in this sense. Its
-/// comparisons belong to the protocol, and are not there to keep the model finite.
+/// A column that one rule counts up and another down, such as a number of free slots, has no limits
+/// in this sense. Its comparisons belong to the protocol, and are not there to keep the model
+/// finite.
 pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p Rule, usize)> {
     let is_comparison = |condition: &Condition| matches!(condition, Condition::Compare { .. });
     let mut unlimited = program.rules.clone();
-    unlimited.iter_mut().for_each(|rule| rule.conditions.retain(|condition| !is_comparison(condition)));
+    unlimited
+        .iter_mut()
+        .for_each(|rule| rule.conditions.retain(|condition| !is_comparison(condition)));
     let (graph, first_column) = flows(program, &unlimited, |_| true);
     let component = component_of(kosaraju_scc(&graph), graph.node_count());
-    let (takes_time, recurrence) = (taking_time(&graph, &component), Recurrence::of(program, dependencies));
+    let (takes_time, recurrence) =
+        (taking_time(&graph, &component), Recurrence::of(program, dependencies));
 
     let mut counting_rules = BTreeSet::new();
     let mut directions = BTreeSet::new();
     for edge in graph.edge_references() {
-        let (cycle, &Flow { rule: id, over_time, .. }) = (component[edge.source().index()], edge.weight());
+        let (cycle, &Flow { rule: id, over_time, .. }) =
+            (component[edge.source().index()], edge.weight());
         let is_cycle = cycle == component[edge.target().index()] && takes_time[cycle];
         if over_time != Growth::Always || !is_cycle {
             continue;
@@ -255,11 +288,14 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
             continue;
         }
         let needed = dependencies.read_by(counting.positive.iter().map(|atom| atom.relation));
-        let is_counted = |relation: RelationId, column| component[first_column[relation.0 as usize] + column] == cycle;
+        let is_counted = |relation: RelationId, column| {
+            component[first_column[relation.0 as usize] + column] == cycle
+        };
         for (index, rule) in program.rules.iter().enumerate() {
             if index == id.0 as usize || needed[rule.head.relation.0 as usize] {
                 let ranges = Ranges::of(program, &unlimited[index]);
-                let stops = |&at: &usize| stops(rule, &rule.conditions[at], &ranges, rises, &is_counted);
+                let stops =
+                    |&at: &usize| stops(rule, &rule.conditions[at], &ranges, rises, &is_counted);
                 found.extend((0..rule.conditions.len()).filter(stops).map(|at| (index, at)));
             }
         }
@@ -267,7 +303,8 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
     found.into_iter().map(|(index, at)| (&program.rules[index], at)).collect()
 }
 
-/// Returns whether a condition of `rule` becomes false if a counted column rises, or falls, far enough.
+/// Returns whether a condition of `rule` becomes false if a counted column rises, or falls, far
+/// enough.
 fn stops(
     rule: &Rule,
     condition: &Condition,
@@ -276,24 +313,32 @@ fn stops(
     is_counted: &dyn Fn(RelationId, usize) -> bool,
 ) -> bool {
     let Condition::Compare { comparator, left, right, .. } = condition else { return false };
-    [(left, *comparator, right), (right, mirrored(*comparator), left)].into_iter().any(|(value, comparator, limit)| {
-        let Some(root) = ranges.linear(value).map(|linear| Term::Variable(linear.root)) else { return false };
-        let is_ahead = match comparator {
-            Comparator::Lt | Comparator::Le => rises,
-            Comparator::Gt | Comparator::Ge => !rises,
-            Comparator::Ne => true,
-            Comparator::Eq => false,
-        };
-        let counts =
-            |atom: &Atom| (0..).zip(&atom.terms).any(|(at, term)| *term == root && is_counted(atom.relation, at));
-        // A counter never reaches a placeholder such as `none`.
-        let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
-        is_ahead && !is_symbol && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
-    })
+    [(left, *comparator, right), (right, mirrored(*comparator), left)].into_iter().any(
+        |(value, comparator, limit)| {
+            let Some(root) = ranges.linear(value).map(|linear| Term::Variable(linear.root)) else {
+                return false;
+            };
+            let is_ahead = match comparator {
+                Comparator::Lt | Comparator::Le => rises,
+                Comparator::Gt | Comparator::Ge => !rises,
+                Comparator::Ne => true,
+                Comparator::Eq => false,
+            };
+            let counts = |atom: &Atom| {
+                (0..)
+                    .zip(&atom.terms)
+                    .any(|(at, term)| *term == root && is_counted(atom.relation, at))
+            };
+            // A counter never reaches a placeholder such as `none`.
+            let is_symbol = matches!(limit, Expr::Constant(value) if value.integer().is_none());
+            is_ahead && !is_symbol && ranges.is_fixed(limit) && rule.positive.iter().any(counts)
+        },
+    )
 }
 
-/// Returns for each component whether it has a cycle that adds levels of nesting. Only edges for which `part` is true
-/// count. This is the algorithm of Bellman and Ford for cycles with a positive sum.
+/// Returns for each component whether it has a cycle that adds levels of nesting. Only edges for
+/// which `part` is true count. This is the algorithm of Bellman and Ford for cycles with a positive
+/// sum.
 fn deepening(graph: &Flows, component: &[usize], part: impl Fn(&Flow) -> bool) -> Vec<bool> {
     let mut deepens = vec![false; component.len()];
     let inside = |edge: &petgraph::graph::EdgeReference<'_, Flow>| {
@@ -331,7 +376,8 @@ fn merging(program: &Program, graph: &Flows, component: &[usize]) -> Vec<bool> {
         let relation = program.relation(relation);
         let own = relation.lattice.as_ref().filter(|_| column + 1 == relation.arity);
         let known = types[component[at.index()]].get_or_insert(own);
-        merges[component[at.index()]] &= own == *known && matches!(known, Some(Lattice::Min | Lattice::Max));
+        merges[component[at.index()]] &=
+            own == *known && matches!(known, Some(Lattice::Min | Lattice::Max));
     }
     merges
 }
@@ -359,8 +405,16 @@ fn add_flows(
         graph.add_node(None);
     }
     let variable_node = |variable: VariableId| NodeIndex::new(first_variable + variable.0 as usize);
-    let column_node = |relation: RelationId, column: usize| NodeIndex::new(first_column[relation.0 as usize] + column);
-    let plain = Flow { rule: id, kind: rule.kind, in_step: Growth::None, over_time: Growth::None, deeper: 0 };
+    let column_node = |relation: RelationId, column: usize| {
+        NodeIndex::new(first_column[relation.0 as usize] + column)
+    };
+    let plain = Flow {
+        rule: id,
+        kind: rule.kind,
+        in_step: Growth::None,
+        over_time: Growth::None,
+        deeper: 0,
+    };
     let flow = |source: Source| {
         let grows = Growth::when(source.grows);
         Flow { in_step: grows, over_time: grows, deeper: source.deeper, ..plain }
@@ -374,14 +428,19 @@ fn add_flows(
             }
         }
     }
-    for (source, bound) in rule.conditions.iter().flat_map(|condition| bindings(&ranges, condition)) {
+    for (source, bound) in rule.conditions.iter().flat_map(|condition| bindings(&ranges, condition))
+    {
         graph.add_edge(variable_node(source.variable), variable_node(bound), flow(source));
     }
     let guarded = guarded[rule.head.relation.0 as usize];
     let lattice = program.relation(rule.head.relation).lattice.as_ref();
     if let (Some(_), Some(last)) = (lattice, rule.head.terms.len().checked_sub(1)) {
         for key in 0..last {
-            graph.add_edge(column_node(rule.head.relation, key), column_node(rule.head.relation, last), plain);
+            graph.add_edge(
+                column_node(rule.head.relation, key),
+                column_node(rule.head.relation, last),
+                plain,
+            );
         }
     }
     for (column, term) in rule.head.terms.iter().enumerate() {
@@ -390,12 +449,14 @@ fn add_flows(
             HeadTerm::Expr(expr) => {
                 let merges = lattice.filter(|_| column + 1 == rule.head.terms.len());
                 let passed = merges.and_then(|lattice| never_passes(rule, lattice, expr));
-                let is_bounded = passed.is_some_and(|passed| !sources(&ranges, passed).iter().any(|from| from.grows));
+                let is_bounded = passed
+                    .is_some_and(|passed| !sources(&ranges, passed).iter().any(|from| from.grows));
                 for source in sources(&ranges, expr) {
                     let mut flow = flow(source);
                     if is_bounded && source.grows {
                         flow.in_step = Growth::UnlessMerged;
-                        flow.over_time = if guarded { Growth::UnlessMerged } else { Growth::Always };
+                        flow.over_time =
+                            if guarded { Growth::UnlessMerged } else { Growth::Always };
                     }
                     graph.add_edge(variable_node(source.variable), into, flow);
                 }
@@ -404,7 +465,11 @@ fn add_flows(
                 let grows = !matches!(aggregate.function.behavior(), Behavior::Best(_));
                 let keys = if grows { aggregate.keys.as_slice() } else { &[] };
                 for &from in std::iter::once(&aggregate.variable).chain(keys) {
-                    let source = Source { variable: from, grows: grows && !ranges.is_finite(from), deeper: 0 };
+                    let source = Source {
+                        variable: from,
+                        grows: grows && !ranges.is_finite(from),
+                        deeper: 0,
+                    };
                     graph.add_edge(variable_node(from), into, flow(source));
                 }
             }
@@ -417,18 +482,24 @@ fn bindings(ranges: &Ranges, condition: &Condition) -> Vec<(Source, VariableId)>
     let (value, bound) = match condition {
         Condition::Compare { .. } => return Vec::new(),
         Condition::Bind { variable, value, .. } => (value, vec![(*variable, 0)]),
-        Condition::Member { pattern, value, each, .. } => {
-            (value, depths(pattern).into_iter().map(|(bound, depth)| (bound, depth + i64::from(*each))).collect())
-        }
+        Condition::Member { pattern, value, each, .. } => (
+            value,
+            depths(pattern)
+                .into_iter()
+                .map(|(bound, depth)| (bound, depth + i64::from(*each)))
+                .collect(),
+        ),
     };
     let into_each = |source: Source| {
-        bound.iter().map(move |&(variable, depth)| (Source { deeper: source.deeper - depth, ..source }, variable))
+        bound.iter().map(move |&(variable, depth)| {
+            (Source { deeper: source.deeper - depth, ..source }, variable)
+        })
     };
     sources(ranges, value).into_iter().flat_map(into_each).collect()
 }
 
-/// Returns the value D if `expr` is `D + W` in a column of type `min`, or `D - W` in one of type `max`. The rule must
-/// also say that W is at least 0.
+/// Returns the value D if `expr` is `D + W` in a column of type `min`, or `D - W` in one of type
+/// `max`. The rule must also say that W is at least 0.
 fn never_passes<'r>(rule: &'r Rule, lattice: &Lattice, expr: &'r Expr) -> Option<&'r Expr> {
     let Expr::Binary(operator, left, right) = expr else { return None };
     match (lattice, operator) {
@@ -439,16 +510,25 @@ fn never_passes<'r>(rule: &'r Rule, lattice: &Lattice, expr: &'r Expr) -> Option
     }
 }
 
-/// Whether an expression is a constant that is at least 0, or a variable for which the rule asks this.
+/// Whether an expression is a constant that is at least 0, or a variable for which the rule asks
+/// this.
 fn is_natural(rule: &Rule, expr: &Expr) -> bool {
     let at_least = |expr: &Expr, least: i64| matches!(expr, Expr::Constant(Value::Int(number)) if *number >= least);
     let Expr::Variable(variable) = expr else { return at_least(expr, 0) };
     let is_own = |side: &Expr| matches!(side, Expr::Variable(own) if own == variable);
     rule.conditions.iter().any(|condition| match condition {
-        Condition::Compare { comparator: Comparator::Ge, left, right, .. } => is_own(left) && at_least(right, 0),
-        Condition::Compare { comparator: Comparator::Gt, left, right, .. } => is_own(left) && at_least(right, -1),
-        Condition::Compare { comparator: Comparator::Le, left, right, .. } => is_own(right) && at_least(left, 0),
-        Condition::Compare { comparator: Comparator::Lt, left, right, .. } => is_own(right) && at_least(left, -1),
+        Condition::Compare { comparator: Comparator::Ge, left, right, .. } => {
+            is_own(left) && at_least(right, 0)
+        }
+        Condition::Compare { comparator: Comparator::Gt, left, right, .. } => {
+            is_own(left) && at_least(right, -1)
+        }
+        Condition::Compare { comparator: Comparator::Le, left, right, .. } => {
+            is_own(right) && at_least(left, 0)
+        }
+        Condition::Compare { comparator: Comparator::Lt, left, right, .. } => {
+            is_own(right) && at_least(left, -1)
+        }
         _ => false,
     })
 }
@@ -468,17 +548,23 @@ fn depths(pattern: &Pattern) -> Vec<(VariableId, i64)> {
     match pattern {
         Pattern::Any | Pattern::Equal(_) => Vec::new(),
         Pattern::Bind(variable) => vec![(*variable, 0)],
-        Pattern::Tuple(parts) => parts.iter().flat_map(depths).map(|(variable, depth)| (variable, depth + 1)).collect(),
+        Pattern::Tuple(parts) => {
+            parts.iter().flat_map(depths).map(|(variable, depth)| (variable, depth + 1)).collect()
+        }
     }
 }
 
 /// Returns the variables from which the value of an expression is computed.
 fn sources(ranges: &Ranges, expr: &Expr) -> Vec<Source> {
     match expr {
-        Expr::Variable(variable) => return vec![Source { variable: *variable, grows: false, deeper: 0 }],
+        Expr::Variable(variable) => {
+            return vec![Source { variable: *variable, grows: false, deeper: 0 }];
+        }
         Expr::Binary(BinaryOperator::Divide, dividend, divisor) => {
             // Division by a constant never moves a value away from zero.
-            if let (Expr::Variable(variable), Expr::Constant(Value::Int(_))) = (&**dividend, &**divisor) {
+            if let (Expr::Variable(variable), Expr::Constant(Value::Int(_))) =
+                (&**dividend, &**divisor)
+            {
                 return vec![Source { variable: *variable, grows: false, deeper: 0 }];
             }
         }
@@ -507,21 +593,27 @@ fn sources_of_function(ranges: &Ranges, function: &Function, parts: &[Expr]) -> 
         Function::Min | Function::Max | Function::Join(_) | Function::Merge => (false, 0),
         Function::Own(_) => (true, 1),
     };
-    // `min(N + 1, 5)` has an upper bound, and `max(N - 1, 0)` a lower one. `min(N + 1, C)` has none if C can be a symbol.
+    // `min(N + 1, 5)` has an upper bound, and `max(N - 1, 0)` a lower one. `min(N + 1, C)` has none
+    // if C can be a symbol.
     let moves = |part: &Expr, up: bool| {
         ranges.linear(part).is_some_and(|linear| linear.offset == 0 || up == (linear.offset > 0))
     };
     let limits = match (function, parts) {
         (Function::Min | Function::Max, [a, b]) => {
             let up = *function == Function::Min;
-            let is_limit = |limit: &Expr| ranges.is_fixed(limit) && (!up || ranges.is_integer(limit));
+            let is_limit =
+                |limit: &Expr| ranges.is_fixed(limit) && (!up || ranges.is_integer(limit));
             is_limit(a) && moves(b, up) || is_limit(b) && moves(a, up)
         }
         _ => false,
     };
     let inner = parts.iter().flat_map(|part| sources(ranges, part));
     inner
-        .map(|source| Source { grows: (source.grows || computes) && !limits, deeper: source.deeper + deeper, ..source })
+        .map(|source| Source {
+            grows: (source.grows || computes) && !limits,
+            deeper: source.deeper + deeper,
+            ..source
+        })
         .collect()
 }
 

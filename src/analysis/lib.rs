@@ -1,18 +1,21 @@
 //! Static analysis of programs.
 //!
-//! All analyses read the dependency graph ([`dependency`]), and their time is linear in the size of the program.
+//! All analyses read the dependency graph ([`dependency`]), and their time is linear in the size of
+//! the program.
 //!
-//! - [`classify`](mod@classify) finds the smallest sublanguage that contains the program, exactly as the papers define
-//!   it. [`theorem`] decides whether this makes all instances confluent.
+//! - [`classify`](mod@classify) finds the smallest sublanguage that contains the program, exactly
+//!   as the papers define it. [`theorem`] decides whether this makes all instances confluent.
 //! - [`strata`] orders relations by negation.
-//! - [`safety`] and [`infinite`] warn about programs whose facts may never stop changing, or may grow forever.
+//! - [`safety`] and [`infinite`] warn about programs whose facts may never stop changing, or may
+//!   grow forever.
 //! - [`convergence`] warns about `converge` over a relation that nothing keeps.
 //! - [`order`] finds the literals whose value can depend on the order of deliveries.
 //! - [`polarity`] computes how the facts of each relation change over time.
 //! - [`dot`] draws the dependency graph.
 //!
-//! Except for [`faultless`], the results are about every network, so they must not depend on the network and the facts
-//! that the file happens to have. `clippy.toml` therefore forbids this crate to read them.
+//! Except for [`faultless`], the results are about every network, so they must not depend on the
+//! network and the facts that the file happens to have. `clippy.toml` therefore forbids this crate
+//! to read them.
 
 pub mod channels;
 pub mod classify;
@@ -80,20 +83,23 @@ pub fn analyse(program: &Program) -> Analysis {
 }
 
 impl Analysis {
-    /// Returns whether every node stabilizes in every fair run of every instance: its facts eventually stop changing.
-    /// The analysis is conservative, so `false` means "unknown".
+    /// Returns whether every node stabilizes in every fair run of every instance: its facts
+    /// eventually stop changing. The analysis is conservative, so `false` means "unknown".
     pub fn falls_quiet(&self) -> bool {
         self.instabilities.is_empty() && self.counters.is_empty()
     }
 
-    /// Returns warnings about programs whose search may not end. First come rules that may lead to infinitely many
-    /// states, then nodes that may never stabilize.
+    /// Returns warnings about programs whose search may not end. First come rules that may lead to
+    /// infinitely many states, then nodes that may never stabilize.
     ///
     /// A search that ends can refute some of these warnings. So print them only if no search ended.
     pub fn warnings(&self, program: &Program) -> Vec<Diagnostic> {
         let counters = infinite::unlimited(program, &self.dependencies, &self.counters);
-        let mut warnings: Vec<_> = counters.iter().map(|counter| infinite::warning(program, counter)).collect();
-        warnings.extend(safety::unintended(program, self).iter().map(|found| safety::warning(program, found)));
+        let mut warnings: Vec<_> =
+            counters.iter().map(|counter| infinite::warning(program, counter)).collect();
+        warnings.extend(
+            safety::unintended(program, self).iter().map(|found| safety::warning(program, found)),
+        );
         warnings.extend(polarity::distributive::warnings(program));
         warnings
     }

@@ -1,14 +1,16 @@
 //! Finds places where the order of deliveries can matter. These are hints, not verdicts.
 //!
-//! A **point of order** is a literal that negates or aggregates a relation which depends on messages. Its value depends
-//! on which messages have arrived.
+//! A **point of order** is a literal that negates or aggregates a relation which depends on
+//! messages. Its value depends on which messages have arrived.
 //!
-//! An **unguarded meeting** is a rule body that joins *transient* facts with other facts that depend on messages.
-//! Transient facts hold only in the step in which a message arrives. They belong to a message relation that is not
-//! persisted, or are derived from one and not persisted either. So even without negation, the schedule decides whether
-//! the facts of the body hold in the same step (semantics §6, erratum 2).
+//! An **unguarded meeting** is a rule body that joins *transient* facts with other facts that
+//! depend on messages. Transient facts hold only in the step in which a message arrives. They
+//! belong to a message relation that is not persisted, or are derived from one and not persisted
+//! either. So even without negation, the schedule decides whether the facts of the body hold in the
+//! same step (semantics §6, erratum 2).
 //!
-//! One meeting is reported for each rule and kind, so the size of the report is linear in the size of the program.
+//! One meeting is reported for each rule and kind, so the size of the report is linear in the size
+//! of the program.
 
 use crate::channels::{Channels, channels};
 use crate::dependency::{Dependencies, Sign};
@@ -55,7 +57,8 @@ pub struct Meeting {
     pub literals: Vec<Span>,
     /// The async rules whose messages meet.
     pub channels: Channels,
-    /// Whether the derived fact lasts longer than the step: it is persisted, or the rule is inductive or async.
+    /// Whether the derived fact lasts longer than the step: it is persisted, or the rule is
+    /// inductive or async.
     pub remembered: bool,
     /// The reason why the order matters, as one sentence without a full stop.
     pub message: String,
@@ -63,14 +66,17 @@ pub struct Meeting {
     pub guard: String,
 }
 
-/// Returns all points of order, sorted by rule. Positive literals come before negated ones. The time is linear in the
-/// size of the program.
+/// Returns all points of order, sorted by rule. Positive literals come before negated ones. The
+/// time is linear in the size of the program.
 pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<PointOfOrder> {
     let asynchronous = asynchronous(program, dependencies);
     let channels = channels(program, dependencies, |_| true);
     let mut points = Vec::new();
     for (relation, head, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive || !asynchronous[relation.0 as usize] || program.is_hidden(head) {
+        if dependency.sign == Sign::Positive
+            || !asynchronous[relation.0 as usize]
+            || program.is_hidden(head)
+        {
             continue;
         }
         let channels = channels[relation.0 as usize].clone();
@@ -86,7 +92,10 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
             span: dependency.span,
             relation,
             sign: dependency.sign,
-            message: format!("{what} `{name}` depends on the arrival order of {}", channels.names(program)),
+            message: format!(
+                "{what} `{name}` depends on the arrival order of {}",
+                channels.names(program)
+            ),
             channels,
         });
     }
@@ -95,18 +104,28 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
 
 /// Returns for each relation whether it depends on messages. Indexed by [`RelationId`].
 pub fn asynchronous(program: &Program, dependencies: &Dependencies) -> Vec<bool> {
-    let heads = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async).map(|rule| rule.head.relation);
+    let heads = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Async)
+        .map(|rule| rule.head.relation);
     dependencies.depending_on(heads)
 }
 
-/// Returns all unguarded meetings, sorted by rule and kind. The time is linear in the size of the program.
+/// Returns all unguarded meetings, sorted by rule and kind. The time is linear in the size of the
+/// program.
 pub fn meetings(program: &Program, dependencies: &Dependencies) -> Vec<Meeting> {
     let persisted = persistence::persisted(program);
     let asynchronous = asynchronous(program, dependencies);
     let transient = channels(program, dependencies, |relation| !persisted[relation.0 as usize]);
     let all = channels(program, dependencies, |_| true);
-    let carried = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive).map(|rule| rule.head.relation);
-    let stateful = dependencies.depending_on(carried.filter(|relation| !transient[relation.0 as usize].is_empty()));
+    let carried = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Inductive)
+        .map(|rule| rule.head.relation);
+    let stateful = dependencies
+        .depending_on(carried.filter(|relation| !transient[relation.0 as usize].is_empty()));
     let view = View {
         program,
         stateful: &stateful,
@@ -124,7 +143,8 @@ pub fn meetings(program: &Program, dependencies: &Dependencies) -> Vec<Meeting> 
 
 struct View<'a> {
     program: &'a Program,
-    /// Whether a relation depends on mutable state, such as a table, through which a message can act in a later step.
+    /// Whether a relation depends on mutable state, such as a table, through which a message can
+    /// act in a later step.
     stateful: &'a [bool],
     persisted: &'a [bool],
     asynchronous: &'a [bool],
@@ -160,7 +180,8 @@ impl View<'_> {
         }
         let mut by_relation = transient.clone();
         by_relation.sort_by_key(|literal| (literal.relation, literal.index));
-        let groups: Vec<&[Literal]> = by_relation.chunk_by(|a, b| a.relation == b.relation).collect();
+        let groups: Vec<&[Literal]> =
+            by_relation.chunk_by(|a, b| a.relation == b.relation).collect();
         for group in groups.iter().filter(|group| group.len() > 1 && !same_terms(rule, group)) {
             meetings.push(self.meeting(MeetingKind::SameChannel, id, rule, group, &[]));
         }
@@ -189,9 +210,13 @@ impl View<'_> {
         }
         let names = |literals: &[Literal]| self.names(literals);
         let is_write = self.program.table_written_by(rule.head.relation).is_some();
-        let remembered = is_write || rule.kind != RuleKind::Deductive || self.persisted[rule.head.relation.0 as usize];
-        let lasts = if remembered { "the result is persisted" } else { "the result lasts for one step" };
-        let reads_state = transient.iter().any(|literal| self.stateful[literal.relation.0 as usize]);
+        let remembered = is_write
+            || rule.kind != RuleKind::Deductive
+            || self.persisted[rule.head.relation.0 as usize];
+        let lasts =
+            if remembered { "the result is persisted" } else { "the result lasts for one step" };
+        let reads_state =
+            transient.iter().any(|literal| self.stateful[literal.relation.0 as usize]);
         let message = match kind {
             _ if reads_state => format!(
                 "message order may decide which facts of {} hold at the same time; {lasts}",
@@ -202,7 +227,10 @@ impl View<'_> {
                 names(transient)
             ),
             MeetingKind::Scratches => {
-                format!("{} join only if their messages arrive in the same step; {lasts}", names(transient))
+                format!(
+                    "{} join only if their messages arrive in the same step; {lasts}",
+                    names(transient)
+                )
             }
             MeetingKind::Growing => format!(
                 "{} is joined on arrival with {}, whose contents depend on what has arrived before; {lasts}",
@@ -242,8 +270,9 @@ impl View<'_> {
     }
 
     fn names(&self, literals: &[Literal]) -> String {
-        let names: Vec<String> =
-            distinct(literals).map(|relation| format!("`{}`", self.program.relation(relation).name)).collect();
+        let names: Vec<String> = distinct(literals)
+            .map(|relation| format!("`{}`", self.program.relation(relation).name))
+            .collect();
         match names.split_last() {
             None => String::new(),
             Some((only, [])) => only.clone(),
@@ -262,7 +291,8 @@ fn distinct(literals: &[Literal]) -> impl Iterator<Item = RelationId> {
 
 /// Whether all these literals of one relation are copies of the same positive atom.
 fn same_terms(rule: &Rule, group: &[Literal]) -> bool {
-    let terms = |literal: &Literal| rule.positive.get(literal.index).map(|atom| atom.terms.as_slice());
+    let terms =
+        |literal: &Literal| rule.positive.get(literal.index).map(|atom| atom.terms.as_slice());
     let Some(first) = group.first().and_then(terms) else { return false };
     !first.contains(&Term::Anonymous) && group.iter().all(|literal| terms(literal) == Some(first))
 }

@@ -1,24 +1,26 @@
 //! Finds persistence rules, which copy facts of a relation to the next step.
 //!
-//! *Exact* persistence is a rule `p(X̄)@next :- p(X̄)` with distinct variables, and copies every fact
-//! ([`Rule::is_exact_persistence`]). A relation that is the head of an async rule is *guarded* if it has this rule
-//! (semantics §4).
+//! *Exact* persistence is a rule `p(X̄)@next :- p(X̄)` with distinct variables, and copies every
+//! fact ([`Rule::is_exact_persistence`]). A relation that is the head of an async rule is *guarded*
+//! if it has this rule (semantics §4).
 //!
-//! *Narrowing* persistence is a rule `p(X̄)@next :- p(X̄), …`. It copies only the facts that meet the rest of the body,
-//! and never creates a new one. Mutable relations in Dedalus use such a rule with `notin p_del(X̄)`.
+//! *Narrowing* persistence is a rule `p(X̄)@next :- p(X̄), …`. It copies only the facts that meet
+//! the rest of the body, and never creates a new one. Mutable relations in Dedalus use such a rule
+//! with `notin p_del(X̄)`.
 
 use dedalus::program::{Atom, Kind, Program, Rule};
 
-/// Returns for each relation whether it has its exact persistence rule. Indexed by [`dedalus::program::RelationId`].
+/// Returns for each relation whether it has its exact persistence rule. Indexed by
+/// [`dedalus::program::RelationId`].
 pub fn guarded(program: &Program) -> Vec<bool> {
     heads(program, |rule| rule.is_exact_persistence())
 }
 
-/// Returns for each relation whether its facts persist until a rule explicitly ends that. Indexed by
-/// [`dedalus::program::RelationId`].
+/// Returns for each relation whether its facts persist until a rule explicitly ends that. Indexed
+/// by [`dedalus::program::RelationId`].
 ///
-/// This is so if it has a narrowing persistence rule whose other positive atoms are on static EDB relations. So all
-/// guarded relations are included.
+/// This is so if it has a narrowing persistence rule whose other positive atoms are on static EDB
+/// relations. So all guarded relations are included.
 pub fn persisted(program: &Program) -> Vec<bool> {
     heads(program, |rule| {
         rule.repeated_atom().is_some_and(|kept| {

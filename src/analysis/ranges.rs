@@ -1,13 +1,14 @@
 //! Finds the variables of a rule that have an upper bound, a lower bound, or finitely many values.
 //!
-//! A value is *fixed* if it comes from a constant, a column of an EDB relation, or a location. Each instance has
-//! finitely many such values, and rules do not add any. A variable N is bounded by conditions such as `N < 10`,
-//! `N + 1 <= M` with fixed M, or `M = N + 1, M < 10`. No other conditions are considered, so a variable without a known
-//! bound may still have one.
+//! A value is *fixed* if it comes from a constant, a column of an EDB relation, or a location. Each
+//! instance has finitely many such values, and rules do not add any. A variable N is bounded by
+//! conditions such as `N < 10`, `N + 1 <= M` with fixed M, or `M = N + 1, M < 10`. No other
+//! conditions are considered, so a variable without a known bound may still have one.
 //!
-//! An upper bound counts only if it is an integer. All integers are below every symbol, so `N < L` allows infinitely many
-//! values if an instance gives L a symbol, and infinitely many tuples lie between two others. A lower bound needs no such
-//! condition: it is used only for a variable that is known to be an integer, and no integer is above another kind of value.
+//! An upper bound counts only if it is an integer. All integers are below every symbol, so `N < L`
+//! allows infinitely many values if an instance gives L a symbol, and infinitely many tuples lie
+//! between two others. A lower bound needs no such condition: it is used only for a variable that
+//! is known to be an integer, and no integer is above another kind of value.
 
 use dedalus::function::Function;
 use dedalus::program::rule::{BinaryOperator, Comparator};
@@ -16,8 +17,8 @@ use dedalus::program::{Condition, Expr, Program, Rule, Term, Value, VariableId};
 /// An expression of the form "variable plus constant".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Linear {
-    /// The variable. It gets its value from a positive atom, from the location, or from an expression that is not of
-    /// this form.
+    /// The variable. It gets its value from a positive atom, from the location, or from an
+    /// expression that is not of this form.
     pub root: VariableId,
     /// The constant.
     pub offset: i128,
@@ -38,10 +39,14 @@ impl Ranges {
     pub fn of(program: &Program, rule: &Rule) -> Self {
         let count = rule.variables.len();
         let linear = (0..count as u32).map(|v| Linear { root: VariableId(v), offset: 0 }).collect();
-        let mut ranges =
-            Ranges { linear, upper: vec![false; count], lower: vec![false; count], integer: vec![false; count] };
-        // Arithmetic fails on all other values. A pattern may reject a value before it evaluates its expressions, but then
-        // the rule derives nothing.
+        let mut ranges = Ranges {
+            linear,
+            upper: vec![false; count],
+            lower: vec![false; count],
+            integer: vec![false; count],
+        };
+        // Arithmetic fails on all other values. A pattern may reject a value before it evaluates
+        // its expressions, but then the rule derives nothing.
         for operand in rule.exprs().flat_map(Expr::parts).flat_map(operands) {
             if let Expr::Variable(variable) = operand {
                 ranges.integer[variable.0 as usize] = true;
@@ -81,8 +86,8 @@ impl Ranges {
         ranges
     }
 
-    /// Returns `expr` as variable plus constant, or `None` if it does not have this form. A constant alone does not
-    /// have it.
+    /// Returns `expr` as variable plus constant, or `None` if it does not have this form. A
+    /// constant alone does not have it.
     pub fn linear(&self, expr: &Expr) -> Option<Linear> {
         // Sums associate to the left, so only left operands can be sums.
         let mut offset: i128 = 0;
@@ -91,10 +96,14 @@ impl Ranges {
             match at {
                 Expr::Variable(variable) => {
                     let base = self.linear[variable.0 as usize];
-                    return Some(Linear { root: base.root, offset: base.offset.checked_add(offset)? });
+                    return Some(Linear {
+                        root: base.root,
+                        offset: base.offset.checked_add(offset)?,
+                    });
                 }
                 Expr::Binary(BinaryOperator::Add, left, right) => match (&**left, &**right) {
-                    (rest, Expr::Constant(Value::Int(c))) | (Expr::Constant(Value::Int(c)), rest) => {
+                    (rest, Expr::Constant(Value::Int(c)))
+                    | (Expr::Constant(Value::Int(c)), rest) => {
                         offset = offset.checked_add(i128::from(*c))?;
                         at = rest;
                     }
@@ -132,12 +141,15 @@ impl Ranges {
         variables(expr).into_iter().all(|variable| self.is_finite(variable))
     }
 
-    /// Returns whether the expression is an integer whenever the rule derives a fact without a runtime error.
+    /// Returns whether the expression is an integer whenever the rule derives a fact without a
+    /// runtime error.
     pub fn is_integer(&self, expr: &Expr) -> bool {
         match expr {
             Expr::Constant(value) => value.integer().is_some(),
             Expr::Variable(variable) => self.integer[variable.0 as usize],
-            Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum, _) => true,
+            Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum, _) => {
+                true
+            }
             Expr::Apply(Function::Min, parts) => parts.iter().any(|part| self.is_integer(part)),
             Expr::Apply(..) => false,
         }
@@ -149,15 +161,17 @@ impl Ranges {
         self.lower[root] = true;
     }
 
-    /// Applies the condition `bounded comparator limit`. If it is `checked`, it fails unless both sides are integers or
-    /// neither is.
+    /// Applies the condition `bounded comparator limit`. If it is `checked`, it fails unless both
+    /// sides are integers or neither is.
     fn compare(&mut self, bounded: &Expr, comparator: Comparator, limit: &Expr, checked: bool) {
         let Some(Linear { root, .. }) = self.linear(bounded) else { return };
         if !self.is_fixed(limit) {
             return;
         }
         let (upper, lower) = match comparator {
-            Comparator::Lt | Comparator::Le => (self.is_integer(limit) || checked && self.is_integer(bounded), false),
+            Comparator::Lt | Comparator::Le => {
+                (self.is_integer(limit) || checked && self.is_integer(bounded), false)
+            }
             Comparator::Gt | Comparator::Ge => (false, true),
             Comparator::Eq => (true, true),
             Comparator::Ne => (false, false),
@@ -187,8 +201,8 @@ pub(crate) fn mirrored(comparator: Comparator) -> Comparator {
     }
 }
 
-/// Returns the variables through which an expression may have infinitely many values, perhaps with repetitions.
-/// Variables inside `… % c` with a constant c are omitted.
+/// Returns the variables through which an expression may have infinitely many values, perhaps with
+/// repetitions. Variables inside `… % c` with a constant c are omitted.
 pub fn variables(expr: &Expr) -> Vec<VariableId> {
     let mut found = Vec::new();
     let mut stack = vec![expr];
@@ -197,7 +211,8 @@ pub fn variables(expr: &Expr) -> Vec<VariableId> {
             Expr::Constant(_) => {}
             Expr::Variable(variable) => found.push(*variable),
             Expr::Negate(inner) => stack.push(inner),
-            Expr::Binary(BinaryOperator::Remainder, _, divisor) if matches!(**divisor, Expr::Constant(_)) => {}
+            Expr::Binary(BinaryOperator::Remainder, _, divisor)
+                if matches!(**divisor, Expr::Constant(_)) => {}
             Expr::Binary(_, left, right) => stack.extend([&**left, &**right]),
             Expr::Apply(_, parts) => stack.extend(parts),
         }

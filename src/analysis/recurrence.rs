@@ -1,14 +1,18 @@
-//! Finds the relations and rules that may hold at infinitely many steps of a run (□◇ in temporal logic).
+//! Finds the relations and rules that may hold at infinitely many steps of a run (□◇ in temporal
+//! logic).
 //!
-//! A relation *ends* if it holds at only finitely many steps in every fair run of every instance. This applies to event
-//! relations, and to relations that need one of these for each derivation. All other relations are *recurrent*.
+//! A relation *ends* if it holds at only finitely many steps in every fair run of every instance.
+//! This applies to event relations, and to relations that need one of these for each derivation.
+//! All other relations are *recurrent*.
 //!
-//! Components of the dependency graph are processed in order. If a component has no cycle through `@next` or `@async`,
-//! derivations are well-founded within one step, so its recurrent relations are the least fixpoint. Otherwise the
-//! component can sustain itself, so they are the greatest fixpoint.
+//! Components of the dependency graph are processed in order. If a component has no cycle through
+//! `@next` or `@async`, derivations are well-founded within one step, so its recurrent relations
+//! are the least fixpoint. Otherwise the component can sustain itself, so they are the greatest
+//! fixpoint.
 //!
-//! An async rule that fires finitely often sends finitely many messages, and all of them are delivered. So messages end
-//! if the rules that send them end. The time is linear, because each positive atom is considered twice.
+//! An async rule that fires finitely often sends finitely many messages, and all of them are
+//! delivered. So messages end if the rules that send them end. The time is linear, because each
+//! positive atom is considered twice.
 
 use crate::dependency::Dependencies;
 use dedalus::program::{Kind, Program, RelationId, Rule, RuleId, When};
@@ -36,13 +40,20 @@ impl Recurrence {
         Self::assuming(program, dependencies, |_| false)
     }
 
-    /// Like [`Self::of`], for runs in which the rules that `ends` selects take effect only finitely often.
-    pub(crate) fn assuming(program: &Program, dependencies: &Dependencies, ends: impl Fn(&Rule) -> bool) -> Self {
+    /// Like [`Self::of`], for runs in which the rules that `ends` selects take effect only finitely
+    /// often.
+    pub(crate) fn assuming(
+        program: &Program,
+        dependencies: &Dependencies,
+        ends: impl Fn(&Rule) -> bool,
+    ) -> Self {
         let mut relations = vec![false; program.relations.len()];
         for (index, relation) in program.relations.iter().enumerate() {
             relations[index] = relation.kind == Kind::Static;
         }
-        for (relation, _) in program.given_in_any_instance().filter(|(_, when)| *when == When::Always) {
+        for (relation, _) in
+            program.given_in_any_instance().filter(|(_, when)| *when == When::Always)
+        {
             relations[relation.0 as usize] = true;
         }
         let mut headed_by = vec![Vec::new(); program.relations.len()];
@@ -51,10 +62,15 @@ impl Recurrence {
         }
         let temporal = temporal_components(dependencies);
         let ending = program.rules.iter().map(&ends).collect();
-        let mut search =
-            RecurrenceSearch { program, ending, relations, readers: vec![Vec::new(); program.relations.len()] };
+        let mut search = RecurrenceSearch {
+            program,
+            ending,
+            relations,
+            readers: vec![Vec::new(); program.relations.len()],
+        };
         for (component, members) in dependencies.components().iter().enumerate() {
-            let rules: Vec<usize> = members.iter().flat_map(|m| headed_by[m.0 as usize].iter().copied()).collect();
+            let rules: Vec<usize> =
+                members.iter().flat_map(|m| headed_by[m.0 as usize].iter().copied()).collect();
             let inside = |relation: RelationId| dependencies.component(relation) == component;
             if temporal[component] {
                 search.greatest(members, &rules, &headed_by, inside);
@@ -63,7 +79,9 @@ impl Recurrence {
             }
         }
         let relations = search.relations;
-        let fires = |rule: &Rule| !ends(rule) && rule.positive.iter().all(|a| relations[a.relation.0 as usize]);
+        let fires = |rule: &Rule| {
+            !ends(rule) && rule.positive.iter().all(|a| relations[a.relation.0 as usize])
+        };
         let rules = program.rules.iter().map(fires).collect();
         Recurrence { relations, rules }
     }
@@ -86,12 +104,14 @@ struct RecurrenceSearch<'a> {
     /// For each rule, whether it is assumed to end.
     ending: Vec<bool>,
     relations: Vec<bool>,
-    /// For each relation of the current component, the rules of the component that read it, once for each atom.
+    /// For each relation of the current component, the rules of the component that read it, once
+    /// for each atom.
     readers: Vec<Vec<usize>>,
 }
 
 impl RecurrenceSearch<'_> {
-    /// Least fixpoint: a relation of the component becomes true when all positive atoms of one of its rules are true.
+    /// Least fixpoint: a relation of the component becomes true when all positive atoms of one of
+    /// its rules are true.
     fn least(&mut self, rules: &[usize], inside: impl Fn(RelationId) -> bool) {
         let mut missing = vec![0usize; rules.len()];
         let mut ready = Vec::new();
@@ -125,8 +145,8 @@ impl RecurrenceSearch<'_> {
         }
     }
 
-    /// Greatest fixpoint: a relation of the component stays true until each of its rules has a positive atom that is
-    /// false.
+    /// Greatest fixpoint: a relation of the component stays true until each of its rules has a
+    /// positive atom that is false.
     fn greatest(
         &mut self,
         members: &[RelationId],

@@ -1,36 +1,40 @@
-//! Temporal safety: checks whether every node stabilizes (*Dedalus: Datalog in time and space*, §4.2).
+//! Temporal safety: checks whether every node stabilizes (*Dedalus: Datalog in time and space*,
+//! §4.2).
 //!
-//! A node stabilizes in a run if its facts D are the same at every step from some step on. Three things can prevent
-//! this:
+//! A node stabilizes in a run if its facts D are the same at every step from some step on. Three
+//! things can prevent this:
 //!
-//! 1. A component of the dependency graph that depends on itself through `@next` or `@async`, and whose facts never
-//!    stop changing.
-//! 2. A message that is sent forever to a relation that does not persist it. Its fact comes and goes.
+//! 1. A component of the dependency graph that depends on itself through `@next` or `@async`, and
+//!    whose facts never stop changing.
+//! 2. A message that is sent forever to a relation that does not persist it. Its fact comes and
+//!    goes.
 //! 3. A value that grows forever ([`crate::infinite`]).
 //!
 //! **Claim.** If none of these is reported, every node stabilizes in every fair run.
 //!
-//! The proof is by induction over the components. Consider a component C. From some step T on, the facts that C reads
-//! from outside are constant. The same is true for the carried facts from rules whose bodies are outside C. The
-//! messages of such rules either end ([`crate::recurrence`]), or their relation is persisted exactly, so that it only
-//! grows.
+//! The proof is by induction over the components. Consider a component C. From some step T on, the
+//! facts that C reads from outside are constant. The same is true for the carried facts from rules
+//! whose bodies are outside C. The messages of such rules either end ([`crate::recurrence`]), or
+//! their relation is persisted exactly, so that it only grows.
 //!
-//! Let p in C be the head of an inductive or async rule that reads C. The relation p is *kept* if one of these
-//! conditions holds:
+//! Let p in C be the head of an inductive or async rule that reads C. The relation p is *kept* if
+//! one of these conditions holds:
 //!
 //! - (A) p has its exact persistence rule. Then the facts of p only grow.
-//! - (B) Each inductive or async rule of p that reads C is a narrowing persistence `p(X̄)@next :- p(X̄), …` whose other
-//!   literals are outside C. After T, a fact that passed such a rule once passes it at every step. So the carried facts
-//!   of p only grow.
-//! - (C) Each rule of p that reads C, even a deductive one, is a narrowing persistence. After T, the facts of p only
-//!   shrink.
-//! - (D) C = {p}, and there are two kinds of rules of p that read C. They are as in (B), or they move the value of one
-//!   column in one direction up to a bound. The column and the direction are the same in all rules of the second kind.
-//!   By induction over the value of that column, the facts with this value are constant from some step on.
+//! - (B) Each inductive or async rule of p that reads C is a narrowing persistence
+//!   `p(X̄)@next :- p(X̄), …` whose other literals are outside C. After T, a fact that passed such
+//!   a rule once passes it at every step. So the carried facts of p only grow.
+//! - (C) Each rule of p that reads C, even a deductive one, is a narrowing persistence. After T,
+//!   the facts of p only shrink.
+//! - (D) C = {p}, and there are two kinds of rules of p that read C. They are as in (B), or they
+//!   move the value of one column in one direction up to a bound. The column and the direction are
+//!   the same in all rules of the second kind. By induction over the value of that column, the
+//!   facts with this value are constant from some step on.
 //!
-//! Without (3), there are finitely many facts. So the carried facts of a kept relation are constant from some step on.
-//! If all such relations p are kept, the whole input of the deductive rules of C is constant, and so is C. A component
-//! that holds at finitely many steps only stabilizes in any case.
+//! Without (3), there are finitely many facts. So the carried facts of a kept relation are constant
+//! from some step on. If all such relations p are kept, the whole input of the deductive rules of C
+//! is constant, and so is C. A component that holds at finitely many steps only stabilizes in any
+//! case.
 
 use crate::Analysis;
 use crate::dependency::{CycleFinder, Dependencies, Dependency};
@@ -61,9 +65,13 @@ pub enum Instability {
     },
 }
 
-/// Returns all reasons why a node may not stabilize, apart from growing values. Cycles come first, in the order of
-/// their first rule. The time is linear in the size of the program.
-pub fn instabilities(program: &Program, dependencies: &Dependencies, recurrence: &Recurrence) -> Vec<Instability> {
+/// Returns all reasons why a node may not stabilize, apart from growing values. Cycles come first,
+/// in the order of their first rule. The time is linear in the size of the program.
+pub fn instabilities(
+    program: &Program,
+    dependencies: &Dependencies,
+    recurrence: &Recurrence,
+) -> Vec<Instability> {
     let guarded = guarded(program);
     let mut finder = CycleFinder::new(dependencies);
     let mut cycles = Vec::new();
@@ -96,12 +104,16 @@ pub fn instabilities(program: &Program, dependencies: &Dependencies, recurrence:
     }
     let cycles = cycles.into_iter().map(|(_, cycle)| cycle);
     let resent = resent.into_iter().enumerate().filter(|(_, rules)| !rules.is_empty());
-    cycles.chain(resent.map(|(i, rules)| Instability::Resent { relation: RelationId(i as u32), rules })).collect()
+    cycles
+        .chain(
+            resent.map(|(i, rules)| Instability::Resent { relation: RelationId(i as u32), rules }),
+        )
+        .collect()
 }
 
-/// Returns the inductive and async rules through which a relation depends on itself, each with a relation of the
-/// component that it reads. The relation must not have its exact persistence rule. The result is empty if the relation
-/// is kept.
+/// Returns the inductive and async rules through which a relation depends on itself, each with a
+/// relation of the component that it reads. The relation must not have its exact persistence rule.
+/// The result is empty if the relation is kept.
 fn unkept(
     program: &Program,
     dependencies: &Dependencies,
@@ -113,8 +125,10 @@ fn unkept(
         .filter(|(read, edge)| dependencies.on_cycle(*read, relation) && recurrence.rule(edge.rule))
         .collect();
     edges.sort_unstable_by_key(|(read, edge)| (edge.rule, edge.span, *read));
-    let narrowing: Vec<bool> =
-        edges.iter().map(|(_, e)| program.rules[e.rule.0 as usize].repeated_atom().is_some()).collect();
+    let narrowing: Vec<bool> = edges
+        .iter()
+        .map(|(_, e)| program.rules[e.rule.0 as usize].repeated_atom().is_some())
+        .collect();
     let alone: Vec<bool> = edges
         .iter()
         .enumerate()
@@ -147,8 +161,8 @@ fn unkept(
     temporal.into_iter().filter(|&i| !filters(i)).map(|i| (edges[i].1.rule, edges[i].0)).collect()
 }
 
-/// Returns the columns that a rule moves in one direction up to a bound. `true` means upward. The rule must read the
-/// relation of its head exactly once.
+/// Returns the columns that a rule moves in one direction up to a bound. `true` means upward. The
+/// rule must read the relation of its head exactly once.
 fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
     let Some(atom) = rule.positive.iter().find(|atom| atom.relation == rule.head.relation) else {
         return BTreeSet::new();
@@ -161,7 +175,8 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
         let (Term::Variable(variable), HeadTerm::Expr(expr)) = (term, head) else { return None };
         let linear = ranges.linear(expr)?;
         let up = linear.offset > 0;
-        let bounded = if up { ranges.has_upper(linear.root) } else { ranges.has_lower(linear.root) };
+        let bounded =
+            if up { ranges.has_upper(linear.root) } else { ranges.has_lower(linear.root) };
         (linear.root == *variable && linear.offset != 0 && bounded).then_some((column, up))
     };
     atom.terms.iter().zip(&rule.head.terms).enumerate().filter_map(step).collect()
@@ -169,20 +184,23 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
 
 /// Returns the instabilities that deserve a warning.
 ///
-/// Timers and inputs are meant to keep a node busy, so the retries and replies that they cause are left out. So is a cycle
-/// with a counter, which [`crate::infinite`] judges.
+/// Timers and inputs are meant to keep a node busy, so the retries and replies that they cause are
+/// left out. So is a cycle with a counter, which [`crate::infinite`] judges.
 pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let Analysis { dependencies, counters, instabilities, .. } = analysis;
     let head = |rule: RuleId| program.rules[rule.0 as usize].head.relation;
     let over_time = counters.iter().filter(|counter| counter.extent == Extent::OverTime);
-    let counting: BTreeSet<usize> = over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
-    let unprompted = Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
+    let counting: BTreeSet<usize> =
+        over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
+    let unprompted =
+        Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
 
     let mut unintended = instabilities.clone();
     unintended.retain_mut(|instability| match instability {
         Instability::Cycle { rules, .. } => {
             let is_explained = |&rule: &RuleId| {
-                !program.is_message(head(rule)) || counting.contains(&dependencies.component(head(rule)))
+                !program.is_message(head(rule))
+                    || counting.contains(&dependencies.component(head(rule)))
             };
             !rules.iter().any(is_explained) && rules.iter().any(|&rule| unprompted.rule(rule))
         }
@@ -202,8 +220,12 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
             let message = format!(
                 "a node may never stabilize: this rule is part of the recursion {cycle} through `@next` or `@async`"
             );
-            let mut warning =
-                Diagnostic::at(codes::NEVER_QUIET, span(rules[0]), message, "its facts may change forever");
+            let mut warning = Diagnostic::at(
+                codes::NEVER_QUIET,
+                span(rules[0]),
+                message,
+                "its facts may change forever",
+            );
             for &other in rules[1..].iter().take(SHOWN) {
                 warning = warning.with(span(other), "part of the same recursion");
             }
@@ -214,8 +236,9 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
         }
         Instability::Resent { relation, rules } => {
             let name = &program.relation(*relation).name;
-            let message =
-                format!("`{name}` may be sent repeatedly, and holds only in the steps in which a copy arrives");
+            let message = format!(
+                "`{name}` may be sent repeatedly, and holds only in the steps in which a copy arrives"
+            );
             let label = "sent in each step in which the body is true";
             let mut warning = Diagnostic::at(codes::SENT_FOR_EVER, span(rules[0]), message, label);
             for &other in rules[1..].iter().take(SHOWN) {

@@ -1,43 +1,48 @@
 //! Theorems that make every instance of a program confluent.
 //!
-//! **Theorem 1** (*Confluence analysis for distributed programs*): every Dedalus⁺ program is confluent. This tool
-//! relies on the following argument. Let I(x, t) be the input of step t of node x, and D(x, t) the facts of that step.
+//! **Theorem 1** (*Confluence analysis for distributed programs*): every Dedalus⁺ program is
+//! confluent. This tool relies on the following argument. Let I(x, t) be the input of step t of
+//! node x, and D(x, t) the facts of that step.
 //!
 //! 1. No fact has `@k`, so static(x) is the same at every step.
-//! 2. The relation of a delivered fact is the head of an async rule, so it has its exact persistence rule. So the fact
-//!    is in D from then on.
-//! 3. Positive rules are monotone. The relations that they negate or aggregate are EDB, and therefore static.
-//! 4. By induction on t, I(x, t) ⊆ I(x, t+1) and D(x, t) ⊆ D(x, t+1). So a fact that holds once holds forever, and each
-//!    derived fact is permanently true.
-//! 5. An async rule that has fired once fires at every later step with the same bindings. By fairness, its message
-//!    arrives.
-//! 6. So in every fair run, a node derives exactly the facts that follow if inductive and async rules are read as
-//!    deductive (Lemma 4). One direction follows by induction on the run, the other by induction on the derivation.
-//!    This set of facts does not depend on the run.
+//! 2. The relation of a delivered fact is the head of an async rule, so it has its exact
+//!    persistence rule. So the fact is in D from then on.
+//! 3. Positive rules are monotone. The relations that they negate or aggregate are EDB, and
+//!    therefore static.
+//! 4. By induction on t, I(x, t) ⊆ I(x, t+1) and D(x, t) ⊆ D(x, t+1). So a fact that holds once
+//!    holds forever, and each derived fact is permanently true.
+//! 5. An async rule that has fired once fires at every later step with the same bindings. By
+//!    fairness, its message arrives.
+//! 6. So in every fair run, a node derives exactly the facts that follow if inductive and async
+//!    rules are read as deductive (Lemma 4). One direction follows by induction on the run, the
+//!    other by induction on the derivation. This set of facts does not depend on the run.
 //!
-//! The domain may be infinite, but each local step must end. So the theorem is not applied to programs in which one
-//! step may derive infinitely many facts; the search handles them. A rule fails with a runtime error in every fair run
-//! or in none, because its bindings consist of facts of that same set.
+//! The domain may be infinite, but each local step must end. So the theorem is not applied to
+//! programs in which one step may derive infinitely many facts; the search handles them. A rule
+//! fails with a runtime error in every fair run or in none, because its bindings consist of facts
+//! of that same set.
 //!
-//! **Temporal polarity**: [`crate::polarity`] states and proves this theorem. It does not cover instances in which a
-//! rule fails with a runtime error.
+//! **Temporal polarity**: [`crate::polarity`] states and proves this theorem. It does not cover
+//! instances in which a rule fails with a runtime error.
 
 use crate::classify::{Class, Classification};
 use crate::infinite::{Counter, Extent};
 use crate::polarity::Polarity;
 use dedalus::program::{Feature, Program};
 
-/// Returns whether the theorems cover programs with a feature. Restrictions only remove runs, a `choice` only weakens the
-/// question, and no output depends on a property.
+/// Returns whether the theorems cover programs with a feature. Restrictions only remove runs, a
+/// `choice` only weakens the question, and no output depends on a property.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         Serial | Fifo | Drift => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Lattices => true,
-        // The arguments need every message to arrive, and every node to keep its facts and to continue.
+        // The arguments need every message to arrive, and every node to keep its facts and to
+        // continue.
         Omissions | Crashes | Restarts | Duplications => false,
         History | SeenCrashes | Reachable => true,
-        // The argument is about messages that must arrive. A timer can be cancelled, and an input need not come.
+        // The argument is about messages that must arrive. A timer can be cancelled, and an input
+        // need not come.
         Timers | Timely | Inputs | Must => false,
     }
 }
@@ -76,9 +81,10 @@ impl Theorem {
 
 /// Theorem 1: every Dedalus⁺ program is confluent.
 ///
-/// It has no input events, persists every message, and negates or aggregates only inputs, so a node's facts only grow. A message
-/// that is sent once is therefore sent forever, and every fair run delivers it. Each node ends with what the rules derive if `@next`
-/// and `@async` are read as plain deduction (Lemma 4), which does not depend on the order of messages.
+/// It has no input events, persists every message, and negates or aggregates only inputs, so a
+/// node's facts only grow. A message that is sent once is therefore sent forever, and every fair
+/// run delivers it. Each node ends with what the rules derive if `@next` and `@async` are read as
+/// plain deduction (Lemma 4), which does not depend on the order of messages.
 pub const DEDALUS_PLUS: Theorem = Theorem {
     name: "dedalus+",
     known: Known::Form,
@@ -96,17 +102,18 @@ pub const TEMPORAL_POLARITY: Theorem = Theorem {
 
 /// Returns the theorem that makes every instance of a program confluent, if there is one.
 ///
-/// There is no such theorem for Dedalusˢ with the semantics of plain Dedalus: the marriage ceremony is in Dedalusˢ and
-/// is diffluent.
+/// There is no such theorem for Dedalusˢ with the semantics of plain Dedalus: the marriage ceremony
+/// is in Dedalusˢ and is diffluent.
 pub fn applies(
     program: &Program,
     classification: &Classification,
     polarity: &Polarity,
     counters: &[Counter],
 ) -> Option<Theorem> {
-    // Both theorems require that each local step ends, and that all instances have the same facts of derived relations.
-    // Neither knows timers or inputs.
-    let has_environment = !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
+    // Both theorems require that each local step ends, and that all instances have the same facts
+    // of derived relations. Neither knows timers or inputs.
+    let has_environment =
+        !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
     let is_endless = counters.iter().any(|counter| counter.extent == Extent::OneStep);
     if has_environment || program.computed_facts.is_some() || is_endless {
         None

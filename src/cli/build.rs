@@ -1,4 +1,5 @@
-//! Embeds the artifacts of `reproduce`, and links the binaries with the Z3 library if the feature `z3` is enabled.
+//! Embeds the artifacts of `reproduce`, and links the binaries with the Z3 library if the feature
+//! `z3` is enabled.
 #![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
 
 use std::path::Path;
@@ -13,18 +14,26 @@ fn main() {
     // Without this variable, `z3-sys` and the linker use the library of the system.
     let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
     println!("cargo::rerun-if-changed={folder}");
-    if !["so", "a", "dylib"].iter().any(|suffix| Path::new(&folder).join(format!("libz3.{suffix}")).exists()) {
+    if !["so", "a", "dylib"]
+        .iter()
+        .any(|suffix| Path::new(&folder).join(format!("libz3.{suffix}")).exists())
+    {
         println!(
             "cargo::error=there is no libz3 in {folder}: run `make setup`, or build without Z3: \
              `--no-default-features --features timely`"
         );
         return;
     }
-    // An installed binary finds the library beside itself, where `make install` puts it, and needs no clone.
-    let beside =
-        if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "macos") { "@loader_path" } else { "$ORIGIN" };
+    // An installed binary finds the library beside itself, where `make install` puts it, and needs
+    // no clone.
+    let beside = if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "macos") {
+        "@loader_path"
+    } else {
+        "$ORIGIN"
+    };
     println!("cargo::rustc-link-arg=-Wl,-rpath,{beside}/../lib/watershed");
-    // A published binary must not load libraries from the build folder: on another machine, anyone may own this path.
+    // A published binary must not load libraries from the build folder: on another machine, anyone
+    // may own this path.
     println!("cargo::rerun-if-env-changed=WATERSHED_DIST");
     if std::env::var_os("WATERSHED_DIST").is_none() {
         println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");
@@ -33,7 +42,8 @@ fn main() {
 
 /// Writes the list of the files that `reproduce` needs.
 fn embed_artifacts() -> std::io::Result<()> {
-    let mut open: Vec<std::path::PathBuf> = ["paper-artifacts", "benchmarks/programs"].map(Into::into).into();
+    let mut open: Vec<std::path::PathBuf> =
+        ["paper-artifacts", "benchmarks/programs"].map(Into::into).into();
     open.iter().for_each(|directory| println!("cargo::rerun-if-changed={}", directory.display()));
     let mut entries = Vec::new();
     while let Some(path) = open.pop() {

@@ -1,10 +1,11 @@
 //! The command line, with one file for each subcommand (docs/interface.md, *Commands*).
 //!
-//! Only this crate prints and exits. A command reads its program through a [`Session`], which collects the diagnostics, and
-//! hands it an [`Answer`](crate::session::answer::Answer). If it returns an [`Error`] instead, [`main`] reports that.
+//! Only this crate prints and exits. A command reads its program through a [`Session`], which
+//! collects the diagnostics, and hands it an [`Answer`](crate::session::answer::Answer). If it
+//! returns an [`Error`] instead, [`main`] reports that.
 //!
-//! To add a command, write a file with `Arguments` (clap) and `run`. Then add it to [`Command`], to its `run`, and to a group of
-//! the help.
+//! To add a command, write a file with `Arguments` (clap) and `run`. Then add it to [`Command`], to
+//! its `run`, and to a group of the help.
 
 mod check;
 mod classify;
@@ -40,7 +41,13 @@ use watershed::Error;
 
 /// Model-check and prove distributed programs written in Dedalus
 #[derive(Debug, Parser)]
-#[command(name = "watershed", version, max_term_width = 120, propagate_version = true, disable_version_flag = true)]
+#[command(
+    name = "watershed",
+    version,
+    max_term_width = 120,
+    propagate_version = true,
+    disable_version_flag = true
+)]
 #[command(
     after_help = "Exit codes: 0 success, 1 check failed, 2 invalid input or usage, 3 inconclusive, 130 interrupted"
 )]
@@ -204,13 +211,18 @@ impl Exit {
 pub struct Meter {
     /// Returns the number of bytes that are allocated now.
     pub allocated: fn() -> usize,
-    /// Returns the maximum number of bytes that were allocated at one time since the process started.
+    /// Returns the maximum number of bytes that were allocated at one time since the process
+    /// started.
     pub peak: fn() -> usize,
 }
 
-/// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`, which are for packagers.
+/// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`,
+/// which are for packagers.
 const GROUPS: [(&str, &[&str]); 3] = [
-    ("Verify and debug", &["check", "prove", "test", "run", "replay", "serve", "conform", "explore", "equiv"]),
+    (
+        "Verify and debug",
+        &["check", "prove", "test", "run", "replay", "serve", "conform", "explore", "equiv"],
+    ),
     ("Edit and learn", &["fmt", "expand", "explain", "lsp", "help"]),
     ("From research papers", &["classify", "faults", "coordinate", "flow", "reclaim", "reproduce"]),
 ];
@@ -238,27 +250,41 @@ const ESSENTIAL: [&str; 13] = [
 /// Returns the definition of the command line.
 pub fn command() -> clap::Command {
     // The built-in flag and the built-in `help` command have other texts.
-    let version = Arg::new("version").short('V').long("version").help("Print the version").action(ArgAction::Version);
-    let mut command = Cli::command().arg(version.global(true).display_order(1000)).mut_subcommands(|command| {
-        let name = command.get_name().to_string();
-        // These commands rewrite the text of the files, so they refuse other facts with an error.
-        let refused: &[&str] = match &*name {
-            "coordinate" | "reclaim" => &["instance", "valuation"],
-            "faults" => &["valuation"],
-            _ => &[],
-        };
-        let command =
-            refused.iter().fold(command, |command, option| command.mut_arg(option, |argument| argument.hide(true)));
-        let reports_warnings = !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
-        command.mut_args(hide_if_advanced).args(reports_warnings.then(deny_option))
-    });
+    let version = Arg::new("version")
+        .short('V')
+        .long("version")
+        .help("Print the version")
+        .action(ArgAction::Version);
+    let mut command =
+        Cli::command().arg(version.global(true).display_order(1000)).mut_subcommands(|command| {
+            let name = command.get_name().to_string();
+            // These commands rewrite the text of the files, so they refuse other facts with an
+            // error.
+            let refused: &[&str] = match &*name {
+                "coordinate" | "reclaim" => &["instance", "valuation"],
+                "faults" => &["valuation"],
+                _ => &[],
+            };
+            let command = refused.iter().fold(command, |command, option| {
+                command.mut_arg(option, |argument| argument.hide(true))
+            });
+            let reports_warnings =
+                !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
+            command.mut_args(hide_if_advanced).args(reports_warnings.then(deny_option))
+        });
     let grouped = |(title, names): &(&str, &[&str])| {
-        let about = |name| command.find_subcommand(name).and_then(clap::Command::get_about).map(ToString::to_string);
+        let about = |name| {
+            command
+                .find_subcommand(name)
+                .and_then(clap::Command::get_about)
+                .map(ToString::to_string)
+        };
         let line = |name| format!("  {name:<12} {}\n", about(name).unwrap_or(HELP.to_string()));
         let header = command.get_styles().get_header();
         format!("{header}{title}:{header:#}\n{}\n", names.iter().map(line).collect::<String>())
     };
-    let (groups, header) = (GROUPS.iter().map(grouped).collect::<String>(), *command.get_styles().get_header());
+    let (groups, header) =
+        (GROUPS.iter().map(grouped).collect::<String>(), *command.get_styles().get_header());
     command = command.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}{header}Options:{header:#}\n{{options}}{{after-help}}"
     ));
@@ -282,8 +308,10 @@ fn deny_option() -> Arg {
         true => Ok(word.to_string()),
         false => Err("expected `warnings`, or the code of a warning such as `W0707`"),
     };
-    let help = "Exit with code 2 on any warning (`warnings`), or on one with this code. Can be repeated";
-    let option = Arg::new("deny").long("deny").value_name("warnings|CODE").help(help).help_heading(None);
+    let help =
+        "Exit with code 2 on any warning (`warnings`), or on one with this code. Can be repeated";
+    let option =
+        Arg::new("deny").long("deny").value_name("warnings|CODE").help(help).help_heading(None);
     option.action(ArgAction::Append).value_delimiter(',').value_parser(parse).display_order(899)
 }
 
@@ -313,15 +341,17 @@ pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
     {
         parsed = command.try_get_matches_from_mut(complete);
     }
-    let (cli, matches) = match parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))) {
-        Ok(parsed) => parsed,
-        Err(error) => return usage::explain(&error.format(&mut command), &arguments, meter),
-    };
+    let (cli, matches) =
+        match parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))) {
+            Ok(parsed) => parsed,
+            Err(error) => return usage::explain(&error.format(&mut command), &arguments, meter),
+        };
     let mut session = Session::new(cli.color, cli.verbosity(), meter);
     let (name, matches) = matches.subcommand().expect("clap requires a subcommand");
     let subcommand = command.find_subcommand(name).expect("clap has parsed this subcommand");
     session.request = Request::new(name, matches, &arguments);
-    // An interactive command waits for input and does not look at the flag that a signal sets, so signals end it directly.
+    // An interactive command waits for input and does not look at the flag that a signal sets, so
+    // signals end it directly.
     if !cli.command.is_interactive() {
         session.watch();
     }

@@ -1,8 +1,8 @@
-//! The JSON Schema of all objects that commands print, generated from their types. `docs/schema.json` contains it, and
-//! `WATERSHED_BLESS=1 cargo test cli::` updates this file.
+//! The JSON Schema of all objects that commands print, generated from their types.
+//! `docs/schema.json` contains it, and `WATERSHED_BLESS=1 cargo test cli::` updates this file.
 //!
-//! The fields that the interface defines are required. Other fields may be added or removed later, so readers should
-//! ignore unknown fields.
+//! The fields that the interface defines are required. Other fields may be added or removed later,
+//! so readers should ignore unknown fields.
 
 use blazes::coordinate::json::CoordinateObject;
 use blazes::flow::json::FlowObject;
@@ -13,15 +13,16 @@ use reproduce::json::ReproduceObject;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use watershed::json::{
-    CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject, RecheckObject, Refusal,
-    ReplayObject, RunObject, TestObject,
+    CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
+    RecheckObject, Refusal, ReplayObject, RunObject, TestObject,
 };
 use witness::file::WitnessFile;
 
 /// Returns the schema of what these command lines print: a `T`, or a [`Refusal`].
 fn printed<T: JsonSchema>(generator: &mut SchemaGenerator, lines: &[&str]) -> Schema {
     let mut answer = Envelope::<T>::json_schema(generator).to_value();
-    answer["properties"]["command"]["enum"] = lines.iter().filter_map(|line| line.split(' ').next()).collect();
+    answer["properties"]["command"]["enum"] =
+        lines.iter().filter_map(|line| line.split(' ').next()).collect();
     let description = format!("The output of `{}` with `--format json`.", lines.join("` and `"));
     schemars::json_schema!({ "description": description, "anyOf": [answer, generator.subschema_for::<Envelope<Refusal>>()] })
 }

@@ -1,4 +1,5 @@
-//! One invocation of the tool: its output options, the diagnostics so far, and the resources that it uses.
+//! One invocation of the tool: its output options, the diagnostics so far, and the resources that
+//! it uses.
 
 pub(crate) mod answer;
 pub(crate) mod checkpoint;
@@ -61,9 +62,11 @@ pub struct Session {
     pub started: Instant,
     /// The output state, which the watchdog shares.
     output: Arc<Mutex<Output>>,
-    /// Whether a file could not be written. The answer is still printed, but with the exit code of an error.
+    /// Whether a file could not be written. The answer is still printed, but with the exit code of
+    /// an error.
     failed_to_write: bool,
-    /// The codes that the programs so far allow. This silences warnings without a position, which come without sources.
+    /// The codes that the programs so far allow. This silences warnings without a position, which
+    /// come without sources.
     allowed: Vec<Code>,
 }
 
@@ -85,8 +88,8 @@ impl Session {
         }
     }
 
-    /// Starts to handle signals and limits. The first signal sets [`Session::interrupted`], and the watchdog ends a
-    /// command that does not stop by itself.
+    /// Starts to handle signals and limits. The first signal sets [`Session::interrupted`], and the
+    /// watchdog ends a command that does not stop by itself.
     pub fn watch(&self) {
         let ending = Arc::default();
         signals::listen(&self.interrupted, &ending);
@@ -118,31 +121,42 @@ impl Session {
         Style { color: self.color.on_stdout(), width: width() }
     }
 
-    /// Prints the diagnostics that no comment allows on standard error, and saves them for the report. With `--quiet`,
-    /// prints only errors, denied warnings, and the warnings that question the answer.
+    /// Prints the diagnostics that no comment allows on standard error, and saves them for the
+    /// report. With `--quiet`, prints only errors, denied warnings, and the warnings that question
+    /// the answer.
     pub fn report(&mut self, sources: &SourceMap, diagnostics: &[Diagnostic]) {
         self.allowed.extend(sources.allowed_codes());
         let is_allowed = |finding: &Diagnostic| match finding.primary {
             Some(_) => sources.silences(finding),
             None => self.allowed.contains(&finding.code),
         };
-        let diagnostics: Vec<&Diagnostic> = diagnostics.iter().filter(|finding| !is_allowed(finding)).collect();
+        let diagnostics: Vec<&Diagnostic> =
+            diagnostics.iter().filter(|finding| !is_allowed(finding)).collect();
         let diagnostics = || diagnostics.iter().copied();
         let is_printed = |finding: &&Diagnostic| {
-            self.verbosity > Verbosity::Quiet || finding.code.questions_answer() || self.request.denies(finding.code)
+            self.verbosity > Verbosity::Quiet
+                || finding.code.questions_answer()
+                || self.request.denies(finding.code)
         };
         let drawn: Vec<Diagnostic> = diagnostics().filter(is_printed).cloned().collect();
-        let objects: Vec<_> = diagnostics().map(|finding| DiagnosticObject::new(sources, finding)).collect();
+        let objects: Vec<_> =
+            diagnostics().map(|finding| DiagnosticObject::new(sources, finding)).collect();
         let mut output = self.output();
         output.diagnostics.extend(objects);
         if !drawn.is_empty() {
             write_stderr(&render(sources, &drawn, self.color.on_stderr()));
         }
         drop(output);
-        if let Some(Code(code)) = diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code)) {
-            let error = Diagnostic::new(codes::DENIED, format!("`--deny` turns the warning {code} into a failure"));
-            let help =
-                format!("fix its cause; if it is about a rule, you can write `// allow: {code}` above that rule");
+        if let Some(Code(code)) =
+            diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code))
+        {
+            let error = Diagnostic::new(
+                codes::DENIED,
+                format!("`--deny` turns the warning {code} into a failure"),
+            );
+            let help = format!(
+                "fix its cause; if it is about a rule, you can write `// allow: {code}` above that rule"
+            );
             self.report_without_span(&[error.help(help)]);
         }
     }
@@ -152,7 +166,8 @@ impl Session {
         self.report(&SourceMap::new(), diagnostics);
     }
 
-    /// Returns a function that shows the progress of a search in one line. Dropping it removes the line.
+    /// Returns a function that shows the progress of a search in one line. Dropping it removes the
+    /// line.
     pub fn progress(&self) -> Box<dyn FnMut(Progress)> {
         let mut watch = progress::Watch::new(self.verbosity > Verbosity::Quiet);
         Box::new(move |progress| watch.update(progress))
@@ -171,7 +186,8 @@ impl Session {
         checker
     }
 
-    /// Reports the warnings about a program that was loaded. It is an error if an output would replace one of its files.
+    /// Reports the warnings about a program that was loaded. It is an error if an output would
+    /// replace one of its files.
     pub fn accept(&mut self, subject: Subject) -> Result<Subject, Error> {
         self.report(&subject.model.sources, &subject.warnings);
         self.check_outputs_are_not_inputs(&subject.model.sources)?;
@@ -195,13 +211,14 @@ impl Session {
         machine::statistics(search, self.started, self.meter.peak)
     }
 
-    /// Prints text for people on standard output. Returns `exit`, or [`Exit::Wrong`] if printing fails.
+    /// Prints text for people on standard output. Returns `exit`, or [`Exit::Wrong`] if printing
+    /// fails.
     pub fn print(&mut self, text: &str, exit: Exit) -> Exit {
         self.print_exactly(&escape::terminal(text), exit)
     }
 
-    /// Prints text for other programs, such as a program or a picture, without changes. On a terminal, hidden
-    /// characters are escaped.
+    /// Prints text for other programs, such as a program or a picture, without changes. On a
+    /// terminal, hidden characters are escaped.
     pub fn print_exactly(&mut self, text: &str, exit: Exit) -> Exit {
         let mut output = self.output();
         match write_stdout(text) {
@@ -233,7 +250,8 @@ impl Session {
         self.print_exactly(&json_text(object), exit)
     }
 
-    /// Replaces a file as a whole. If that fails, leaves the old file, reports the error and returns `false`.
+    /// Replaces a file as a whole. If that fails, leaves the old file, reports the error and
+    /// returns `false`.
     pub fn write_file(&mut self, path: &Path, text: &str) -> bool {
         let output = self.output();
         let written = files::replace(path, |file| file.write_all(text.as_bytes()));
@@ -252,5 +270,7 @@ impl Session {
 
 /// Returns the text of a JSON object.
 pub fn json_text(object: &impl Serialize) -> String {
-    escape::json(&serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON")) + "\n"
+    escape::json(
+        &serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON"),
+    ) + "\n"
 }

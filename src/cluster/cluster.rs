@@ -1,11 +1,12 @@
 //! Starts the workers of this process, and passes them the commands of the search in process 0.
 //!
-//! Each worker is a thread with a part of the states. Worker 0, in process 0, receives commands over a channel,
-//! forwards them to all workers, and returns their replies. The thread that gives the commands never waits for the
-//! network itself, so it can always give up at a limit.
+//! Each worker is a thread with a part of the states. Worker 0, in process 0, receives commands
+//! over a channel, forwards them to all workers, and returns their replies. The thread that gives
+//! the commands never waits for the network itself, so it can always give up at a limit.
 //!
-//! If a connection breaks, timely reports that by panicking in one thread after another. The channel of worker 0 then
-//! closes. The states of the lost process exist nowhere else, so the search ends with [`Bound::Process`].
+//! If a connection breaks, timely reports that by panicking in one thread after another. The
+//! channel of worker 0 then closes. The states of the lost process exist nowhere else, so the
+//! search ends with [`Bound::Process`].
 
 use crate::dataflow::{Letter, Mail};
 use crate::store::{Own, Request};
@@ -40,7 +41,8 @@ pub struct Layout {
     pub workers: usize,
     /// The number of this process.
     pub process: usize,
-    /// The connections to the other processes, by their numbers. The entry of this process is `None`.
+    /// The connections to the other processes, by their numbers. The entry of this process is
+    /// `None`.
     pub connections: Vec<Option<TcpStream>>,
 }
 
@@ -51,7 +53,8 @@ pub struct Cluster {
     /// Each worker of this process sends the exit code when it ends.
     finished: Receiver<u8>,
     guards: WorkerGuards<()>,
-    /// A second handle to each connection. It keeps the connection open if the threads of timely panic.
+    /// A second handle to each connection. It keeps the connection open if the threads of timely
+    /// panic.
     connections: Vec<(usize, TcpStream)>,
     budget: Budget,
     here: usize,
@@ -65,7 +68,10 @@ pub struct Cluster {
 
 impl std::fmt::Debug for Cluster {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Cluster").field("workers", &self.workers).field("lost", &self.lost).finish_non_exhaustive()
+        f.debug_struct("Cluster")
+            .field("workers", &self.workers)
+            .field("lost", &self.lost)
+            .finish_non_exhaustive()
     }
 }
 
@@ -81,7 +87,8 @@ pub enum Left {
 /// The maximum time to wait for the workers to end.
 const LAST_WAIT: Duration = Duration::from_secs(2);
 
-/// The maximum time that a process waits for the end of process 0 after it has lost another process.
+/// The maximum time that a process waits for the end of process 0 after it has lost another
+/// process.
 const LINGER: Duration = Duration::from_secs(10);
 
 /// The maximum time to wait for replies after an interrupt.
@@ -90,10 +97,16 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(300);
 /// The maximum time between two checks of the limits while the workers are busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Whether a panic with this message, in a thread with this name, is timely's report of a lost connection.
+/// Whether a panic with this message, in a thread with this name, is timely's report of a lost
+/// connection.
 pub fn is_lost_connection(thread: Option<&str>, message: &str) -> bool {
     let of_timely = thread.is_some_and(|name| name.starts_with("timely:") || name == ENDING);
-    let signs = ["timely communication error", "MergeQueue poisoned", "MergeQueue mutex poisoned", "thread panic"];
+    let signs = [
+        "timely communication error",
+        "MergeQueue poisoned",
+        "MergeQueue mutex poisoned",
+        "thread panic",
+    ];
     of_timely && signs.iter().any(|sign| message.contains(sign))
 }
 
@@ -108,27 +121,42 @@ impl Cluster {
     pub fn start(layout: Layout, budget: &Budget) -> Result<Cluster, String> {
         let Layout { workers, process, connections } = layout;
         let all = workers * connections.len().max(1);
-        let open = connections.iter().enumerate().filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
-        let handles: io::Result<Vec<_>> = open.map(|(process, stream)| Ok((process, stream.try_clone()?))).collect();
+        let open = connections
+            .iter()
+            .enumerate()
+            .filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
+        let handles: io::Result<Vec<_>> =
+            open.map(|(process, stream)| Ok((process, stream.try_clone()?))).collect();
         let handles = handles.map_err(|error| error.to_string())?;
         let typed = |workers| {
             let Hooks { refill, .. } = Hooks::default();
             ProcessBuilder::new_typed_vector(workers, refill, None)
         };
-        let (builders, others): (Vec<AllocatorBuilder>, Box<dyn std::any::Any + Send>) = if connections.len() > 1 {
-            let (builders, guard) =
-                initialize_networking_from_sockets(typed(workers), connections, process, workers, Hooks::default())
-                    .map_err(|error| error.to_string())?;
-            (builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard))
-        } else {
-            (typed(workers).into_iter().map(AllocatorBuilder::Process).collect(), Box::new(()))
-        };
+        let (builders, others): (Vec<AllocatorBuilder>, Box<dyn std::any::Any + Send>) =
+            if connections.len() > 1 {
+                let (builders, guard) = initialize_networking_from_sockets(
+                    typed(workers),
+                    connections,
+                    process,
+                    workers,
+                    Hooks::default(),
+                )
+                .map_err(|error| error.to_string())?;
+                (builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard))
+            } else {
+                (typed(workers).into_iter().map(AllocatorBuilder::Process).collect(), Box::new(()))
+            };
         let (commands, heard) = channel();
         let (finish, finished) = channel();
         let (reply, replies) = channel();
         let channels = Mutex::new(Some((heard, reply)));
         // Process 0 decides when the time is over, and what an interrupt means.
-        let own = Budget { deadline: None, interrupted: Arc::default(), threads: Threads::default(), ..budget.clone() };
+        let own = Budget {
+            deadline: None,
+            interrupted: Arc::default(),
+            threads: Threads::default(),
+            ..budget.clone()
+        };
         let guards = execute_from(builders, others, WorkerConfig::default(), move |worker| {
             let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
             let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(&own));
@@ -171,7 +199,8 @@ impl Cluster {
             match self.budget.check() {
                 Err(Bound::Time) => break Bound::Time,
                 Err(Bound::Interrupt)
-                    if self.interrupted.get_or_insert_with(Instant::now).elapsed() > REPLY_TIMEOUT =>
+                    if self.interrupted.get_or_insert_with(Instant::now).elapsed()
+                        > REPLY_TIMEOUT =>
                 {
                     break Bound::Interrupt;
                 }
@@ -192,13 +221,19 @@ impl Cluster {
     /// Returns the processes that have closed their connection. This discards all unread messages.
     fn closed(&self) -> Vec<usize> {
         let is_open = |mut stream: &TcpStream| {
-            let read = stream.set_nonblocking(true).and_then(|()| io::copy(&mut stream, &mut io::sink()));
+            let read =
+                stream.set_nonblocking(true).and_then(|()| io::copy(&mut stream, &mut io::sink()));
             read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
         };
-        self.connections.iter().filter(|(_, stream)| !is_open(stream)).map(|&(process, _)| process).collect()
+        self.connections
+            .iter()
+            .filter(|(_, stream)| !is_open(stream))
+            .map(|&(process, _)| process)
+            .collect()
     }
 
-    /// Ends all processes with this exit code. If the workers no longer reply, they end when this process does.
+    /// Ends all processes with this exit code. If the workers no longer reply, they end when this
+    /// process does.
     pub fn finish(self, code: u8) {
         let _ = self.commands.send(Letter::new(&Command::Finish(code)));
         let wait = if self.failed.is_some() { REPLY_TIMEOUT } else { LAST_WAIT };
@@ -219,13 +254,16 @@ impl Cluster {
                         code = said;
                         break;
                     }
-                    Err(RecvTimeoutError::Timeout) if budget.interrupted.load(Ordering::Relaxed) => {
+                    Err(RecvTimeoutError::Timeout)
+                        if budget.interrupted.load(Ordering::Relaxed) =>
+                    {
                         end(self.guards, false);
                         return Err(Left::Interrupted);
                     }
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => {
-                        // Process 0 names the processes that have ended. This one must not seem to be the cause.
+                        // Process 0 names the processes that have ended. This one must not seem to
+                        // be the cause.
                         let noticed = Instant::now();
                         while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
                             std::thread::sleep(POLL_INTERVAL);
@@ -241,8 +279,8 @@ impl Cluster {
     }
 }
 
-/// Waits for the threads of the workers if `ended` is true. Otherwise some of them wait for a lost process; they end
-/// with this process.
+/// Waits for the threads of the workers if `ended` is true. Otherwise some of them wait for a lost
+/// process; they end with this process.
 fn end(guards: WorkerGuards<()>, ended: bool) {
     if !ended {
         std::mem::forget(guards);
@@ -250,8 +288,8 @@ fn end(guards: WorkerGuards<()>, ended: bool) {
     }
     let (said, heard) = channel();
     let joined = std::thread::Builder::new().name(ENDING.to_string()).spawn(move || {
-        // If another process ends while its last messages are read, timely panics here. Nothing is needed from that
-        // process any more.
+        // If another process ends while its last messages are read, timely panics here. Nothing is
+        // needed from that process any more.
         let joining = std::panic::AssertUnwindSafe(|| drop(guards));
         let _ = std::panic::catch_unwind(joining);
         let _ = said.send(());
@@ -286,7 +324,8 @@ impl Service<'_> {
 
     fn next(&mut self) -> Command {
         if let Some((commands, _)) = &self.coordinator {
-            let command = commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
+            let command =
+                commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
             self.mail.send(vec![command; self.mail.workers()]);
         }
         self.mail.receive(0).value()

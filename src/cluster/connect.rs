@@ -1,20 +1,22 @@
 //! Connects the processes of a search with each other, before timely takes over the connections.
 //!
-//! As in timely, process i listens at the i-th address, and connects to the processes before it. Timely's own
-//! function is not used: it prints to standard output, which is reserved for the answer. It also never gives up, and
-//! trusts every process that connects. Here, the two processes exchange greetings first. Each one sends its number
-//! and a hash of its question. Each one also proves that it knows the shared secret (`--secret-file`; the secret is
-//! empty if no file is given):
+//! As in timely, process i listens at the i-th address, and connects to the processes before it.
+//! Timely's own function is not used: it prints to standard output, which is reserved for the
+//! answer. It also never gives up, and trusts every process that connects. Here, the two processes
+//! exchange greetings first. Each one sends its number and a hash of its question. Each one also
+//! proves that it knows the shared secret (`--secret-file`; the secret is empty if no file is
+//! given):
 //!
 //! 1. The connecting process sends its greeting and a nonce.
-//! 2. The listening process sends its greeting, a nonce, and the HMAC-SHA-256 of `listens` and both greetings with
-//!    their nonces.
-//! 3. The connecting process sends the HMAC-SHA-256 of `connects` and both greetings with their nonces.
+//! 2. The listening process sends its greeting, a nonce, and the HMAC-SHA-256 of `listens` and both
+//!    greetings with their nonces.
+//! 3. The connecting process sends the HMAC-SHA-256 of `connects` and both greetings with their
+//!    nonces.
 //! 4. The listening process sends one byte, which says whether it accepts the connection.
 //!
-//! Data after the greeting is neither encrypted nor authenticated. Each connection must complete its greeting within
-//! [`GREETING_TIMEOUT`]. The listening process handles all connections at the same time, and ignores those that do not
-//! belong to the search.
+//! Data after the greeting is neither encrypted nor authenticated. Each connection must complete
+//! its greeting within [`GREETING_TIMEOUT`]. The listening process handles all connections at the
+//! same time, and ignores those that do not belong to the search.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use semantics::budget::{Bound, Budget};
@@ -74,7 +76,9 @@ pub enum Unconnected {
         process: u32,
     },
     /// The other process has another program, other options or another version of this tool.
-    #[error("process {process} was started with another program, other options or another version of watershed")]
+    #[error(
+        "process {process} was started with another program, other options or another version of watershed"
+    )]
     Question {
         /// The number of the other process.
         process: u32,
@@ -100,14 +104,20 @@ impl Unconnected {
             Unconnected::Listen { .. } => {
                 "in `--hostfile`, give this process an address of this machine with a free port"
             }
-            Unconnected::Resolve { .. } => "write one address on each line of `--hostfile`, such as `machine:2101`",
+            Unconnected::Resolve { .. } => {
+                "write one address on each line of `--hostfile`, such as `machine:2101`"
+            }
             Unconnected::Shape { .. } | Unconnected::Question { .. } => {
                 "start all processes with the same program and options, except `--rank`"
             }
             Unconnected::Twice { .. } => "give each process its own number with `--rank`",
             Unconnected::Secret { .. } => "copy the same secret to all machines",
-            Unconnected::Random(_) => "allow this process to read random numbers, or search without `--processes`",
-            Unconnected::Bound(_) => "start all processes within `--timeout`, and check that they can reach each other",
+            Unconnected::Random(_) => {
+                "allow this process to read random numbers, or search without `--processes`"
+            }
+            Unconnected::Bound(_) => {
+                "start all processes within `--timeout`, and check that they can reach each other"
+            }
         }
     }
 }
@@ -148,14 +158,18 @@ impl Greeting {
         bytes[12..16].copy_from_slice(&self.processes.to_be_bytes());
         bytes[16..20].copy_from_slice(&self.workers.to_be_bytes());
         bytes[20..GREETING].copy_from_slice(&self.question.to_be_bytes());
-        getrandom::fill(&mut bytes[GREETING..]).map_err(|error| Unconnected::Random(error.to_string()))?;
+        getrandom::fill(&mut bytes[GREETING..])
+            .map_err(|error| Unconnected::Random(error.to_string()))?;
         Ok(bytes)
     }
 
     fn read(bytes: &Hello) -> Option<Greeting> {
-        let word = |at: usize| u32::from_be_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]]);
+        let word = |at: usize| {
+            u32::from_be_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]])
+        };
         let question = u64::from(word(20)) << 32 | u64::from(word(24));
-        let greeting = Greeting { process: word(8), processes: word(12), workers: word(16), question };
+        let greeting =
+            Greeting { process: word(8), processes: word(12), workers: word(16), question };
         (bytes[..8] == MAGIC).then_some(greeting)
     }
 
@@ -176,19 +190,21 @@ impl Greeting {
     }
 }
 
-/// Computes a value that proves knowledge of the secret. `role` differs between the connecting and the listening
-/// process, so neither can repeat the other's proof.
+/// Computes a value that proves knowledge of the secret. `role` differs between the connecting and
+/// the listening process, so neither can repeat the other's proof.
 fn proof(secret: &[u8], role: &[u8], connects: &Hello, listens: &Hello) -> Hmac<Sha256> {
-    let keyed = Hmac::<Sha256>::new_from_slice(secret).expect("internal error: HMAC takes keys of any length");
+    let keyed = Hmac::<Sha256>::new_from_slice(secret)
+        .expect("internal error: HMAC takes keys of any length");
     keyed.chain_update(role).chain_update(connects).chain_update(listens)
 }
 
-/// Connects this process, number `me.process`, with all others. `addresses` contains the addresses of all processes,
-/// including this one. Waits for the other processes within the budget. Calls `tell` with messages about processes
-/// that it waits for and connections that it ignores.
+/// Connects this process, number `me.process`, with all others. `addresses` contains the addresses
+/// of all processes, including this one. Waits for the other processes within the budget. Calls
+/// `tell` with messages about processes that it waits for and connections that it ignores.
 ///
 /// # Errors
-/// Returns an error if the processes cannot be connected, or if they do not belong to the same search.
+/// Returns an error if the processes cannot be connected, or if they do not belong to the same
+/// search.
 pub fn connect(
     addresses: &[String],
     me: Greeting,
@@ -206,10 +222,14 @@ pub fn connect(
     let Some(listener) = listener else { return Ok(connections) };
     let mut guests: Vec<Guest> = Vec::new();
     let mut ignored = None;
-    while let Some(missing) = (own + 1..addresses.len()).find(|&process| connections[process].is_none()) {
+    while let Some(missing) =
+        (own + 1..addresses.len()).find(|&process| connections[process].is_none())
+    {
         if let Err(bound) = budget.check() {
             // A wrong greeting explains more than the fact that a process is missing.
-            return Err(ignored.filter(|_| bound == Bound::Time).unwrap_or(Unconnected::Bound(bound)));
+            return Err(ignored
+                .filter(|_| bound == Bound::Time)
+                .unwrap_or(Unconnected::Bound(bound)));
         }
         match listener.accept() {
             Ok((stream, _)) => {
@@ -218,16 +238,26 @@ pub fn connect(
                 }
                 guests.extend(Guest::new(stream, me)?);
             }
-            Err(error) if matches!(error.kind(), ErrorKind::ConnectionAborted | ErrorKind::Interrupted) => {}
-            Err(error) if error.kind() == ErrorKind::WouldBlock => waiter.pause(missing, &addresses[missing]),
-            Err(error) => return Err(Unconnected::Listen { address: addresses[own].clone(), error }),
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::ConnectionAborted | ErrorKind::Interrupted
+                ) => {}
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                waiter.pause(missing, &addresses[missing])
+            }
+            Err(error) => {
+                return Err(Unconnected::Listen { address: addresses[own].clone(), error });
+            }
         }
         for mut guest in std::mem::take(&mut guests) {
             match guest.hear(secret) {
                 Ok(None) if guest.until > Instant::now() => guests.push(guest),
                 Ok(None) | Err(Heard::Stranger) => {}
                 Ok(Some(theirs)) => {
-                    let place = connections.get_mut(theirs.process as usize).filter(|_| theirs.process as usize > own);
+                    let place = connections
+                        .get_mut(theirs.process as usize)
+                        .filter(|_| theirs.process as usize > own);
                     let welcome = match place {
                         Some(place @ None) => me.agree(&theirs).map(|()| place),
                         _ => Err(Unconnected::Twice { process: theirs.process }),
@@ -312,7 +342,8 @@ impl Guest {
         Ok(guest.stream.set_nonblocking(true).is_ok().then_some(guest))
     }
 
-    /// Reads the available part of the first `wanted` bytes. Returns whether all of them have arrived.
+    /// Reads the available part of the first `wanted` bytes. Returns whether all of them have
+    /// arrived.
     fn read(&mut self, wanted: usize) -> io::Result<bool> {
         let mut bytes = [0; HELLO + PROOF];
         while self.heard.len() < wanted {
@@ -327,8 +358,8 @@ impl Guest {
         Ok(true)
     }
 
-    /// Continues the greeting without waiting. Returns the greeting of the other process once that process has proved
-    /// that it knows the secret.
+    /// Continues the greeting without waiting. Returns the greeting of the other process once that
+    /// process has proved that it knows the secret.
     fn hear(&mut self, secret: &[u8]) -> Result<Option<Greeting>, Heard> {
         if !self.read(HELLO)? {
             return Ok(None);
@@ -370,11 +401,13 @@ fn reach(
     loop {
         waiter.budget.check()?;
         let resolved: Vec<_> = address.to_socket_addrs().map_err(resolve)?.collect();
-        if let Some(stream) =
-            resolved.iter().find_map(|address| TcpStream::connect_timeout(address, CONNECT_TIMEOUT).ok())
+        if let Some(stream) = resolved
+            .iter()
+            .find_map(|address| TcpStream::connect_timeout(address, CONNECT_TIMEOUT).ok())
         {
             let ours = me.hello()?;
-            let mut host = Host { stream, until: Instant::now() + GREETING_TIMEOUT, process, address };
+            let mut host =
+                Host { stream, until: Instant::now() + GREETING_TIMEOUT, process, address };
             match host.greet(me, &ours, secret, waiter) {
                 Ok(()) => return Ok(host.stream),
                 Err(Heard::Wrong(why)) => return Err(why),
@@ -394,7 +427,13 @@ struct Host<'a> {
 }
 
 impl Host<'_> {
-    fn greet(&mut self, me: Greeting, ours: &Hello, secret: &[u8], waiter: &mut Waiter<'_>) -> Result<(), Heard> {
+    fn greet(
+        &mut self,
+        me: Greeting,
+        ours: &Hello,
+        secret: &[u8],
+        waiter: &mut Waiter<'_>,
+    ) -> Result<(), Heard> {
         self.stream.set_read_timeout(Some(PAUSE))?;
         self.stream.write_all(ours)?;
         let mut answer = [0; HELLO + PROOF];
@@ -413,7 +452,8 @@ impl Host<'_> {
                 ours: format!("{} for that one", self.address),
             }));
         }
-        self.stream.write_all(&proof(secret, b"connects", ours, &listens).finalize().into_bytes())?;
+        self.stream
+            .write_all(&proof(secret, b"connects", ours, &listens).finalize().into_bytes())?;
         me.agree(&theirs).map_err(Heard::Wrong)?;
         let mut last = [0];
         self.read(&mut last, waiter)?;
@@ -431,7 +471,8 @@ impl Host<'_> {
             match self.stream.read(bytes) {
                 Ok(0) => return Err(Heard::Stranger),
                 Ok(read) => bytes = &mut bytes[read..],
-                Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {}
+                Err(error)
+                    if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {}
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(_) => return Err(Heard::Stranger),
             }
@@ -461,7 +502,10 @@ mod tests {
     }
 
     fn budget(milliseconds: u64) -> Budget {
-        Budget { deadline: Some(Instant::now() + Duration::from_millis(milliseconds)), ..Budget::default() }
+        Budget {
+            deadline: Some(Instant::now() + Duration::from_millis(milliseconds)),
+            ..Budget::default()
+        }
     }
 
     #[test]
@@ -472,8 +516,8 @@ mod tests {
         assert_eq!(Greeting::read(&[0; HELLO]), None);
     }
 
-    /// Opens connections that do not belong to the search, more than the maximum. Some send nothing, some send a
-    /// wrong greeting, and some stop halfway.
+    /// Opens connections that do not belong to the search, more than the maximum. Some send
+    /// nothing, some send a wrong greeting, and some stop halfway.
     fn strangers(address: &str) -> Vec<TcpStream> {
         let half = &greeting(1).hello().expect("random numbers")[..HELLO / 2];
         let wrong = Greeting { question: 0, ..greeting(1) }.hello().expect("random numbers");
@@ -493,7 +537,9 @@ mod tests {
         std::thread::scope(|scope| {
             let join = |process: u32| {
                 let (addresses, budget) = (&addresses, &budget);
-                scope.spawn(move || connect(addresses, greeting(process), b"secret", budget, &mut |_| ()))
+                scope.spawn(move || {
+                    connect(addresses, greeting(process), b"secret", budget, &mut |_| ())
+                })
             };
             let late = join(2);
             let first = join(0);
@@ -508,8 +554,9 @@ mod tests {
         });
     }
 
-    /// Connects two processes with these questions and secrets, and returns the results of both. After a refusal, process
-    /// 0 waits for a better partner until its time is up. So it gets little time first, and more only if the two did not meet.
+    /// Connects two processes with these questions and secrets, and returns the results of both.
+    /// After a refusal, process 0 waits for a better partner until its time is up. So it gets
+    /// little time first, and more only if the two did not meet.
     fn pair(questions: [u64; 2], secrets: [&[u8]; 2]) -> [Connected; 2] {
         let found = pair_within(250, questions, secrets);
         let is_late = found.iter().any(|one| matches!(one, Err(Unconnected::Bound(_))));
@@ -520,7 +567,11 @@ mod tests {
         let (addresses, budget) = (free_addresses(2), budget(milliseconds));
         std::thread::scope(|scope| {
             let join = |process: usize| {
-                let me = Greeting { processes: 2, question: questions[process], ..greeting(process as u32) };
+                let me = Greeting {
+                    processes: 2,
+                    question: questions[process],
+                    ..greeting(process as u32)
+                };
                 let (addresses, budget) = (&addresses, &budget);
                 scope.spawn(move || connect(addresses, me, secrets[process], budget, &mut |_| ()))
             };

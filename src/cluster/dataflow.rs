@@ -1,7 +1,7 @@
 //! The timely dataflow that carries letters between workers.
 //!
-//! All workers run the same sequence of exchanges, and letters from one worker to another keep their order. So a worker
-//! knows what the next letter of each other worker contains.
+//! All workers run the same sequence of exchanges, and letters from one worker to another keep
+//! their order. So a worker knows what the next letter of each other worker contains.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,8 @@ pub struct Letter {
 
 impl Letter {
     pub fn new(value: &impl Serialize) -> Self {
-        let value = postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
+        let value =
+            postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
         Letter { value: value.into() }
     }
 
@@ -55,7 +56,9 @@ impl<'w> Mail<'w> {
             let by_addressee = Exchange::new(|&(_, to, _): &Envelope| to as u64);
             input.to_stream(scope).sink(by_addressee, "receive", move |(input, _)| {
                 input.for_each(|_, envelopes: &mut Vec<Envelope>| {
-                    envelopes.drain(..).for_each(|(from, _, letter)| arrived.borrow_mut()[from].push_back(letter));
+                    envelopes
+                        .drain(..)
+                        .for_each(|(from, _, letter)| arrived.borrow_mut()[from].push_back(letter));
                 });
             });
         });

@@ -1,7 +1,8 @@
 //! A best-first search for a goal, which a [`Guide`] directs.
 //!
-//! The cheapest state is expanded first. A state may have too many steps to list them all, so the guide lists them in
-//! stages, and each stage costs more than the one before it. If no goal is found, all stages of all states were expanded.
+//! The cheapest state is expanded first. A state may have too many steps to list them all, so the
+//! guide lists them in stages, and each stage costs more than the one before it. If no goal is
+//! found, all stages of all states were expanded.
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
@@ -23,12 +24,17 @@ pub trait Guide: Sized {
     /// Returns whether the search ends in this state.
     fn is_goal(&self, state: &Self::State) -> bool;
 
-    /// Takes the steps of one stage from the state with this number, and adds the states after them. Returns whether a
-    /// later stage has more steps.
+    /// Takes the steps of one stage from the state with this number, and adds the states after
+    /// them. Returns whether a later stage has more steps.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    fn expand(&mut self, frontier: &mut Frontier<Self>, state: u32, stage: u32) -> Result<bool, Bound>;
+    fn expand(
+        &mut self,
+        frontier: &mut Frontier<Self>,
+        state: u32,
+        stage: u32,
+    ) -> Result<bool, Bound>;
 }
 
 /// The states of a best-first search, numbered in the order in which they were found.
@@ -44,7 +50,11 @@ pub struct Frontier<G: Guide> {
 impl<G: Guide> Frontier<G> {
     /// Creates a frontier with the initial state, which has this cost.
     pub fn new(initial: G::State, cost: u32) -> Self {
-        Frontier { states: IndexSet::from_iter([initial]), arrivals: Vec::new(), queue: [(Reverse(cost), 0, 0)].into() }
+        Frontier {
+            states: IndexSet::from_iter([initial]),
+            arrivals: Vec::new(),
+            queue: [(Reverse(cost), 0, 0)].into(),
+        }
     }
 
     /// Adds the state to which a step leads from the state `from`. Returns its number if it is new.
@@ -73,7 +83,8 @@ impl<G: Guide> Frontier<G> {
         std::iter::successors(arrival(state), move |(from, _)| arrival(*from)).map(|(_, step)| step)
     }
 
-    /// Searches for a goal, and reports the progress. Returns the number of the goal, or `None` if none can be reached.
+    /// Searches for a goal, and reports the progress. Returns the number of the goal, or `None` if
+    /// none can be reached.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
@@ -95,8 +106,16 @@ impl<G: Guide> Frontier<G> {
             expanded += 1;
             if expanded.is_multiple_of(256) {
                 let is_full = states > self.states.capacity() / 8 * 7;
-                budget.check_growth(if is_full { 2 * states * size_of::<(G::State, G::Step)>() } else { 0 })?;
-                update(Progress { states, expanded: states - self.queue.len(), ..Progress::default() });
+                budget.check_growth(if is_full {
+                    2 * states * size_of::<(G::State, G::Step)>()
+                } else {
+                    0
+                })?;
+                update(Progress {
+                    states,
+                    expanded: states - self.queue.len(),
+                    ..Progress::default()
+                });
             }
             if guide.expand(self, state, stage)? {
                 self.queue.push((Reverse(cost.saturating_add(G::STAGE_COST)), state, stage + 1));

@@ -1,18 +1,20 @@
 //! Evaluates steps in a time that depends on what changes, and not on how many facts a node keeps.
 //!
-//! The evaluator keeps the facts of its last evaluation, and counts the derivations of each (Gupta, Mumick and
-//! Subrahmanian, *Maintaining views incrementally*, 1993). If a fact comes or goes, only the bindings that it can affect
-//! are evaluated: once with the fact, and once without it. The difference changes the counts of other facts. Relations
-//! are updated in the order of their dependencies. Runtime errors are counted like facts, so an error counts only if it is
-//! still there at the end.
+//! The evaluator keeps the facts of its last evaluation, and counts the derivations of each (Gupta,
+//! Mumick and Subrahmanian, *Maintaining views incrementally*, 1993). If a fact comes or goes, only
+//! the bindings that it can affect are evaluated: once with the fact, and once without it. The
+//! difference changes the counts of other facts. Relations are updated in the order of their
+//! dependencies. Runtime errors are counted like facts, so an error counts only if it is still
+//! there at the end.
 //!
-//! **Recursion.** Facts on a cycle can be each other's only derivations. So a fact of a recursive relation goes as soon as
-//! it loses any derivation, and comes back if it has one left when all such facts are gone (Hu, Motik and Horrocks,
-//! *Optimised maintenance of Datalog materialisations*, 2018).
+//! **Recursion.** Facts on a cycle can be each other's only derivations. So a fact of a recursive
+//! relation goes as soon as it loses any derivation, and comes back if it has one left when all
+//! such facts are gone (Hu, Motik and Horrocks, *Optimised maintenance of Datalog
+//! materialisations*, 2018).
 //!
-//! **Columns that merge.** The values that are derived for a cell are counted, and only their join is a fact. While
-//! facts come back, cells only grow. Recursive rules are monotone, so what the old value derived is below what the new one
-//! derives, and losing it removes nothing.
+//! **Columns that merge.** The values that are derived for a cell are counted, and only their join
+//! is a fact. While facts come back, cells only grow. Recursive rules are monotone, so what the old
+//! value derived is below what the new one derives, and losing it removes nothing.
 
 mod facts;
 mod groups;
@@ -85,8 +87,8 @@ type Derivation = Result<(Key, Members), RuntimeError>;
 
 /// An evaluator that remembers its last evaluation.
 ///
-/// What inductive and async rules derive has relations of its own here: those of the program, shifted by once and twice
-/// their number. The first value of a sent fact is its addressee.
+/// What inductive and async rules derive has relations of its own here: those of the program,
+/// shifted by once and twice their number. The first value of a sent fact is its addressee.
 #[derive(Debug)]
 pub struct Incremental<'p> {
     program: &'p Program,
@@ -106,7 +108,8 @@ struct State {
     /// The sets of facts that were given last. Empty before the first evaluation.
     given: Vec<Map>,
     facts: Facts,
-    /// For each cell and each value that is given or derived for it, how often. A fact that does not merge is its own cell.
+    /// For each cell and each value that is given or derived for it, how often. A fact that does
+    /// not merge is its own cell.
     counts: BTreeMap<(FactId, FactId), u32>,
     /// The fact that holds for each cell.
     holding: FxHashMap<FactId, FactId>,
@@ -131,10 +134,13 @@ fn count<K: Ord>(counts: &mut BTreeMap<K, u32>, key: K, is_added: bool) {
 }
 
 impl<'p> Incremental<'p> {
-    /// Creates an evaluator. `watched` says for each relation whether [`Derived::watched`] has its facts.
+    /// Creates an evaluator. `watched` says for each relation whether [`Derived::watched`] has its
+    /// facts.
     pub fn new(program: &'p Program, which: Rules, watched: Vec<bool>, budget: Budget) -> Self {
-        let rules = if let Rules::Operational(_) = which { &program.rules } else { &program.observers };
-        let mut components: Vec<_> = components(program, rules).into_iter().map(|number| (number, false)).collect();
+        let rules =
+            if let Rules::Operational(_) = which { &program.rules } else { &program.observers };
+        let mut components: Vec<_> =
+            components(program, rules).into_iter().map(|number| (number, false)).collect();
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (id, rule) in Self::own(rules, which) {
             let head = rule.head.relation.0 as usize;
@@ -145,7 +151,16 @@ impl<'p> Incremental<'p> {
                 components[head].1 |= is_on_cycle && rule.kind == RuleKind::Deductive;
             }
         }
-        Incremental { program, budget, which, watched, rules, readers, components, state: State::default() }
+        Incremental {
+            program,
+            budget,
+            which,
+            watched,
+            rules,
+            readers,
+            components,
+            state: State::default(),
+        }
     }
 
     fn own(rules: &[Rule], which: Rules) -> impl Iterator<Item = (RuleId, &Rule)> {
@@ -156,8 +171,9 @@ impl<'p> Incremental<'p> {
         })
     }
 
-    /// Applies the rules to the union of some sets of facts, which includes those of built-in relations. The time depends on
-    /// how each set differs from the one at its place in the last call. All calls have the same number of sets, at least one.
+    /// Applies the rules to the union of some sets of facts, which includes those of built-in
+    /// relations. The time depends on how each set differs from the one at its place in the last
+    /// call. All calls have the same number of sets, at least one.
     ///
     /// # Errors
     /// Returns the errors of the reference evaluator.
@@ -197,7 +213,9 @@ impl<'p> Incremental<'p> {
     /// Applies the rules that need no fact.
     fn start(&mut self, store: &mut Store, sets: usize) {
         self.state.given = vec![Map::default(); sets];
-        for (id, rule) in Self::own(self.rules, self.which).filter(|(_, rule)| rule.positive.is_empty()) {
+        for (id, rule) in
+            Self::own(self.rules, self.which).filter(|(_, rule)| rule.positive.is_empty())
+        {
             let Some(binding) = self.first_binding(rule) else { continue };
             for derivation in self.derivations(store, rule, binding, None) {
                 self.derive(store, id, derivation, true);
@@ -206,19 +224,25 @@ impl<'p> Incremental<'p> {
     }
 
     fn node(&self) -> Option<NodeId> {
-        if let Rules::Operational(node) | Rules::History(node) = self.which { Some(node) } else { None }
+        if let Rules::Operational(node) | Rules::History(node) = self.which {
+            Some(node)
+        } else {
+            None
+        }
     }
 
     /// Returns the binding of the location, or `None` if the rule is at another node.
     fn first_binding(&self, rule: &Rule) -> Option<Binding> {
         let mut binding = vec![None; rule.variables.len()];
         let location = rule.location.zip(self.node());
-        let is_here =
-            location.is_none_or(|(term, node)| naive::matches_term(term, self.program.node_value(node), &mut binding));
+        let is_here = location.is_none_or(|(term, node)| {
+            naive::matches_term(term, self.program.node_value(node), &mut binding)
+        });
         is_here.then_some(binding)
     }
 
-    /// Returns the relation of the program for a relation of this evaluator, and how often it is shifted.
+    /// Returns the relation of the program for a relation of this evaluator, and how often it is
+    /// shifted.
     fn unshifted(&self, relation: RelationId) -> (RelationId, u32) {
         let relations = self.program.relations.len() as u32;
         (RelationId(relation.0 % relations), relation.0 / relations)
@@ -227,13 +251,15 @@ impl<'p> Incremental<'p> {
     /// Counts that a fact is given or derived once more, or once less.
     fn support(&mut self, store: &mut Store, id: FactId, is_added: bool) {
         let Fact { relation, ref values } = *store.facts.get(id);
-        let cell = match (&self.program.relation(self.unshifted(relation).0).lattice, values.split_last()) {
-            (Some(_), Some((_, cell))) => {
-                let cell = cell.to_vec();
-                store.facts.intern_row(relation, &cell)
-            }
-            _ => id,
-        };
+        let cell =
+            match (&self.program.relation(self.unshifted(relation).0).lattice, values.split_last())
+            {
+                (Some(_), Some((_, cell))) => {
+                    let cell = cell.to_vec();
+                    store.facts.intern_row(relation, &cell)
+                }
+                _ => id,
+            };
         count(&mut self.state.counts, (cell, id), is_added);
         let (component, is_recursive) =
             self.components.get(relation.0 as usize).copied().unwrap_or((usize::MAX, false));
@@ -269,15 +295,22 @@ impl<'p> Incremental<'p> {
 
     /// Returns the fact that holds for a cell according to the counts.
     fn joined(&self, store: &mut Store, cell: FactId) -> Result<Option<FactId>, EvalError> {
-        let mut parts = self.state.counts.range((cell, FactId(0))..=(cell, FactId(u32::MAX))).map(|(key, _)| key.1);
+        let mut parts = self
+            .state
+            .counts
+            .range((cell, FactId(0))..=(cell, FactId(u32::MAX)))
+            .map(|(key, _)| key.1);
         let Some(first) = parts.next() else { return Ok(None) };
         let relation = self.unshifted(store.facts.get(first).relation).0;
-        let Some(lattice) = &self.program.relation(relation).lattice else { return Ok(Some(first)) };
+        let Some(lattice) = &self.program.relation(relation).lattice else {
+            return Ok(Some(first));
+        };
         let mut fact = store.facts.get(first).clone();
         let last = fact.values.len() - 1;
         for part in parts {
             let joined = lattice.join(fact.values[last], store.facts.get(part).values[last]);
-            fact.values[last] = joined.map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
+            fact.values[last] =
+                joined.map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
         }
         Ok(Some(store.facts.intern(&fact)))
     }
@@ -286,14 +319,18 @@ impl<'p> Incremental<'p> {
     fn change(&mut self, store: &mut Store, id: FactId, comes: bool) -> Result<(), EvalError> {
         let fact = store.facts.get(id).clone();
         self.publish(store, &fact, comes);
-        let Some(readers) = self.readers.get(fact.relation.0 as usize).cloned() else { return Ok(()) };
+        let Some(readers) = self.readers.get(fact.relation.0 as usize).cloned() else {
+            return Ok(());
+        };
         if comes {
             self.state.facts.insert(id, &fact);
         }
         for reader in readers {
             let rule = &self.rules[reader.0 as usize];
             let Some(first) = self.first_binding(rule) else { continue };
-            for (read, binding) in self.state.facts.affected(&store.facts, rule, &first, id, &self.budget)? {
+            for (read, binding) in
+                self.state.facts.affected(&store.facts, rule, &first, id, &self.budget)?
+            {
                 let without = if read.contains(&id) {
                     Vec::new()
                 } else {
@@ -323,11 +360,14 @@ impl<'p> Incremental<'p> {
         let Derived { kept, watched } = &mut self.state.derived;
         let (set, id) = match (shifts, self.which) {
             (0, _) if !self.watched[relation.0 as usize] => return,
-            (0, Rules::Operational(node)) => (watched, store.facts.intern(&located(program, node, fact))),
-            (0, _) => (watched, store.facts.intern(fact)),
-            (1, _) => {
-                (&mut kept[usize::from(program.is_durable(relation))], store.facts.intern_row(relation, &fact.values))
+            (0, Rules::Operational(node)) => {
+                (watched, store.facts.intern(&located(program, node, fact)))
             }
+            (0, _) => (watched, store.facts.intern(fact)),
+            (1, _) => (
+                &mut kept[usize::from(program.is_durable(relation))],
+                store.facts.intern_row(relation, &fact.values),
+            ),
             _ => {
                 let Some(to) = program.node_of(fact.values[0]) else { return };
                 let message = (to, store.facts.intern_row(relation, &fact.values[1..]));
@@ -342,10 +382,19 @@ impl<'p> Incremental<'p> {
         *set = store.maps.with(*set, id.0, u32::from(comes));
     }
 
-    /// Evaluates the rest of a rule for a binding of its positive atoms, as if the fact `hidden` did not hold.
-    fn derivations(&mut self, store: &Store, rule: &Rule, binding: Binding, hidden: Option<FactId>) -> Vec<Derivation> {
+    /// Evaluates the rest of a rule for a binding of its positive atoms, as if the fact `hidden`
+    /// did not hold.
+    fn derivations(
+        &mut self,
+        store: &Store,
+        rule: &Rule,
+        binding: Binding,
+        hidden: Option<FactId>,
+    ) -> Vec<Derivation> {
         let mut derivations = Vec::new();
-        for binding in naive::satisfying(rule, vec![binding], &mut |error| derivations.push(Err(error))) {
+        for binding in
+            naive::satisfying(rule, vec![binding], &mut |error| derivations.push(Err(error)))
+        {
             match self.state.facts.forbid(&store.facts, rule, &binding, hidden) {
                 Ok(true) => {}
                 Ok(false) => {
@@ -364,7 +413,9 @@ impl<'p> Incremental<'p> {
         let rule = &self.rules[id.0 as usize];
         match derivation {
             Err(error) => self.conclude(store, id, Addressee::Here, Err(error), is_added),
-            Ok(((to, values), members)) if members.is_empty() => self.conclude(store, id, to, Ok(values), is_added),
+            Ok(((to, values), members)) if members.is_empty() => {
+                self.conclude(store, id, to, Ok(values), is_added)
+            }
             Ok((key, members)) => {
                 let group = self.state.groups.entry((id, key.clone())).or_default();
                 let before = group.row(rule, &key.1);
@@ -397,17 +448,30 @@ impl<'p> Incremental<'p> {
             Ok(Some(values)) => values,
             Ok(None) => return,
             Err(error) => {
-                let strata = if self.which == Rules::Observers { &program.observer_strata } else { &program.strata };
-                let stratum = (rule.kind == RuleKind::Deductive).then(|| strata[rule.head.relation.0 as usize]);
-                return count(&mut self.state.errors, (stratum.unwrap_or(usize::MAX), id, error), is_added);
+                let strata = if self.which == Rules::Observers {
+                    &program.observer_strata
+                } else {
+                    &program.strata
+                };
+                let stratum = (rule.kind == RuleKind::Deductive)
+                    .then(|| strata[rule.head.relation.0 as usize]);
+                return count(
+                    &mut self.state.errors,
+                    (stratum.unwrap_or(usize::MAX), id, error),
+                    is_added,
+                );
             }
         };
         let (shifts, addressees) = match (rule.kind, to) {
             (RuleKind::Deductive, _) => (0, vec![None]),
             (RuleKind::Inductive, _) => (1, vec![None]),
-            (RuleKind::Async, Addressee::Here) => (2, vec![self.node().map(|node| program.node_value(node))]),
+            (RuleKind::Async, Addressee::Here) => {
+                (2, vec![self.node().map(|node| program.node_value(node))])
+            }
             (RuleKind::Async, Addressee::At(name)) => (2, vec![Some(name)]),
-            (RuleKind::Async, Addressee::Everywhere) => (2, program.nodes.iter().copied().map(Some).collect()),
+            (RuleKind::Async, Addressee::Everywhere) => {
+                (2, program.nodes.iter().copied().map(Some).collect())
+            }
         };
         let relation = RelationId(rule.head.relation.0 + shifts * program.relations.len() as u32);
         for addressee in addressees {

@@ -17,8 +17,8 @@ pub struct ConformObject {
     pub program: Vec<String>,
     /// The name of the log.
     pub log: String,
-    /// `accepted` if a run explains the log, `violated` if each such run violates a `never` property, `refused` if there is
-    /// none, or `inconclusive` if a limit was reached.
+    /// `accepted` if a run explains the log, `violated` if each such run violates a `never`
+    /// property, `refused` if there is none, or `inconclusive` if a limit was reached.
     pub verdict: ConformVerdict,
     /// `explored`, or the limit that left the question open.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
@@ -33,8 +33,8 @@ pub struct ConformObject {
     pub logged: usize,
     /// A run that explains the log. `null` if none was found.
     pub run: Option<ExplainingRunObject>,
-    /// The first line that cannot be explained. If the verdict is `inconclusive`, the first line that was not explained
-    /// so far. `null` if there is none.
+    /// The first line that cannot be explained. If the verdict is `inconclusive`, the first line
+    /// that was not explained so far. `null` if there is none.
     pub refused: Option<RefusedObject>,
     /// What the runs violate. `null` unless the verdict is `violated`.
     pub violation: Option<LoggedViolationObject>,
@@ -58,11 +58,13 @@ pub struct LoggedViolationObject {
 pub struct ExplainingRunObject {
     /// The run in the syntax of `replay`.
     pub schedule: String,
-    /// The network and the input facts, as a text for `--instance`. `null` if the log has no inputs.
+    /// The network and the input facts, as a text for `--instance`. `null` if the log has no
+    /// inputs.
     pub instance: Option<String>,
     /// For each step, the line that it explains. `null` for a step that the log does not have.
     pub lines: Vec<Option<usize>>,
-    /// The number of steps that the reference evaluator has taken. Of the later ones, it has checked only the deliveries.
+    /// The number of steps that the reference evaluator has taken. Of the later ones, it has
+    /// checked only the deliveries.
     pub evaluated: usize,
 }
 
@@ -77,7 +79,8 @@ pub struct RefusedObject {
     pub attempts: Vec<AttemptObject>,
     /// Lines of other nodes that no run explains either. The refused line may wait for one of them.
     pub suspects: Vec<usize>,
-    /// The limit that ended the search for the first wrong line of a refused log. An earlier line may then be wrong too.
+    /// The limit that ended the search for the first wrong line of a refused log. An earlier line
+    /// may then be wrong too.
     #[schemars(regex(pattern = "^bound:.+$"))]
     pub limit: Option<String>,
 }
@@ -105,7 +108,11 @@ pub struct AttemptObject {
 
 impl ConformObject {
     /// Creates the object for an answer of `conform`.
-    pub fn new(case: &ConformCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        case: &ConformCase<'_>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let result = &case.answer.result;
         ConformObject {
             program: case.files.to_vec(),
@@ -136,9 +143,18 @@ impl ConformObject {
                 Conformance::Refused { logged, attempts, .. }
                 | Conformance::Open { logged: Some(logged), attempts, .. } => Some(RefusedObject {
                     line: case.steps[*logged].line(),
-                    text: case.lines(*logged).last().map(|(_, text)| text.to_string()).unwrap_or_default(),
+                    text: case
+                        .lines(*logged)
+                        .last()
+                        .map(|(_, text)| text.to_string())
+                        .unwrap_or_default(),
                     attempts: attempts.iter().map(|found| attempt(case, *logged, found)).collect(),
-                    suspects: case.answer.suspects().iter().map(|&other| case.steps[other].line()).collect(),
+                    suspects: case
+                        .answer
+                        .suspects()
+                        .iter()
+                        .map(|&other| case.steps[other].line())
+                        .collect(),
                     limit: case.answer.limit().map(|bound| format!("bound:{bound}")),
                 }),
                 _ => None,
@@ -151,7 +167,11 @@ fn run(case: &ConformCase<'_>, run: &Explanation) -> ExplainingRunObject {
     ExplainingRunObject {
         schedule: run.schedule.show(case.program),
         instance: run.instance.clone(),
-        lines: run.logged.iter().map(|logged| logged.map(|logged| case.steps[logged].line())).collect(),
+        lines: run
+            .logged
+            .iter()
+            .map(|logged| logged.map(|logged| case.steps[logged].line()))
+            .collect(),
         evaluated: run.evaluated,
     }
 }
@@ -167,8 +187,18 @@ fn attempt(case: &ConformCase<'_>, logged: usize, attempt: &Attempt) -> AttemptO
         in_flight: all(&attempt.in_flight),
         absent: all(&attempt.absent),
         step: step.map(|step| StepObject::new(program, step)),
-        missing: step.map_or_else(Vec::new, |step| logged.holds.difference(&step.derived).map(show).collect()),
-        unsent: attempt.unsent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
-        unlogged: attempt.unlogged.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
+        missing: step.map_or_else(Vec::new, |step| {
+            logged.holds.difference(&step.derived).map(show).collect()
+        }),
+        unsent: attempt
+            .unsent
+            .iter()
+            .map(|message| program.show_fact(message.node, &message.fact))
+            .collect(),
+        unlogged: attempt
+            .unlogged
+            .iter()
+            .map(|message| program.show_fact(message.node, &message.fact))
+            .collect(),
     }
 }

@@ -20,7 +20,8 @@ const MAX_ERRORS: usize = 20;
 const MAX_DEPTH: usize = 16;
 
 /// The fields of a line. All others are ignored.
-const FIELDS: [&str; 9] = ["node", "step", "input", "received", "sent", "holds", "restart", "crash", "note"];
+const FIELDS: [&str; 9] =
+    ["node", "step", "input", "received", "sent", "holds", "restart", "crash", "note"];
 
 /// A log whose facts are not yet compared with a program.
 #[derive(Debug)]
@@ -82,7 +83,8 @@ impl Log {
         let mut sources = SourceMap::new();
         let file = sources.add(name, text);
         let without_mark = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let (mut lines, mut wrong, mut start) = (Vec::new(), Vec::new(), text.len() - without_mark.len());
+        let (mut lines, mut wrong, mut start) =
+            (Vec::new(), Vec::new(), text.len() - without_mark.len());
         let (mut warnings, mut misspelled) = (Vec::new(), BTreeMap::new());
         for (index, line) in without_mark.split_inclusive('\n').enumerate() {
             let content = line.trim_end();
@@ -99,10 +101,15 @@ impl Log {
                 break;
             }
         }
-        if wrong.is_empty() { Ok(Log { sources, warnings, lines }) } else { Err((sources, [warnings, wrong].concat())) }
+        if wrong.is_empty() {
+            Ok(Log { sources, warnings, lines })
+        } else {
+            Err((sources, [warnings, wrong].concat()))
+        }
     }
 
-    /// Returns all symbols in the facts of the log. The program needs them before the facts can be read.
+    /// Returns all symbols in the facts of the log. The program needs them before the facts can be
+    /// read.
     pub fn symbols(&self) -> Vec<String> {
         let mut symbols = BTreeSet::new();
         let all = self.lines.iter().flat_map(|line| line.facts.iter().flatten().flatten());
@@ -136,12 +143,18 @@ impl Log {
 
     /// Returns a warning if the log says nothing that a program could contradict.
     pub fn emptiness(&self) -> Option<Diagnostic> {
-        let is_blank = |line: &Line| line.facts.iter().all(Option::is_none) && line.ending.is_none();
+        let is_blank =
+            |line: &Line| line.facts.iter().all(Option::is_none) && line.ending.is_none();
         let (problem, help) = match self.lines.len() {
             0 => ("the log is empty", "check that your system writes its log to this file"),
-            _ => ("no line of the log has facts", "put them into the fields `input`, `received`, `sent` and `holds`"),
+            _ => (
+                "no line of the log has facts",
+                "put them into the fields `input`, `received`, `sent` and `holds`",
+            ),
         };
-        let warning = Diagnostic::new(codes::EMPTY_LOG, format!("{problem}, so it trivially conforms")).help(help);
+        let warning =
+            Diagnostic::new(codes::EMPTY_LOG, format!("{problem}, so it trivially conforms"))
+                .help(help);
         self.lines.iter().all(is_blank).then_some(warning)
     }
 
@@ -202,9 +215,13 @@ impl Log {
     }
 }
 
-/// Returns a warning for each unknown field of a line that looks like a field which the line lacks. `similar` has the field
-/// that each unknown name looks like, until there was a warning about it.
-fn misspellings(text: &str, span: Span, similar: &mut BTreeMap<String, Option<&'static str>>) -> Vec<Diagnostic> {
+/// Returns a warning for each unknown field of a line that looks like a field which the line lacks.
+/// `similar` has the field that each unknown name looks like, until there was a warning about it.
+fn misspellings(
+    text: &str,
+    span: Span,
+    similar: &mut BTreeMap<String, Option<&'static str>>,
+) -> Vec<Diagnostic> {
     let fields: BTreeMap<String, IgnoredAny> = serde_json::from_str(text).unwrap_or_default();
     let mut warnings = Vec::new();
     for name in fields.keys().filter(|name| !FIELDS.contains(&name.as_str())) {
@@ -215,9 +232,14 @@ fn misspellings(text: &str, span: Span, similar: &mut BTreeMap<String, Option<&'
             .or_insert_with(|| if is_synonym { Some("received") } else { nearest(name, known) });
         if let Some(meant) = meant.take_if(|meant| !fields.contains_key(*meant)) {
             let start = text.find(&format!("\"{name}\"")).map(|at| span.start as usize + at);
-            let span = start.map_or(span, |start| Span::new(span.file, start, start + name.len() + 2));
-            let warning =
-                Diagnostic::at(codes::LOG_FIELD, span, format!("the field `{name}` is ignored"), "unknown field");
+            let span =
+                start.map_or(span, |start| Span::new(span.file, start, start + name.len() + 2));
+            let warning = Diagnostic::at(
+                codes::LOG_FIELD,
+                span,
+                format!("the field `{name}` is ignored"),
+                "unknown field",
+            );
             warnings.push(warning.help(format!("did you mean `{meant}`?")));
         }
     }
@@ -247,14 +269,17 @@ fn read_line(text: &str, span: Span) -> Result<Line, Box<Diagnostic>> {
         no_step(Span::new(span.file, span.start as usize + at, span.start as usize + end), reason)
     })?;
     let quoted = |raw: &RawValue| -> Result<Quoted, Box<Diagnostic>> {
-        let start = span.start as usize + (raw.get().as_ptr() as usize).saturating_sub(text.as_ptr() as usize);
+        let start = span.start as usize
+            + (raw.get().as_ptr() as usize).saturating_sub(text.as_ptr() as usize);
         let at = Span::new(span.file, start, start + raw.get().len());
         match serde_json::from_str::<String>(raw.get()) {
             Ok(text) => Ok(Quoted { is_plain: text.len() + 2 == raw.get().len(), text, span: at }),
             Err(_) => {
                 let message = "expected a string or a list of strings";
                 let finding = Diagnostic::at(codes::LOG_LINE, at, message, "not a string");
-                Err(Box::new(finding.help("write a fact as in the program, in quotes: \"m(#a, 1)\"")))
+                Err(Box::new(
+                    finding.help("write a fact as in the program, in quotes: \"m(#a, 1)\""),
+                ))
             }
         }
     };
@@ -276,15 +301,17 @@ fn read_line(text: &str, span: Span) -> Result<Line, Box<Diagnostic>> {
         _ => quoted(raw.node)?,
     };
     let ending = match (raw.restart, raw.crash) {
-        (Some(true), Some(true)) => return Err(no_step(span, "a node cannot restart after a permanent `crash`")),
+        (Some(true), Some(true)) => {
+            return Err(no_step(span, "a node cannot restart after a permanent `crash`"));
+        }
         (Some(true), _) => Some(Ending::Restart),
         (_, crash) => (crash == Some(true)).then_some(Ending::Crash),
     };
     Ok(Line { number: 0, span, node, step: raw.step.map(|step| canonical(step, 0)), facts, ending })
 }
 
-/// Returns a text that does not depend on the spaces, the escapes and the order of keys in a value. Numbers stay as they
-/// are written, because `serde_json::Value` would round long ones.
+/// Returns a text that does not depend on the spaces, the escapes and the order of keys in a value.
+/// Numbers stay as they are written, because `serde_json::Value` would round long ones.
 fn canonical(value: &RawValue, depth: usize) -> String {
     let text = value.get();
     let inner = |value| canonical(value, depth + 1);
@@ -296,7 +323,8 @@ fn canonical(value: &RawValue, depth: usize) -> String {
         let entries = object.into_iter().map(|(key, value)| format!("{key:?}:{}", inner(value)));
         format!("{{{}}}", Vec::from_iter(entries).join(","))
     } else {
-        serde_json::from_str::<String>(text).map_or_else(|_| text.to_string(), |string| format!("{string:?}"))
+        serde_json::from_str::<String>(text)
+            .map_or_else(|_| text.to_string(), |string| format!("{string:?}"))
     }
 }
 
@@ -311,7 +339,9 @@ impl Reader<'_> {
         let mut at_node = |facts: &Option<Vec<Quoted>>, is_input| {
             let mut read = Vec::new();
             for quoted in facts.iter().flatten() {
-                let Some(LocatedFact { fact, .. }) = self.fact(quoted, Some(node)) else { continue };
+                let Some(LocatedFact { fact, .. }) = self.fact(quoted, Some(node)) else {
+                    continue;
+                };
                 if is_input {
                     self.check_input(quoted, &fact);
                 }
@@ -319,7 +349,8 @@ impl Reader<'_> {
             }
             read
         };
-        let (input, arrived, holds) = (at_node(input, true), at_node(received, false), at_node(holds, false));
+        let (input, arrived, holds) =
+            (at_node(input, true), at_node(received, false), at_node(holds, false));
         let sent = sent.iter().flatten().filter_map(|quoted| self.fact(quoted, None)).collect();
         let received = received.as_ref().map(|_| arrived);
         let [input, holds] = [input, holds].map(BTreeSet::from_iter);
@@ -332,20 +363,32 @@ impl Reader<'_> {
         let relation = self.program.relation(fact.relation);
         let help = match relation.kind {
             Kind::Event => return,
-            _ if self.program.environment.inputs.iter().any(|rule| rule.relation == fact.relation) => return,
+            _ if self
+                .program
+                .environment
+                .inputs
+                .iter()
+                .any(|rule| rule.relation == fact.relation) =>
+            {
+                return;
+            }
             Kind::Idb => "log what a rule derives under `holds`".to_string(),
             Kind::Static => format!("declare `event {};` in the program", relation.name),
         };
         let message = format!("`{}` is not an event relation, so it has no inputs", relation.name);
-        self.wrong.push(Diagnostic::at(codes::LOG_INPUT, quoted.span, message, "not an input").help(help));
+        self.wrong.push(
+            Diagnostic::at(codes::LOG_INPUT, quoted.span, message, "not an input").help(help),
+        );
     }
 
     fn fact(&mut self, quoted: &Quoted, here: Option<NodeId>) -> Option<LocatedFact> {
         let (_, wrong) = match parse::parse_fact(self.program, "", &quoted.text, here) {
             Ok(LocatedFact { fact, .. }) if self.program.relation(fact.relation).observer => {
                 let name = &self.program.relation(fact.relation).name;
-                let message = format!("`{name}` reads several nodes at once, so no node can log it");
-                let finding = Diagnostic::at(codes::LOG_LINE, quoted.span, message, "an observer relation");
+                let message =
+                    format!("`{name}` reads several nodes at once, so no node can log it");
+                let finding =
+                    Diagnostic::at(codes::LOG_LINE, quoted.span, message, "an observer relation");
                 self.wrong.push(finding.help("log the facts that its rules read"));
                 return None;
             }
@@ -361,7 +404,11 @@ impl Reader<'_> {
             false => quoted.span,
         };
         self.wrong.extend(wrong.into_iter().map(|mut finding| {
-            finding.primary.iter_mut().chain(&mut finding.secondary).for_each(|label| label.span = moved(label.span));
+            finding
+                .primary
+                .iter_mut()
+                .chain(&mut finding.secondary)
+                .for_each(|label| label.span = moved(label.span));
             finding
         }));
         None

@@ -1,7 +1,9 @@
-//! Maps that share their common parts, so that a small change of a large map takes little time and memory.
+//! Maps that share their common parts, so that a small change of a large map takes little time and
+//! memory.
 //!
-//! A map with few entries is a sorted list. A larger one is a trie that splits its keys by their lowest digits. The form
-//! depends only on the entries, and each part is stored once. So equal maps have equal numbers.
+//! A map with few entries is a sorted list. A larger one is a trie that splits its keys by their
+//! lowest digits. The form depends only on the entries, and each part is stored once. So equal maps
+//! have equal numbers.
 
 use search::words::Slices;
 
@@ -29,7 +31,8 @@ pub struct Map(u32);
 /// ```
 #[derive(Debug, Clone)]
 pub struct Maps {
-    /// A list has keys and values in turn. A trie has its number of entries and then its branches, so its length is odd.
+    /// A list has keys and values in turn. A trie has its number of entries and then its branches,
+    /// so its length is odd.
     parts: Slices,
 }
 
@@ -56,7 +59,8 @@ impl Maps {
         self.list(map).iter().find(|entry| entry[0] == key).map_or(0, |entry| entry[1])
     }
 
-    /// Returns the map in which a key has this value. The time is logarithmic in the size of the map.
+    /// Returns the map in which a key has this value. The time is logarithmic in the size of the
+    /// map.
     pub fn with(&mut self, map: Map, key: u32, value: u32) -> Map {
         self.changed(map, [key, value], 0)
     }
@@ -72,12 +76,14 @@ impl Maps {
     /// Returns the keys with their values, sorted.
     pub fn entries(&self, map: Map) -> Vec<[u32; 2]> {
         let Some(trie) = self.trie(map) else { return self.list(map).to_vec() };
-        let mut entries: Vec<[u32; 2]> = trie[1..].iter().flat_map(|&branch| self.entries(Map(branch))).collect();
+        let mut entries: Vec<[u32; 2]> =
+            trie[1..].iter().flat_map(|&branch| self.entries(Map(branch))).collect();
         entries.sort_unstable();
         entries
     }
 
-    /// Appends each key whose values differ, with its value in `old` and in `new`. Common parts are not read.
+    /// Appends each key whose values differ, with its value in `old` and in `new`. Common parts are
+    /// not read.
     pub fn differences(&self, old: Map, new: Map, found: &mut Vec<[u32; 3]>) {
         if old == new {
             return;
@@ -93,8 +99,14 @@ impl Maps {
         let value = |entries: &[[u32; 2]], key| {
             entries.binary_search_by_key(&key, |entry| entry[0]).map_or(0, |at| entries[at][1])
         };
-        found.extend(old.iter().map(|&[key, was]| [key, was, value(&new, key)]).filter(|[_, was, is]| was != is));
-        found.extend(new.iter().filter(|entry| value(&old, entry[0]) == 0).map(|&[key, is]| [key, 0, is]));
+        found.extend(
+            old.iter()
+                .map(|&[key, was]| [key, was, value(&new, key)])
+                .filter(|[_, was, is]| was != is),
+        );
+        found.extend(
+            new.iter().filter(|entry| value(&old, entry[0]) == 0).map(|&[key, is]| [key, 0, is]),
+        );
     }
 
     /// Returns the number of bytes that the table may allocate at its next growth.
@@ -138,7 +150,8 @@ impl Maps {
         }
         let mut trie = [sorted.len() as u32; 1 + BRANCHES];
         for branch in 0..BRANCHES {
-            let own: Vec<_> = sorted.iter().copied().filter(|entry| digit(entry[0], depth) == branch).collect();
+            let own: Vec<_> =
+                sorted.iter().copied().filter(|entry| digit(entry[0], depth) == branch).collect();
             trie[1 + branch] = self.built(&own, depth + 1).0;
         }
         Map(self.parts.intern(&trie))

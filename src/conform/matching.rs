@@ -1,12 +1,13 @@
 //! Searches for a run that explains a log, as [`semantics::log`] defines it.
 //!
-//! The system is the program together with a position in the log ([`system`]). A best-first search explores it, and
-//! [`guide`] chooses the steps. In most logs, the next step can be taken as logged, and then the search never returns to
-//! earlier states. The time for such a step does not depend on what came before: states share their sets of facts, and
-//! only changes are evaluated.
+//! The system is the program together with a position in the log ([`system`]). A best-first search
+//! explores it, and [`guide`] chooses the steps. In most logs, the next step can be taken as
+//! logged, and then the search never returns to earlier states. The time for such a step does not
+//! depend on what came before: states share their sets of facts, and only changes are evaluated.
 //!
-//! The system has a network of its own ([`network`]). Other searches decide the faults of a message when it is sent. Here
-//! that would multiply the states by all ways to place the faults, so a fault is decided when a line needs it.
+//! The system has a network of its own ([`network`]). Other searches decide the faults of a message
+//! when it is sent. Here that would multiply the states by all ways to place the faults, so a fault
+//! is decided when a line needs it.
 
 mod guide;
 mod lines;
@@ -28,7 +29,8 @@ use system::{Step, System};
 /// How a search runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Settings {
-    /// Up to how many copies of a message are counted, if steps that are not logged send them. More count as any number.
+    /// Up to how many copies of a message are counted, if steps that are not logged send them. More
+    /// count as any number.
     pub cap: u32,
     /// Which runs are tried first.
     pub strategy: Strategy,
@@ -52,7 +54,8 @@ pub struct Taken {
 pub struct Run {
     /// The steps that can be taken.
     pub steps: Vec<Taken>,
-    /// A step after these that fails, violates a property, or is not as the log says. It has no sent messages.
+    /// A step after these that fails, violates a property, or is not as the log says. It has no
+    /// sent messages.
     pub last: Option<Taken>,
     /// The facts that the node of `last` carries into this step.
     pub carried: BTreeSet<Fact>,
@@ -76,8 +79,8 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search. If the log has inputs, the program must have no events, and `initial` has those that the
-    /// snapshot of the initial state shows.
+    /// Creates a search. If the log has inputs, the program must have no events, and `initial` has
+    /// those that the snapshot of the initial state shows.
     pub fn new(
         program: &'a Program,
         log: &[LoggedStep],
@@ -100,7 +103,8 @@ impl<'a> Search<'a> {
         (self.frontier.states().len(), self.guide.transitions, self.guide.system.evaluated())
     }
 
-    /// Searches for a run that explains the log, and reports the progress. Returns `None` if there is none.
+    /// Searches for a run that explains the log, and reports the progress. Returns `None` if there
+    /// is none.
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
@@ -109,7 +113,8 @@ impl<'a> Search<'a> {
         goal.map(|goal| self.run_to(goal, None, true)).transpose()
     }
 
-    /// Returns the index of the first logged step that no state explains together with all before it.
+    /// Returns the index of the first logged step that no state explains together with all before
+    /// it.
     pub fn first_unexplained(&self) -> usize {
         self.guide.nearest.0
     }
@@ -121,11 +126,14 @@ impl<'a> Search<'a> {
             let done = self.frontier.states().map(|state| state.at(node).done).max()?;
             lines.of_node(node, done).map(|index| index as usize)
         };
-        Vec::from_iter(self.guide.system.program.node_ids().filter_map(first).insert_all::<BTreeSet<_>>())
+        Vec::from_iter(
+            self.guide.system.program.node_ids().filter_map(first).insert_all::<BTreeSet<_>>(),
+        )
     }
 
-    /// Returns up to three runs that explain everything before the first unexplained step, and then attempt it. Those with
-    /// the fewest differences come first. At most `max_states` states are examined.
+    /// Returns up to three runs that explain everything before the first unexplained step, and then
+    /// attempt it. Those with the fewest differences come first. At most `max_states` states are
+    /// examined.
     ///
     /// # Errors
     /// Returns an error if a step reaches a limit.
@@ -140,7 +148,8 @@ impl<'a> Search<'a> {
         self.run_to(state, Some(&step), false).ok()
     }
 
-    /// Returns the run that gets furthest in the log before its last step violates a `never` property.
+    /// Returns the run that gets furthest in the log before its last step violates a `never`
+    /// property.
     ///
     /// # Errors
     /// Returns an error if a step reaches a limit.

@@ -1,7 +1,9 @@
 //! Finds a run that explains a log, and replays it.
 
 use crate::matching::{Run, Search, Settings, Strategy, Taken};
-use dedalus::program::{Fact, InitialFact, Kind, LocatedFact, Program, Property, PropertyKind, When};
+use dedalus::program::{
+    Fact, InitialFact, Kind, LocatedFact, Program, Property, PropertyKind, When,
+};
 use dedalus::schedule::{Delivered, Schedule};
 use dedalus::source::{FileId, Span};
 use search::explore::Progress;
@@ -17,13 +19,17 @@ use verify::statistics::SearchStatistics;
 /// The numbers of copies of a message that are counted, one after the other.
 const CAPS: [u32; 5] = [4, 32, 256, 2048, 16384];
 
-/// The strategies of the searches for one cap, one after the other. The numbers say how many states each of them may
-/// have for each logged step and besides. The last one is only limited by the budget.
-const STRATEGIES: [(Strategy, Option<[usize; 2]>); 3] =
-    [(Strategy::Early, Some([4, 20_000])), (Strategy::Late, Some([4, 100_000])), (Strategy::Early, None)];
+/// The strategies of the searches for one cap, one after the other. The numbers say how many states
+/// each of them may have for each logged step and besides. The last one is only limited by the
+/// budget.
+const STRATEGIES: [(Strategy, Option<[usize; 2]>); 3] = [
+    (Strategy::Early, Some([4, 20_000])),
+    (Strategy::Late, Some([4, 100_000])),
+    (Strategy::Early, None),
+];
 
-/// The reference evaluator needs time for all facts of a step. So it replays a run only until a step has more facts than the
-/// first number, and all steps together have more than the second.
+/// The reference evaluator needs time for all facts of a step. So it replays a run only until a
+/// step has more facts than the first number, and all steps together have more than the second.
 const MAX_REPLAYED: [usize; 2] = [64, 100_000];
 
 /// The answer of `conform`.
@@ -42,7 +48,8 @@ pub enum Conformance {
     Accepted(Explanation),
     /// Runs explain it, but each of them violates a `never` property.
     Violated {
-        /// The index of the first logged step that no run without a violation explains together with all before it.
+        /// The index of the first logged step that no run without a violation explains together
+        /// with all before it.
         logged: usize,
         /// The violation that comes nearest to this step.
         violation: Violation,
@@ -53,13 +60,15 @@ pub enum Conformance {
         logged: usize,
         /// What the program could do instead. The attempts with the fewest differences come first.
         attempts: Vec<Attempt>,
-        /// Logged steps of other nodes that no run explains either. The refused step may wait for one of them.
+        /// Logged steps of other nodes that no run explains either. The refused step may wait for
+        /// one of them.
         suspects: Vec<usize>,
-        /// The limit that ended the search for the first such step. If there is one, an earlier step may be wrong too.
+        /// The limit that ended the search for the first such step. If there is one, an earlier
+        /// step may be wrong too.
         limit: Option<Bound>,
     },
-    /// A limit was reached. The attempts are about the logged step with this index. It is the first one that no run has
-    /// explained so far.
+    /// A limit was reached. The attempts are about the logged step with this index. It is the first
+    /// one that no run has explained so far.
     Open {
         /// The limit.
         bound: Bound,
@@ -67,8 +76,8 @@ pub enum Conformance {
         logged: Option<usize>,
         /// What the program could do instead, in the runs that were found.
         attempts: Vec<Attempt>,
-        /// Whether a run explains the whole log, but violates a `never` property. Then the step is the first one that no run
-        /// without a violation has explained.
+        /// Whether a run explains the whole log, but violates a `never` property. Then the step is
+        /// the first one that no run without a violation has explained.
         is_explained: bool,
     },
 }
@@ -93,7 +102,8 @@ pub struct Explanation {
     pub instance: Option<String>,
     /// For each step, the index of the logged step that it explains.
     pub logged: Vec<Option<usize>>,
-    /// The number of steps that the reference evaluator has taken. Of the others, only the deliveries were checked.
+    /// The number of steps that the reference evaluator has taken. Of the others, only the
+    /// deliveries were checked.
     pub evaluated: usize,
 }
 
@@ -106,7 +116,8 @@ pub struct Attempt {
     pub carried: BTreeSet<Fact>,
     /// The messages in flight to the node.
     pub in_flight: BTreeSet<Fact>,
-    /// The logged messages with too few copies in flight. If there are any, the step cannot be taken.
+    /// The logged messages with too few copies in flight. If there are any, the step cannot be
+    /// taken.
     pub absent: BTreeSet<Fact>,
     /// The step that comes nearest to the logged one, or why it cannot be taken.
     pub step: Result<StepRecord, Impossible>,
@@ -125,17 +136,20 @@ pub struct Failure {
     pub program: Program,
     /// The network and the facts of the run, if the log has inputs.
     pub instance: Option<String>,
-    /// The index of the logged step in which the rule fails. `None` if the log does not have this step.
+    /// The index of the logged step in which the rule fails. `None` if the log does not have this
+    /// step.
     pub logged: Option<usize>,
 }
 
 /// Finds a run of `program` that explains a log.
 ///
 /// # Errors
-/// Returns an error if no run was found that explains the log, and a rule fails in a step that was tried.
+/// Returns an error if no run was found that explains the log, and a rule fails in a step that was
+/// tried.
 ///
 /// # Panics
-/// Panics if the search finds a run that is impossible or does not explain the log. This would be a bug.
+/// Panics if the search finds a run that is impossible or does not explain the log. This would be a
+/// bug.
 pub fn conform(
     program: &Program,
     log: &[LoggedStep],
@@ -146,11 +160,17 @@ pub fn conform(
     let mut program = program.clone();
     let mut initial = Vec::new();
     if options.has_inputs {
-        let is_event = |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
-        for given in program.facts.extract_if(.., |given| is_event(&given.fact) && given.when != When::Always) {
+        let is_event =
+            |fact: &Fact| program.relations[fact.relation.0 as usize].kind == Kind::Event;
+        for given in program
+            .facts
+            .extract_if(.., |given| is_event(&given.fact) && given.when != When::Always)
+        {
             let first = log.iter().find(|step| step.node == given.node);
-            let confirming = first.filter(|step| given.when == When::Step(1) && step.input.contains(&given.fact));
-            let together = confirming.into_iter().flat_map(|step| &step.input).filter(|fact| is_event(fact));
+            let confirming = first
+                .filter(|step| given.when == When::Step(1) && step.input.contains(&given.fact));
+            let together =
+                confirming.into_iter().flat_map(|step| &step.input).filter(|fact| is_event(fact));
             initial.extend(together.map(|fact| InitialFact { fact: fact.clone(), ..given }));
         }
         initial.sort();
@@ -159,8 +179,15 @@ pub fn conform(
             rule.limit = None;
         }
     }
-    let mut case =
-        Case { program, initial, log, options, budget, search: SearchStatistics::default(), is_explained: false };
+    let mut case = Case {
+        program,
+        initial,
+        log,
+        options,
+        budget,
+        search: SearchStatistics::default(),
+        is_explained: false,
+    };
     let mut result = case.search_with_caps(update)?;
     let is_accepted = matches!(result, Conformance::Accepted(_));
     if is_accepted && let Some(at_start) = case.violated(0, &Run::default()).transpose() {
@@ -171,8 +198,9 @@ pub fn conform(
     Ok(Answer { result, search: case.search })
 }
 
-/// Takes the run that was accepted for a log without `ordered`. If a short search shows that `ordered` would make the log
-/// violate an invariant across nodes, returns the index of the logged step at which it does, and the invariant.
+/// Takes the run that was accepted for a log without `ordered`. If a short search shows that
+/// `ordered` would make the log violate an invariant across nodes, returns the index of the logged
+/// step at which it does, and the invariant.
 pub fn violation_in_order(
     program: &Program,
     log: &[LoggedStep],
@@ -185,36 +213,55 @@ pub fn violation_in_order(
         return None;
     }
     let max_states = budget.max_states.min(16 * log.len() + 20_000);
-    let short = Budget { max_states, max_transitions: budget.max_transitions.min(8 * max_states), ..budget.half() };
-    match conform(program, log, Options { ordered: true, ..options }, &short, &mut |_| ()).ok()?.result {
+    let short = Budget {
+        max_states,
+        max_transitions: budget.max_transitions.min(8 * max_states),
+        ..budget.half()
+    };
+    match conform(program, log, Options { ordered: true, ..options }, &short, &mut |_| ())
+        .ok()?
+        .result
+    {
         Conformance::Violated { logged, violation } => Some((logged, violation.property)),
         _ => None,
     }
 }
 
-/// Returns the first invariant that the current snapshot or the step `last` violates, with its facts.
+/// Returns the first invariant that the current snapshot or the step `last` violates, with its
+/// facts.
 fn violated_invariant(
     simulation: &mut Simulation<'_>,
     last: &StepRecord,
 ) -> Result<Option<(Property, Vec<String>)>, Impossible> {
     let program = simulation.program();
     let is_observed = program.nevers().any(|relation| program.relation(relation).observer);
-    let snapshot = if is_observed { simulation.whole_snapshot(false).map_err(Impossible::Observe)? } else { None };
+    let snapshot = if is_observed {
+        simulation.whole_snapshot(false).map_err(Impossible::Observe)?
+    } else {
+        None
+    };
     let mut facts = snapshot.unwrap_or_default();
     facts.retain(|fact| program.relation(fact.relation).observer);
-    facts.extend(last.derived.iter().map(|fact| semantics::snapshot::located(program, last.node, fact)));
+    facts.extend(
+        last.derived.iter().map(|fact| semantics::snapshot::located(program, last.node, fact)),
+    );
     let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
     let shown = |relation| {
-        Vec::from_iter(eval::naive::of_relation(&facts, relation).map(|fact| program.show_global_fact(fact)))
+        Vec::from_iter(
+            eval::naive::of_relation(&facts, relation).map(|fact| program.show_global_fact(fact)),
+        )
     };
-    Ok(nevers.map(|&property| (property, shown(property.relation))).find(|(_, facts)| !facts.is_empty()))
+    Ok(nevers
+        .map(|&property| (property, shown(property.relation)))
+        .find(|(_, facts)| !facts.is_empty()))
 }
 
 /// The question, and the costs so far.
 struct Case<'a> {
     /// The program. If the log has inputs, it has no events, and its `may` rules have no limits.
     program: Program,
-    /// The events of each node's first logged step, if the program gives one of them `@1`. They are part of the initial state.
+    /// The events of each node's first logged step, if the program gives one of them `@1`. They are
+    /// part of the initial state.
     initial: Vec<InitialFact>,
     log: &'a [LoggedStep],
     options: Options,
@@ -227,10 +274,18 @@ struct Case<'a> {
 impl Case<'_> {
     /// The answer if a limit was reached and nothing else is known.
     fn open(&self, bound: Bound) -> Conformance {
-        Conformance::Open { bound, logged: None, attempts: Vec::new(), is_explained: self.is_explained }
+        Conformance::Open {
+            bound,
+            logged: None,
+            attempts: Vec::new(),
+            is_explained: self.is_explained,
+        }
     }
 
-    fn search_with_caps(&mut self, update: &mut dyn FnMut(Progress)) -> Result<Conformance, Box<Failure>> {
+    fn search_with_caps(
+        &mut self,
+        update: &mut dyn FnMut(Progress),
+    ) -> Result<Conformance, Box<Failure>> {
         let mut result = self.open(Bound::Copies);
         for cap in CAPS {
             match (self.search(cap, update)?, &mut result) {
@@ -241,7 +296,8 @@ impl Case<'_> {
                 }
                 (Some(found), _) => result = found,
             }
-            // A refusal is right with any cap. But if no run replays the lines before it, an earlier line may be wrong too.
+            // A refusal is right with any cap. But if no run replays the lines before it, an
+            // earlier line may be wrong too.
             if !matches!(result, Conformance::Refused { limit: Some(_), .. }) {
                 break;
             }
@@ -249,16 +305,29 @@ impl Case<'_> {
         Ok(result)
     }
 
-    /// Searches with one strategy after the other. Returns `None` if the run that was found needs copies of messages
-    /// that were not sent. Then more copies have to be counted.
-    fn search(&mut self, cap: u32, update: &mut dyn FnMut(Progress)) -> Result<Option<Conformance>, Box<Failure>> {
-        // In a complete log, no message arrives without a line, so there is nothing to start over for.
+    /// Searches with one strategy after the other. Returns `None` if the run that was found needs
+    /// copies of messages that were not sent. Then more copies have to be counted.
+    fn search(
+        &mut self,
+        cap: u32,
+        update: &mut dyn FnMut(Progress),
+    ) -> Result<Option<Conformance>, Box<Failure>> {
+        // In a complete log, no message arrives without a line, so there is nothing to start over
+        // for.
         for &(strategy, limit) in &STRATEGIES[if self.options.complete { 2 } else { 0 }..] {
-            let left = self.budget.search_share().after(self.search.states, self.search.transitions);
+            let left =
+                self.budget.search_share().after(self.search.states, self.search.transitions);
             let own = limit.map_or(usize::MAX, |[each, besides]| each * self.log.len() + besides);
             let limited = Budget { max_states: left.max_states.min(own), ..left.clone() };
             let settings = Settings { cap, strategy, keeps_properties: self.is_explained };
-            let mut search = Search::new(&self.program, self.log, &self.initial, self.options, settings, &limited);
+            let mut search = Search::new(
+                &self.program,
+                self.log,
+                &self.initial,
+                self.options,
+                settings,
+                &limited,
+            );
             let before = (self.search.states, self.search.transitions);
             let found = search.run(&mut |progress| update(progress.after(before.0, before.1)));
             let (states, transitions, local_steps) = search.statistics();
@@ -276,7 +345,10 @@ impl Case<'_> {
                 Ok(None) if self.is_explained => match search.violation() {
                     Ok(Some(run)) => {
                         let violated = self.violated(search.first_unexplained(), &run).transpose();
-                        return self.confirmed(&run, violated.expect("internal error: no violation replays"));
+                        return self.confirmed(
+                            &run,
+                            violated.expect("internal error: no violation replays"),
+                        );
                     }
                     Ok(None) => self.open(Bound::Copies),
                     Err(bound) => self.open(bound),
@@ -284,19 +356,32 @@ impl Case<'_> {
                 Ok(None) => self.refused(&mut search),
                 Err(Bound::States) if own < left.max_states => continue,
                 Err(bound) => {
-                    let runs = if self.is_explained { Vec::new() } else { search.attempts(16).unwrap_or_default() };
-                    let logged = Some(search.first_unexplained()).filter(|&logged| logged < self.log.len());
-                    Conformance::Open { bound, logged, attempts: self.attempts(&runs), is_explained: self.is_explained }
+                    let runs = if self.is_explained {
+                        Vec::new()
+                    } else {
+                        search.attempts(16).unwrap_or_default()
+                    };
+                    let logged =
+                        Some(search.first_unexplained()).filter(|&logged| logged < self.log.len());
+                    Conformance::Open {
+                        bound,
+                        logged,
+                        attempts: self.attempts(&runs),
+                        is_explained: self.is_explained,
+                    }
                 }
             };
-            let is_interrupted = matches!(outcome, Conformance::Open { bound: Bound::Interrupt, .. });
-            let failure = search.failure().filter(|_| !is_interrupted).and_then(|run| self.failure(&run));
+            let is_interrupted =
+                matches!(outcome, Conformance::Open { bound: Bound::Interrupt, .. });
+            let failure =
+                search.failure().filter(|_| !is_interrupted).and_then(|run| self.failure(&run));
             return failure.map_or(Ok(Some(outcome)), Err);
         }
         unreachable!("internal error: the last strategy has no limit of its own")
     }
 
-    /// Returns the answer after the replay of a run, or `None` if the run needs copies of messages that were not sent.
+    /// Returns the answer after the replay of a run, or `None` if the run needs copies of messages
+    /// that were not sent.
     fn confirmed(
         &self,
         run: &Run,
@@ -308,7 +393,9 @@ impl Case<'_> {
             Err(why) => match why.bound() {
                 Some(bound) => Ok(Some(self.open(bound))),
                 // The first search does not evaluate history rules.
-                None => Err(self.failure(run).unwrap_or_else(|| panic!("internal error: an impossible run: {why:?}"))),
+                None => Err(self
+                    .failure(run)
+                    .unwrap_or_else(|| panic!("internal error: an impossible run: {why:?}"))),
             },
         }
     }
@@ -323,14 +410,18 @@ impl Case<'_> {
         // In other logs, a run can replace a later line by a step that is not logged.
         let needs_later_lines = self.options.has_inputs || self.options.complete;
         let waits = attempts.first().is_some_and(|attempt| !attempt.absent.is_empty());
-        let mut suspects = if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
+        let mut suspects =
+            if needs_later_lines && waits { search.unexplained() } else { Vec::new() };
         suspects.retain(|&other| self.log[other].node != self.log[logged].node);
-        suspects.retain(|&other| !self.options.ordered || self.log[other].first_line() < self.log[logged].line());
+        suspects.retain(|&other| {
+            !self.options.ordered || self.log[other].first_line() < self.log[logged].line()
+        });
         let limit = attempts.is_empty().then_some(Bound::Copies);
         Conformance::Refused { logged, attempts, suspects, limit }
     }
 
-    /// Replays a run, and returns the answer if a property is violated right before its last step or after it.
+    /// Replays a run, and returns the answer if a property is violated right before its last step
+    /// or after it.
     fn violated(&self, logged: usize, run: &Run) -> Result<Option<Conformance>, Impossible> {
         let program = self.with_inputs(run);
         let mut simulation = Simulation::new(&program, &self.budget.after_interrupt());
@@ -352,18 +443,27 @@ impl Case<'_> {
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
     fn failure(&self, run: &Run) -> Option<Box<Failure>> {
         let program = self.with_inputs(run);
-        let Explanation { mut schedule, instance, logged, .. } = self.explanation(&program, run.all(), 0);
+        let Explanation { mut schedule, instance, logged, .. } =
+            self.explanation(&program, run.all(), 0);
         let mut failing = failing_step(&program, &schedule);
         if failing.is_none() {
-            // The snapshot before the last step anticipates its events, so an observer may fail there alone.
+            // The snapshot before the last step anticipates its events, so an observer may fail
+            // there alone.
             schedule.stem.pop();
             failing = failing_step(&program, &schedule);
         }
         let failing = failing.filter(|step| step.why.bound().is_none())?;
-        let (Impossible::Eval(error) | Impossible::Observe(error)) = failing.why else { return None };
+        let (Impossible::Eval(error) | Impossible::Observe(error)) = failing.why else {
+            return None;
+        };
         schedule.stem.truncate(failing.index + 1);
         let logged = logged[..schedule.stem.len()].last().copied().flatten();
-        Some(Box::new(Failure { instance, logged, report: RuntimeFailure { error: error.into(), schedule }, program }))
+        Some(Box::new(Failure {
+            instance,
+            logged,
+            report: RuntimeFailure { error: error.into(), schedule },
+            program,
+        }))
     }
 
     /// Returns the program with the events of the log, at the steps at which they arrive in a run.
@@ -374,7 +474,8 @@ impl Case<'_> {
             let taken = &mut steps[step.node.0 as usize];
             *taken += 1;
             let inputs = logged.iter().flat_map(|&logged| &self.log[logged].input);
-            let events = inputs.filter(|fact| self.program.relation(fact.relation).kind == Kind::Event);
+            let events =
+                inputs.filter(|fact| self.program.relation(fact.relation).kind == Kind::Event);
             program.facts.extend(events.map(|fact| InitialFact {
                 node: step.node,
                 when: When::Step(*taken),
@@ -382,7 +483,9 @@ impl Case<'_> {
                 span: Span::new(FileId(0), 0, 0),
             }));
         }
-        program.facts.extend(self.initial.iter().filter(|given| steps[given.node.0 as usize] == 0).cloned());
+        program
+            .facts
+            .extend(self.initial.iter().filter(|given| steps[given.node.0 as usize] == 0).cloned());
         program.facts.sort();
         program
     }
@@ -399,10 +502,15 @@ impl Case<'_> {
     }
 
     /// Takes a step with the reference evaluator, and checks it against its line.
-    fn take(&self, taken: &Taken, simulation: &mut Simulation<'_>) -> Result<StepRecord, Impossible> {
+    fn take(
+        &self,
+        taken: &Taken,
+        simulation: &mut Simulation<'_>,
+    ) -> Result<StepRecord, Impossible> {
         let record = simulation.deliver(&taken.step)?;
-        let is_shown =
-            taken.logged.is_none_or(|logged| self.log[logged].is_shown_by(&record, simulation.program(), self.options));
+        let is_shown = taken.logged.is_none_or(|logged| {
+            self.log[logged].is_shown_by(&record, simulation.program(), self.options)
+        });
         assert!(is_shown, "internal error: a step is not as the log says: {record:?}");
         Ok(record)
     }
@@ -416,8 +524,10 @@ impl Case<'_> {
         let program = self.with_inputs(run);
         let mut simulation = Simulation::new(&program, &self.budget.after_interrupt());
         let (mut evaluated, mut facts) = (0, [0, 0]);
-        while let Some(taken) =
-            run.steps.get(evaluated).filter(|_| facts[0] <= MAX_REPLAYED[0] || facts[1] <= MAX_REPLAYED[1])
+        while let Some(taken) = run
+            .steps
+            .get(evaluated)
+            .filter(|_| facts[0] <= MAX_REPLAYED[0] || facts[1] <= MAX_REPLAYED[1])
         {
             let derived = self.take(taken, &mut simulation)?.derived.len();
             (evaluated, facts) = (evaluated + 1, [derived, facts[1] + derived]);
@@ -426,7 +536,10 @@ impl Case<'_> {
         let latest = run.steps.iter().rposition(|taken| Some(taken.step.node) == node);
         for (index, Taken { step, sent, .. }) in run.steps.iter().enumerate().skip(evaluated) {
             let next = if Some(index) == latest { run.carried.clone() } else { BTreeSet::new() };
-            simulation.deliver_with(step, eval::StepResult { derived: BTreeSet::new(), next, sent: sent.clone() })?;
+            simulation.deliver_with(
+                step,
+                eval::StepResult { derived: BTreeSet::new(), next, sent: sent.clone() },
+            )?;
         }
         then.into_iter().for_each(|then| then(&mut simulation));
         Ok(self.explanation(&program, run.steps.iter(), evaluated))
@@ -436,8 +549,8 @@ impl Case<'_> {
         runs.iter().filter_map(|run| self.attempt(run)).collect()
     }
 
-    /// Replays a run up to its last step, and finds out what that step would do. Returns `None` if the run needs copies
-    /// that were not sent, or if a limit is reached.
+    /// Replays a run up to its last step, and finds out what that step would do. Returns `None` if
+    /// the run needs copies that were not sent, or if a limit is reached.
     fn attempt(&self, run: &Run) -> Option<Attempt> {
         let (Taken { step, logged, .. }, mut found) = (run.last.as_ref()?, None);
         let mut take_last = |simulation: &mut Simulation<'_>| {
@@ -446,15 +559,33 @@ impl Case<'_> {
                 all.iter().filter(|one| one.fact == *fact).map(|one| one.copies).sum()
             };
             let wanted = step.deliver.iter().map(|one| &one.fact);
-            let absent = wanted.filter(|fact| copies(&buffer, fact) < copies(&step.deliver, fact)).cloned().collect();
-            found = Some((buffer.into_iter().map(|one| one.fact).collect(), absent, simulation.deliver(step)));
+            let absent = wanted
+                .filter(|fact| copies(&buffer, fact) < copies(&step.deliver, fact))
+                .cloned()
+                .collect();
+            found = Some((
+                buffer.into_iter().map(|one| one.fact).collect(),
+                absent,
+                simulation.deliver(step),
+            ));
         };
         let before = self.explained(run, Some(&mut take_last)).ok()?;
         let (in_flight, absent, step) = found?;
         let line = &self.log[(*logged)?];
         let unsent = step.iter().flat_map(|record| line.unsent(record)).collect();
-        let unlogged = step.iter().flat_map(|record| line.unlogged(record, &self.program, self.options)).collect();
-        Some(Attempt { before, carried: run.carried.clone(), in_flight, absent, step, unsent, unlogged })
+        let unlogged = step
+            .iter()
+            .flat_map(|record| line.unlogged(record, &self.program, self.options))
+            .collect();
+        Some(Attempt {
+            before,
+            carried: run.carried.clone(),
+            in_flight,
+            absent,
+            step,
+            unsent,
+            unlogged,
+        })
     }
 }
 
@@ -464,7 +595,8 @@ fn instance(program: &Program) -> String {
     let mut text = format!("nodes {};", nodes.join(", "));
     for given in &program.facts {
         let relation = program.relation(given.fact.relation);
-        if !relation.is_edb() || relation.builtin || relation.name == verify::read::LOCATION_MARKER {
+        if !relation.is_edb() || relation.builtin || relation.name == verify::read::LOCATION_MARKER
+        {
             continue;
         }
         let when = match given.when {

@@ -30,7 +30,8 @@ pub struct ConformCase<'a> {
     pub log: &'a str,
     /// The text of the log.
     pub sources: &'a SourceMap,
-    /// The arguments that name the program of the first run to another command, quoted for a shell, if any can.
+    /// The arguments that name the program of the first run to another command, quoted for a shell,
+    /// if any can.
     pub shell_words: Option<&'a [String]>,
     /// The program.
     pub program: &'a Program,
@@ -70,8 +71,8 @@ impl Answer {
         if let Conformance::Refused { limit, .. } = self.result { limit } else { None }
     }
 
-    /// Returns the run that explains the log, the one with the violation, or one that explains everything before the first
-    /// open step.
+    /// Returns the run that explains the log, the one with the violation, or one that explains
+    /// everything before the first open step.
     pub fn run(&self) -> Option<&Explanation> {
         match &self.result {
             Conformance::Accepted(run) => Some(run),
@@ -88,11 +89,18 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
     match &case.answer.result {
         Conformance::Accepted(_) => {
             let steps = counted(case.steps.len() as u64, "logged step");
-            Headline::new(ConformVerdict::Accepted, Tone::Good, format!("a run of the program explains {steps}"))
+            Headline::new(
+                ConformVerdict::Accepted,
+                Tone::Good,
+                format!("a run of the program explains {steps}"),
+            )
         }
         Conformance::Violated { logged, violation } => {
-            let part =
-                if case.steps.is_empty() { String::new() } else { format!(" up to line {}", case.line(*logged)) };
+            let part = if case.steps.is_empty() {
+                String::new()
+            } else {
+                format!(" up to line {}", case.line(*logged))
+            };
             let log = case.log;
             let what = match case.program.nevers().count() {
                 1 => format!("`{}`", case.program.show_property(&violation.property)),
@@ -113,9 +121,11 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
                 format!("no run of the program explains {lines} {line} of {log}"),
             )
         }
-        Conformance::Open { bound, .. } => {
-            Headline::new(ConformVerdict::Open, Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
-        }
+        Conformance::Open { bound, .. } => Headline::new(
+            ConformVerdict::Open,
+            Tone::Open,
+            advice::no_answer(*bound, advice::meaning(*bound)),
+        ),
     }
 }
 
@@ -133,7 +143,11 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         Conformance::Accepted(run) => {
             let others = run.logged.iter().filter(|logged| logged.is_none()).count();
             let all = counted(run.logged.len() as u64, "step");
-            let others = if others == 0 { "all of them".to_string() } else { format!("{others} of them not") };
+            let others = if others == 0 {
+                "all of them".to_string()
+            } else {
+                format!("{others} of them not")
+            };
             rows.push(Row::new("run", format!("{all}, {others} in the log")));
             rows.extend(invariants(case.program));
             rows.extend(faults(run).map(|faults| Row::new("faults", faults)));
@@ -141,9 +155,12 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         Conformance::Violated { logged, violation } => {
             rows.extend(case.rows(*logged));
             let Violation { property, facts, run } = violation;
-            let line = run.logged.iter().flatten().next_back().map(|&logged| case.steps[logged].line());
-            let place = line.map_or("before any line".to_string(), |line| format!("after line {line}"));
-            let text = Text::from(format!("{}: in one such run, ", case.program.show_property(property)));
+            let line =
+                run.logged.iter().flatten().next_back().map(|&logged| case.steps[logged].line());
+            let place =
+                line.map_or("before any line".to_string(), |line| format!("after line {line}"));
+            let text =
+                Text::from(format!("{}: in one such run, ", case.program.show_property(property)));
             let what = if case.program.helpers.contains(&property.relation) {
                 "it fails".into()
             } else {
@@ -151,7 +168,8 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
             };
             rows.push(Row::new("violated", text.and(what).and(format!(" {place}"))));
         }
-        Conformance::Refused { logged, attempts, .. } | Conformance::Open { logged: Some(logged), attempts, .. } => {
+        Conformance::Refused { logged, attempts, .. }
+        | Conformance::Open { logged: Some(logged), attempts, .. } => {
             rows.extend(case.rows(*logged));
             for (number, attempt) in attempts.iter().enumerate() {
                 let name = if number == 0 { "nearest" } else { "or" };
@@ -161,18 +179,29 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         Conformance::Open { .. } => {}
     }
     if let Conformance::Open { is_explained: true, .. } = case.answer.result {
-        rows.push(Row::new("run", "a run explains the log but violates an invariant; it is not known whether all do"));
+        rows.push(Row::new(
+            "run",
+            "a run explains the log but violates an invariant; it is not known whether all do",
+        ));
     }
     steps.extend(advice_on_faults(case));
     if let Some(bound) = case.answer.limit() {
-        rows.push(Row::new("", format!("the first wrong line may be an earlier one: {}", advice::meaning(bound))));
+        rows.push(Row::new(
+            "",
+            format!("the first wrong line may be an earlier one: {}", advice::meaning(bound)),
+        ));
     }
     for &suspect in case.answer.suspects() {
         rows.extend(case.rows(suspect));
-        rows.push(Row::new("", "no run explains this line either, which may be why the message is missing"));
+        rows.push(Row::new(
+            "",
+            "no run explains this line either, which may be why the message is missing",
+        ));
     }
     let is_open = matches!(case.answer.result, Conformance::Open { .. });
-    if !case.options.complete && matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. }) {
+    if !case.options.complete
+        && matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. })
+    {
         let effect = if is_open { "" } else { ", which may reveal an earlier mistake" };
         steps.push(format!("add `--complete` if the log has every message that arrived{effect}"));
     }
@@ -180,7 +209,9 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
         steps.push("add `--logged timers` if the log has every timer that fired".to_string());
     }
     if !case.options.ordered && is_open {
-        steps.push("add `--ordered` if the lines of all nodes are in chronological order".to_string());
+        steps.push(
+            "add `--ordered` if the lines of all nodes are in chronological order".to_string(),
+        );
     }
     rows.extend(view::network(case.program));
     let mut parts = vec![view::rows("answer", rows)];
@@ -215,7 +246,10 @@ fn advice_on_faults(case: &ConformCase<'_>) -> Option<String> {
             "add `--omissions {omissions}` or more if messages can be lost, or `--network any` if they can be reordered"
         ))
     } else {
-        let advice = format!("add `--duplications {}` or more if a message can arrive twice", limits.duplications + 1);
+        let advice = format!(
+            "add `--duplications {}` or more if a message can arrive twice",
+            limits.duplications + 1
+        );
         received.any(|delivered| attempt.absent.contains(&delivered.fact)).then_some(advice)
     }
 }
@@ -233,15 +267,23 @@ fn next<'a>(case: &ConformCase<'_>, mut steps: Vec<String>) -> Part<'a> {
             steps.push("`--format json` prints the run".to_string());
         }
         for rule in &case.program.environment.inputs {
-            let taken =
-                run.schedule.steps().flat_map(|step| &step.input).filter(|one| one.relation == rule.offer).count();
+            let taken = run
+                .schedule
+                .steps()
+                .flat_map(|step| &step.input)
+                .filter(|one| one.relation == rule.offer)
+                .count();
             if rule.limit.is_some_and(|limit| taken > limit as usize) {
                 let name = &case.program.relation(rule.relation).name;
-                steps.push(format!("to replay the run, first raise the limit of `{name}` to `may {taken}`"));
+                steps.push(format!(
+                    "to replay the run, first raise the limit of `{name}` to `may {taken}`"
+                ));
             }
         }
         if matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. }) {
-            commands.iter_mut().for_each(|(label, _)| *label = "Replay the lines before it".to_string());
+            commands
+                .iter_mut()
+                .for_each(|(label, _)| *label = "Replay the lines before it".to_string());
         }
     }
     view::next(commands, &steps)
@@ -259,19 +301,27 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
     let mut lines: Vec<Text> = Vec::new();
     let one = |fact: &Fact| program.show_fact(logged.node, fact);
     let reason = |why: &Impossible| match why {
-        Impossible::SeveralMessages => {
-            Some(format!("{who} gets one message at a time (`serial`), but the log has more in this step"))
-        }
+        Impossible::SeveralMessages => Some(format!(
+            "{who} gets one message at a time (`serial`), but the log has more in this step"
+        )),
         Impossible::OutOfOrder { fact, earlier, from } => {
             let from = program.show_node(*from);
-            Some(format!("{} cannot arrive before {}, which {from} sent earlier (`fifo`)", one(fact), one(earlier)))
+            Some(format!(
+                "{} cannot arrive before {}, which {from} sent earlier (`fifo`)",
+                one(fact),
+                one(earlier)
+            ))
         }
         Impossible::NotOffered { fact } => {
             let input = one(fact);
-            Some(format!("no `may` or `must` rule allows {input} here: its body is false, or a message arrives too"))
+            Some(format!(
+                "no `may` or `must` rule allows {input} here: its body is false, or a message arrives too"
+            ))
         }
         Impossible::Crashed => Some(format!("{who} has crashed")),
-        Impossible::TooFarAhead { drift } => Some(format!("{who} has to wait for another node (`drift {drift}`)")),
+        Impossible::TooFarAhead { drift } => {
+            Some(format!("{who} has to wait for another node (`drift {drift}`)"))
+        }
         Impossible::NotInFlight { .. }
         | Impossible::SeveralSenders { .. }
         | Impossible::FaultBesideCrash
@@ -280,8 +330,12 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
     };
     lines.extend(attempt.step.as_ref().err().and_then(reason).map(Text::from));
     if !attempt.absent.is_empty() {
-        let lack = if attempt.absent.is_disjoint(&attempt.in_flight) { "not" } else { "too few copies" };
-        lines.push(Text::from(format!("{lack} in flight to {who}: ")).and(facts(&mut attempt.absent.iter())));
+        let lack =
+            if attempt.absent.is_disjoint(&attempt.in_flight) { "not" } else { "too few copies" };
+        lines.push(
+            Text::from(format!("{lack} in flight to {who}: "))
+                .and(facts(&mut attempt.absent.iter())),
+        );
     }
     if let Ok(step) = &attempt.step {
         let gets = match step.delivered.is_empty() {
@@ -294,20 +348,33 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
         let mut unsent = attempt.unsent.iter().peekable();
         if unsent.peek().is_some() {
             let sent = messages(&mut step.sent.iter());
-            lines
-                .push(gets.clone().and(", but does not send ").and(messages(&mut unsent)).and("; it sends ").and(sent));
+            lines.push(
+                gets.clone()
+                    .and(", but does not send ")
+                    .and(messages(&mut unsent))
+                    .and("; it sends ")
+                    .and(sent),
+            );
         }
         if !attempt.unlogged.is_empty() {
             let unlogged = messages(&mut attempt.unlogged.iter());
-            lines.push(gets.clone().and(" and sends ").and(unlogged).and(", which the log does not have"));
+            lines.push(
+                gets.clone().and(" and sends ").and(unlogged).and(", which the log does not have"),
+            );
         }
         let missing: Vec<&Fact> = logged.holds.difference(&step.derived).collect();
         if !missing.is_empty() {
-            let is_like = |fact: &&Fact| missing.iter().any(|missing| missing.relation == fact.relation);
+            let is_like =
+                |fact: &&Fact| missing.iter().any(|missing| missing.relation == fact.relation);
             let like = facts(&mut step.derived.iter().filter(is_like));
             let is_early = missing.iter().all(|fact| step.carried.contains(fact));
             let missing = facts(&mut missing.iter().copied());
-            lines.push(gets.and(", but these facts do not hold: ").and(missing).and("; instead: ").and(like));
+            lines.push(
+                gets.and(", but these facts do not hold: ")
+                    .and(missing)
+                    .and("; instead: ")
+                    .and(like),
+            );
             lines.extend(
                 is_early.then(|| {
                     "this step only writes them with `@next`, so log them under `holds` in a later line".into()
@@ -318,16 +385,27 @@ fn nearest(program: &Program, name: &str, logged: &LoggedStep, attempt: &Attempt
     let own = attempt.carried.iter().filter(|fact| !program.helpers.contains(&fact.relation));
     let kept = related(program, logged, &own.cloned().collect());
     let in_flight = related(program, logged, &attempt.in_flight);
-    lines.push(Text::from(format!("{who} has stored ")).and(kept).and("; in flight to it: ").and(in_flight));
+    lines.push(
+        Text::from(format!("{who} has stored "))
+            .and(kept)
+            .and("; in flight to it: ")
+            .and(in_flight),
+    );
     let name_of = |index| if index == 0 { name } else { "" };
     lines.into_iter().enumerate().map(|(index, line)| Row::new(name_of(index), line)).collect()
 }
 
-/// Of many facts, lists those that share a value with a logged step or have no values, and counts the others. A value that is common in
-/// a relation, such as the name of a worker, counts there only if the step has no rarer one, such as the name of a job.
+/// Of many facts, lists those that share a value with a logged step or have no values, and counts
+/// the others. A value that is common in a relation, such as the name of a worker, counts there
+/// only if the step has no rarer one, such as the name of a job.
 fn related(program: &Program, logged: &LoggedStep, facts: &BTreeSet<Fact>) -> Text {
     let sent = logged.sent.iter().map(|message| &message.fact);
-    let named = logged.input.iter().chain(logged.received.iter().flatten()).chain(&logged.holds).chain(sent);
+    let named = logged
+        .input
+        .iter()
+        .chain(logged.received.iter().flatten())
+        .chain(&logged.holds)
+        .chain(sent);
     let wanted: BTreeSet<&Value> = named.flat_map(|fact| &fact.values).collect();
     let mut shown: BTreeSet<&Fact> =
         facts.iter().filter(|fact| fact.values.is_empty() || facts.len() <= RARE).collect();
@@ -339,7 +417,9 @@ fn related(program: &Program, logged: &LoggedStep, facts: &BTreeSet<Fact>) -> Te
             }
         }
         let rarest = sharing.values().map(BTreeSet::len).min().unwrap_or(0);
-        shown.extend(sharing.into_values().filter(|group| group.len() <= rarest.max(RARE)).flatten());
+        shown.extend(
+            sharing.into_values().filter(|group| group.len() <= rarest.max(RARE)).flatten(),
+        );
     }
     let list = listed(shown.iter().map(|fact| program.show_fact(logged.node, fact)).collect());
     match facts.len() - shown.len() {

@@ -1,8 +1,8 @@
 //! The aggregate functions (semantics §1, *Aggregates*).
 //!
-//! To add one, define it here: its name, its [`Behavior`] and, if it is arithmetic, its fold. The parser, all
-//! evaluators, the analyses and the searches follow from that. The questions about unknown values know
-//! only the arithmetic function `sum`, and say so for others.
+//! To add one, define it here: its name, its [`Behavior`] and, if it is arithmetic, its fold. The
+//! parser, all evaluators, the analyses and the searches follow from that. The questions about
+//! unknown values know only the arithmetic function `sum`, and say so for others.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -27,11 +27,13 @@ pub enum Behavior {
     Count,
     /// The best of the values. A value is better than another if it compares to it like this.
     Best(Ordering),
-    /// An integer that is computed from integers. The evaluation fails for symbols and beyond 64 bits.
+    /// An integer that is computed from integers. The evaluation fails for symbols and beyond 64
+    /// bits.
     Arithmetic,
 }
 
-/// What an arithmetic function remembers of the values that it has read. Equal totals have equal results.
+/// What an arithmetic function remembers of the values that it has read. Equal totals have equal
+/// results.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Totals {
     /// The sum, which is exact because a group has fewer than 2⁶⁴ tuples.
@@ -40,8 +42,12 @@ pub struct Totals {
 
 impl AggregateFunction {
     /// All functions.
-    pub const ALL: [AggregateFunction; 4] =
-        [AggregateFunction::Count, AggregateFunction::Sum, AggregateFunction::Min, AggregateFunction::Max];
+    pub const ALL: [AggregateFunction; 4] = [
+        AggregateFunction::Count,
+        AggregateFunction::Sum,
+        AggregateFunction::Min,
+        AggregateFunction::Max,
+    ];
 
     /// The name in programs.
     pub fn name(self) -> &'static str {
@@ -73,8 +79,8 @@ impl AggregateFunction {
         Totals { sum: totals.sum - i128::from(value) }
     }
 
-    /// Returns the result of an arithmetic function for a group with at least one tuple, or `None` if it exceeds 64
-    /// bits.
+    /// Returns the result of an arithmetic function for a group with at least one tuple, or `None`
+    /// if it exceeds 64 bits.
     pub fn result(self, totals: Totals) -> Option<i64> {
         i64::try_from(totals.sum).ok()
     }

@@ -1,7 +1,9 @@
-//! Diagnostics: errors, warnings and notes about the user's input, with a code, a position and help.
+//! Diagnostics: errors, warnings and notes about the user's input, with a code, a position and
+//! help.
 //!
-//! Every stage up to [`crate::program`] returns its result together with a list of diagnostics, and never fails.
-//! [`codes`] is the table of all codes, and [`render`] formats diagnostics for a terminal.
+//! Every stage up to [`crate::program`] returns its result together with a list of diagnostics, and
+//! never fails. [`codes`] is the table of all codes, and [`render`] formats diagnostics for a
+//! terminal.
 
 pub mod codes;
 pub mod render;
@@ -56,11 +58,22 @@ pub struct Diagnostic {
 impl Diagnostic {
     /// Creates a diagnostic without a position.
     pub fn new(code: Code, message: impl Into<String>) -> Self {
-        Diagnostic { code, message: message.into(), primary: None, secondary: Vec::new(), help: Vec::new() }
+        Diagnostic {
+            code,
+            message: message.into(),
+            primary: None,
+            secondary: Vec::new(),
+            help: Vec::new(),
+        }
     }
 
     /// Creates a diagnostic at `span`, with `label` as the text there.
-    pub fn at(code: Code, span: Span, message: impl Into<String>, label: impl Into<String>) -> Self {
+    pub fn at(
+        code: Code,
+        span: Span,
+        message: impl Into<String>,
+        label: impl Into<String>,
+    ) -> Self {
         Diagnostic { primary: Some(Label { span, text: label.into() }), ..Self::new(code, message) }
     }
 

@@ -1,13 +1,14 @@
-//! Escapes text from users for output: symbols, file names, addresses and messages. No other module does this.
+//! Escapes text from users for output: symbols, file names, addresses and messages. No other module
+//! does this.
 //!
-//! A terminal obeys control characters, and bidirectional control characters can make text read differently than it is.
-//! This module calls them *hidden* characters, together with all others that are invisible or look like a space. Output
-//! contains them only as escape sequences.
+//! A terminal obeys control characters, and bidirectional control characters can make text read
+//! differently than it is. This module calls them *hidden* characters, together with all others
+//! that are invisible or look like a space. Output contains them only as escape sequences.
 
 use std::fmt::Write as _;
 
-/// Returns whether a character is hidden: a control character, a bidirectional mark, an invisible character, or any
-/// white space other than the plain space.
+/// Returns whether a character is hidden: a control character, a bidirectional mark, an invisible
+/// character, or any white space other than the plain space.
 pub fn is_hidden(c: char) -> bool {
     let ignorable = matches!(c,
         '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{180b}'..='\u{180f}'
@@ -20,7 +21,11 @@ pub fn is_hidden(c: char) -> bool {
 /// Returns `text`, with every hidden character that is not in `kept` written by `escape`.
 fn escaped(text: &str, kept: &[char], escape: impl Fn(&mut String, char)) -> String {
     // An answer can have megabytes, and most are plain ASCII.
-    if text.as_bytes().iter().all(|&byte| matches!(byte, b' '..=b'~') || (byte == b'\n' && kept.contains(&'\n'))) {
+    if text
+        .as_bytes()
+        .iter()
+        .all(|&byte| matches!(byte, b' '..=b'~') || (byte == b'\n' && kept.contains(&'\n')))
+    {
         return text.to_string();
     }
     let mut shown = String::with_capacity(text.len());
@@ -50,13 +55,14 @@ pub fn lines(text: &str) -> String {
 
 /// Escapes a complete output for a terminal.
 ///
-/// Line breaks and color sequences stay, because only Watershed writes them: user text has already passed through
-/// [`line()`].
+/// Line breaks and color sequences stay, because only Watershed writes them: user text has already
+/// passed through [`line()`].
 pub fn terminal(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find("\u{1b}[") {
-        let parameters = rest[at + 2..].find(|c: char| !c.is_ascii_digit() && c != ';').unwrap_or(0);
+        let parameters =
+            rest[at + 2..].find(|c: char| !c.is_ascii_digit() && c != ';').unwrap_or(0);
         let end = at + 2 + parameters;
         shown.push_str(&lines(&rest[..at]));
         if rest[end..].starts_with('m') {
@@ -70,8 +76,8 @@ pub fn terminal(text: &str) -> String {
     shown + &lines(rest)
 }
 
-/// Escapes hidden characters in JSON text. The value stays the same, because these characters occur only inside
-/// strings.
+/// Escapes hidden characters in JSON text. The value stays the same, because these characters occur
+/// only inside strings.
 pub fn json(text: &str) -> String {
     escaped(text, &['\n'], |shown, c| {
         for unit in c.encode_utf16(&mut [0; 2]) {
@@ -85,7 +91,8 @@ pub fn dot(text: &str) -> String {
     format!("\"{}\"", lines(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
 }
 
-/// Returns a word that a shell reads as `text`. Hidden characters use the `$'…'` notation of Bash and POSIX 2024.
+/// Returns a word that a shell reads as `text`. Hidden characters use the `$'…'` notation of Bash
+/// and POSIX 2024.
 pub fn shell(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./,:+@%=".contains(c);
     if !text.is_empty() && text.chars().all(plain) {
@@ -108,7 +115,9 @@ pub fn uri(file: &str) -> String {
     let mut text = String::from(if file.starts_with('/') { "file://" } else { "" });
     for byte in file.bytes() {
         match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' | b'/' => text.push(char::from(byte)),
+            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' | b'/' => {
+                text.push(char::from(byte))
+            }
             _ => {
                 let _ = write!(text, "%{byte:02X}");
             }
@@ -142,7 +151,10 @@ mod tests {
 
     #[test]
     fn json_says_the_same() {
-        assert_eq!(json("{\"a\": \"\u{202e}\u{e0041}ä\"}\n"), "{\"a\": \"\\u202e\\udb40\\udc41ä\"}\n");
+        assert_eq!(
+            json("{\"a\": \"\u{202e}\u{e0041}ä\"}\n"),
+            "{\"a\": \"\\u202e\\udb40\\udc41ä\"}\n"
+        );
     }
 
     #[test]

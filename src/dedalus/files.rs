@@ -1,8 +1,12 @@
 //! Reads and writes files. No other module does this.
 //!
-//! A write replaces the whole file or leaves it unchanged. Every call that can fail goes through [`access`], so that a
-//! test can make each call fail in turn (`tests/cli/file_errors.rs`).
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "this is the module for files")]
+//! A write replaces the whole file or leaves it unchanged. Every call that can fail goes through
+//! [`access`], so that a test can make each call fail in turn (`tests/cli/file_errors.rs`).
+#![expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "this is the module for files"
+)]
 
 use std::ffi::OsString;
 use std::fs::{self, Metadata, OpenOptions};
@@ -29,9 +33,14 @@ fn access() -> io::Result<()> {
     log.rewind()?;
     let mut calls = String::new();
     log.read_to_string(&mut calls)?;
-    let failing = std::env::var("WATERSHED_FILE_FAILURE").ok().and_then(|number| number.parse().ok());
+    let failing =
+        std::env::var("WATERSHED_FILE_FAILURE").ok().and_then(|number| number.parse().ok());
     if failing == Some(calls.lines().count()) {
-        return Err(io::Error::other(format!("injected failure at {}:{}", place.file(), place.line())));
+        return Err(io::Error::other(format!(
+            "injected failure at {}:{}",
+            place.file(),
+            place.line()
+        )));
     }
     Ok(())
 }
@@ -114,7 +123,9 @@ pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
 #[track_caller]
 pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
     access()?;
-    let mut paths = fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<PathBuf>>>()?;
+    let mut paths = fs::read_dir(directory)?
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<PathBuf>>>()?;
     paths.sort();
     Ok(paths)
 }
@@ -172,20 +183,24 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Returns whether two paths refer to the same file, perhaps through links. A file that does not exist yet is
-/// identified by its directory and its name.
+/// Returns whether two paths refer to the same file, perhaps through links. A file that does not
+/// exist yet is identified by its directory and its name.
 ///
 /// # Errors
 /// Returns the error of the operating system.
 pub fn is_same(first: &Path, second: &Path) -> io::Result<bool> {
-    let (Some(first), Some(second)) = (identity(first)?, identity(second)?) else { return Ok(false) };
+    let (Some(first), Some(second)) = (identity(first)?, identity(second)?) else {
+        return Ok(false);
+    };
     Ok(first == second)
 }
 
 /// Returns a value that identifies a file, or `None` if its directory does not exist.
 fn identity(path: &Path) -> io::Result<Option<(PathBuf, Option<[u64; 2]>)>> {
     let found = |result: io::Result<PathBuf>| match result {
-        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(None)
+        }
         result => result.map(Some),
     };
     if let Some(real) = found(canonicalize(path))? {
@@ -218,8 +233,8 @@ pub fn directory_of(path: &Path) -> &Path {
 
 /// Replaces a file with the data that `write` produces.
 ///
-/// If anything fails, the old file stays unchanged. If the path is a symbolic link, its target is replaced. Pipes and
-/// devices are written in place.
+/// If anything fails, the old file stays unchanged. If the path is a symbolic link, its target is
+/// replaced. Pipes and devices are written in place.
 ///
 /// # Errors
 /// Returns the error of `write` or of the operating system.
@@ -258,7 +273,8 @@ fn fill<T>(mut file: File, write: impl FnOnce(&mut File) -> io::Result<T>) -> io
     Ok(result)
 }
 
-/// Creates a file in the directory of `path`, under a name that is not in use, not even by a symbolic link.
+/// Creates a file in the directory of `path`, under a name that is not in use, not even by a
+/// symbolic link.
 fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
     let name = path.file_name().ok_or(ErrorKind::InvalidInput)?;
     let mut attempt = 0;

@@ -1,7 +1,7 @@
 //! Functions on values: tuples, sets and maps, and what rules can ask of them.
 //!
-//! To add a function that programs can call, define it here: its name, its [`Role`] and its result. The parser, all
-//! evaluators and the checks follow from that.
+//! To add a function that programs can call, define it here: its name, its [`Role`] and its result.
+//! The parser, all evaluators and the checks follow from that.
 
 use crate::lattice::Lattice;
 use crate::value::{Shape, TooLarge, Value};
@@ -14,7 +14,19 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 /// An error during the evaluation of a rule.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error, Serialize, Deserialize)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    thiserror::Error,
+    Serialize,
+    Deserialize,
+)]
 pub enum RuntimeError {
     /// Division or remainder by zero.
     #[error("divides by zero")]
@@ -43,10 +55,12 @@ pub enum RuntimeError {
     /// A rule sends a timer to another node.
     #[error("sets a timer at another node")]
     TimerElsewhere,
-    /// An integer does not fit in 64 bits. This is a limit of Watershed (`bound:integer`), not an error of the program.
+    /// An integer does not fit in 64 bits. This is a limit of Watershed (`bound:integer`), not an
+    /// error of the program.
     #[error("overflows a 64-bit integer")]
     IntegerBeyond64Bits,
-    /// A tuple, set or map is too large. This is a limit of Watershed (`bound:value`), not an error of the program.
+    /// A tuple, set or map is too large. This is a limit of Watershed (`bound:value`), not an error
+    /// of the program.
     #[error("builds a tuple, set or map that is too large")]
     ValueTooLarge,
 }
@@ -133,12 +147,13 @@ pub struct OwnFunction {
     pub body: Arc<dyn Call>,
     /// Set if the promise is proved for all values.
     pub proved: OnceLock<()>,
-    /// Without a proof, the arguments so far: the first [`MAX_MET`] in their order. `Program::broken_law` checks the
-    /// promise on them.
+    /// Without a proof, the arguments so far: the first [`MAX_MET`] in their order.
+    /// `Program::broken_law` checks the promise on them.
     pub met: Mutex<BTreeSet<Vec<Value>>>,
 }
 
-/// The maximum number of values of a declared type or function to remember, on which its laws are checked.
+/// The maximum number of values of a declared type or function to remember, on which its laws are
+/// checked.
 pub const MAX_MET: usize = 40;
 
 /// Adds to values that are remembered, and keeps the first ones.
@@ -167,7 +182,8 @@ pub enum Function {
     Min,
     /// `max(a, b)`: the greater of two values.
     Max,
-    /// The pairs of keys and values of a map, as a set. `at(M, k)` is the `X` of `(k, X) in entries(M)`.
+    /// The pairs of keys and values of a map, as a set. `at(M, k)` is the `X` of
+    /// `(k, X) in entries(M)`.
     Entries,
     /// Whether the first value is equal to the second or above it in a lattice: 1 or 0.
     Above(Lattice),
@@ -193,7 +209,8 @@ pub enum Role {
 }
 
 impl Function {
-    /// Returns whether this function is monotonic only by a law that the program declares, and that has no proof (W1703).
+    /// Returns whether this function is monotonic only by a law that the program declares, and that
+    /// has no proof (W1703).
     pub fn has_unproved_law(&self) -> bool {
         match self {
             Function::Own(own) => own.meaning.role.is_some() && own.meaning.proved.get().is_none(),
@@ -203,8 +220,9 @@ impl Function {
         }
     }
 
-    /// The functions that programs can call by name, with their names and the number of their arguments. `at(M, k)` is
-    /// not among them, because it may have no value; the resolver replaces it.
+    /// The functions that programs can call by name, with their names and the number of their
+    /// arguments. `at(M, k)` is not among them, because it may have no value; the resolver replaces
+    /// it.
     const NAMED: [(&'static str, Function, usize); 6] = [
         ("size", Function::Size, 1),
         ("sum", Function::Sum, 1),
@@ -234,28 +252,42 @@ impl Function {
     pub fn for_type(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
             (Function::Merge, _) => Some(Function::Join(lattice.clone())),
-            (Function::Versions(None), Lattice::Dom(types)) => Some(Function::Versions(Some(types.0.clone().into()))),
+            (Function::Versions(None), Lattice::Dom(types)) => {
+                Some(Function::Versions(Some(types.0.clone().into())))
+            }
             _ => None,
         }
     }
 
-    /// Returns the type of the result if the argument with this number has the type `lattice`, and how the result
-    /// depends on it. The other arguments must not change. Returns `None` if the result does not grow with the
-    /// argument.
+    /// Returns the type of the result if the argument with this number has the type `lattice`, and
+    /// how the result depends on it. The other arguments must not change. Returns `None` if the
+    /// result does not grow with the argument.
     pub fn of_lattice(&self, argument: usize, lattice: &Lattice) -> Option<(Lattice, Role)> {
         match (self, lattice) {
             (Function::Size, Lattice::Set | Lattice::Map(_)) | (Function::Sum, Lattice::Set) => {
                 Some((Lattice::Max, Role::Monotone))
             }
-            (Function::Sum, Lattice::Map(values)) if **values == Lattice::Max => Some((Lattice::Max, Role::Monotone)),
-            (Function::Min | Function::Max, Lattice::Max | Lattice::Min) => Some((lattice.clone(), Role::Morphism)),
-            (Function::Map, _) if argument % 2 == 1 => Some((Lattice::Map(lattice.clone().into()), Role::Morphism)),
-            (Function::Join(joined), _) if joined == lattice => Some((lattice.clone(), Role::Morphism)),
+            (Function::Sum, Lattice::Map(values)) if **values == Lattice::Max => {
+                Some((Lattice::Max, Role::Monotone))
+            }
+            (Function::Min | Function::Max, Lattice::Max | Lattice::Min) => {
+                Some((lattice.clone(), Role::Morphism))
+            }
+            (Function::Map, _) if argument % 2 == 1 => {
+                Some((Lattice::Map(lattice.clone().into()), Role::Morphism))
+            }
+            (Function::Join(joined), _) if joined == lattice => {
+                Some((lattice.clone(), Role::Morphism))
+            }
             (Function::Merge, _) => Some((lattice.clone(), Role::Morphism)),
             (Function::Versions(_), Lattice::Dom(types)) => Some((types.0.clone(), Role::Morphism)),
             (Function::Own(own), _) => {
                 let is_expected = own.meaning.parameters.get(argument)?.as_ref() == Some(lattice);
-                if is_expected { Some((own.meaning.result.clone()?, own.meaning.role?)) } else { None }
+                if is_expected {
+                    Some((own.meaning.result.clone()?, own.meaning.role?))
+                } else {
+                    None
+                }
             }
             _ => None,
         }
@@ -264,13 +296,15 @@ impl Function {
     /// Computes the function.
     ///
     /// # Errors
-    /// Fails if an argument is no set or map, and on the conditions that [`RuntimeError`] describes.
+    /// Fails if an argument is no set or map, and on the conditions that [`RuntimeError`]
+    /// describes.
     pub fn apply(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
         match (self, arguments) {
             (Function::Tuple, _) => Ok(Value::tuple(arguments.to_vec())?),
             (Function::Set, _) => Ok(Value::set(arguments.to_vec())?),
             (Function::Map, _) => {
-                let mut entries: Vec<(Value, Value)> = arguments.chunks_exact(2).map(|one| (one[0], one[1])).collect();
+                let mut entries: Vec<(Value, Value)> =
+                    arguments.chunks_exact(2).map(|one| (one[0], one[1])).collect();
                 entries.sort_unstable();
                 entries.dedup();
                 if entries.windows(2).any(|pair| pair[0].0 == pair[1].0) {
@@ -283,7 +317,11 @@ impl Function {
                 let mut sum = 0i64;
                 let values: Vec<Value> = match all.elements() {
                     Some(elements) => elements.to_vec(),
-                    None => all.entries().ok_or(RuntimeError::NotASet)?.map(|(_, value)| value).collect(),
+                    None => all
+                        .entries()
+                        .ok_or(RuntimeError::NotASet)?
+                        .map(|(_, value)| value)
+                        .collect(),
                 };
                 for value in values {
                     let value = value.integer().ok_or(RuntimeError::ArithmeticOnSymbol)?;
@@ -321,12 +359,18 @@ impl Function {
                 joined.map_or_else(|| Ok(Value::set(Vec::new())?), Ok)
             }
             (Function::Versions(Some(versions)), &[all]) => {
-                let all: Vec<Value> = all.entries().ok_or(RuntimeError::NotASet)?.map(|(version, _)| version).collect();
+                let all: Vec<Value> = all
+                    .entries()
+                    .ok_or(RuntimeError::NotASet)?
+                    .map(|(version, _)| version)
+                    .collect();
                 Function::Join((**versions).clone()).apply(&all)
             }
             (Function::Values, &[all]) => {
                 let values = all.entries().ok_or(RuntimeError::NotASet)?.map(|(_, value)| value);
-                let elements = values.flat_map(|value| members(value).map_or_else(|_| vec![value], Iterator::collect));
+                let elements = values.flat_map(|value| {
+                    members(value).map_or_else(|_| vec![value], Iterator::collect)
+                });
                 Ok(Value::set(elements.collect())?)
             }
             (Function::Own(own), _) => {
@@ -345,7 +389,10 @@ impl Function {
 /// # Errors
 /// Fails if the value is neither.
 pub fn members(all: Value) -> Result<impl ExactSizeIterator<Item = Value> + Clone, RuntimeError> {
-    let compound = all.compound().filter(|compound| compound.shape() != Shape::Tuple).ok_or(RuntimeError::NotASet)?;
+    let compound = all
+        .compound()
+        .filter(|compound| compound.shape() != Shape::Tuple)
+        .ok_or(RuntimeError::NotASet)?;
     let every = if compound.shape() == Shape::Map { 2 } else { 1 };
     Ok(compound.parts().iter().copied().step_by(every))
 }
@@ -355,21 +402,32 @@ mod tests {
     use super::*;
 
     fn set(elements: &[i64]) -> Value {
-        Value::set(elements.iter().map(|&element| Value::Int(element)).collect()).expect("a small value")
+        Value::set(elements.iter().map(|&element| Value::Int(element)).collect())
+            .expect("a small value")
     }
 
     #[test]
     fn functions_read_sets_and_maps() {
-        let map =
-            Function::Map.apply(&[Value::Int(7), Value::Int(1), Value::Int(3), Value::Int(4)]).expect("a small value");
-        assert_eq!(members(map).expect("a small value").collect::<Vec<_>>(), [Value::Int(3), Value::Int(7)]);
+        let map = Function::Map
+            .apply(&[Value::Int(7), Value::Int(1), Value::Int(3), Value::Int(4)])
+            .expect("a small value");
+        assert_eq!(
+            members(map).expect("a small value").collect::<Vec<_>>(),
+            [Value::Int(3), Value::Int(7)]
+        );
         assert_eq!(Function::Sum.apply(&[map]), Ok(Value::Int(5)));
         assert_eq!(Function::Size.apply(&[set(&[4, 4, 9])]), Ok(Value::Int(2)));
         assert_eq!(Function::Sum.apply(&[set(&[4, -1])]), Err(RuntimeError::NegativeElement));
         assert_eq!(Function::Size.apply(&[Value::Int(3)]), Err(RuntimeError::NotASet));
         let twice = [Value::Int(7), Value::Int(1), Value::Int(7), Value::Int(2)];
         assert_eq!(Function::Map.apply(&twice), Err(RuntimeError::KeyTwice));
-        assert_eq!(Function::Above(Lattice::Set).apply(&[set(&[1, 2]), set(&[2])]), Ok(Value::Int(1)));
-        assert_eq!(Function::Above(Lattice::Set).apply(&[set(&[1, 2]), set(&[3])]), Ok(Value::Int(0)));
+        assert_eq!(
+            Function::Above(Lattice::Set).apply(&[set(&[1, 2]), set(&[2])]),
+            Ok(Value::Int(1))
+        );
+        assert_eq!(
+            Function::Above(Lattice::Set).apply(&[set(&[1, 2]), set(&[3])]),
+            Ok(Value::Int(0))
+        );
     }
 }

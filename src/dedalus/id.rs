@@ -1,9 +1,10 @@
-//! Defines a type for each kind of number, so that exchanging a node and a fact, for example, does not compile.
+//! Defines a type for each kind of number, so that exchanging a node and a fact, for example, does
+//! not compile.
 
 /// Defines a type that wraps a `u32`, and can index vectors and slices.
 ///
-/// The type is [`bytemuck::Pod`], so a table of words can store lists of it without converting them. The calling crate must
-/// depend on `bytemuck` and `serde`.
+/// The type is [`bytemuck::Pod`], so a table of words can store lists of it without converting
+/// them. The calling crate must depend on `bytemuck` and `serde`.
 #[macro_export]
 macro_rules! define_id {
     ($($(#[$attribute:meta])* pub struct $name:ident;)+) => {$(

@@ -1,8 +1,8 @@
 //! Lattices: types of columns that merge (lattices §2).
 //!
-//! A lattice is a set of values with a *join*, which merges two values. The join is associative, commutative and
-//! idempotent. It defines an order: a ⊑ b means that a joined with b is b. The least value ⊥ means "nothing yet". It is
-//! never stored: a relation has no fact for it.
+//! A lattice is a set of values with a *join*, which merges two values. The join is associative,
+//! commutative and idempotent. It defines an order: a ⊑ b means that a joined with b is b. The
+//! least value ⊥ means "nothing yet". It is never stored: a relation has no fact for it.
 
 use crate::function::{Call, Declared, RuntimeError, meet};
 use crate::value::Value;
@@ -23,8 +23,8 @@ pub enum Lattice {
     Set,
     /// Finite maps. The values of a key are merged with another lattice.
     Map(Box<Lattice>),
-    /// Maps from versions to values. Of two versions, a greater one replaces the smaller one. The types are those of
-    /// the versions and of the values.
+    /// Maps from versions to values. Of two versions, a greater one replaces the smaller one. The
+    /// types are those of the versions and of the values.
     Dom(Box<(Lattice, Lattice)>),
     /// A finite set of values with a declared order.
     Order(Declared<Order>),
@@ -43,8 +43,8 @@ pub struct OwnLattice {
     pub join: Arc<dyn Call>,
     /// Set if the laws of the join are proved for all values.
     pub proved: OnceLock<()>,
-    /// Without a proof, the values that were joined so far: the first ones in their order. [`Program::broken_law`]
-    /// checks the laws on them.
+    /// Without a proof, the values that were joined so far: the first ones in their order.
+    /// [`Program::broken_law`] checks the laws on them.
     ///
     /// [`Program::broken_law`]: crate::program::Program::broken_law
     pub met: Mutex<BTreeSet<Value>>,
@@ -78,7 +78,8 @@ pub enum NoOrder {
 }
 
 impl Order {
-    /// Creates a lattice from its values and from pairs of them, of which the first is below the second.
+    /// Creates a lattice from its values and from pairs of them, of which the first is below the
+    /// second.
     ///
     /// # Errors
     /// Returns what is wrong with the order.
@@ -114,11 +115,15 @@ impl Order {
         let mut joins = vec![vec![0; count]; count];
         for a in 0..count {
             for b in 0..count {
-                let above: Vec<usize> = (0..count).filter(|&c| is_below(a, c) && is_below(b, c)).collect();
-                let least = above.iter().copied().find(|&c| above.iter().all(|&other| is_below(c, other)));
+                let above: Vec<usize> =
+                    (0..count).filter(|&c| is_below(a, c) && is_below(b, c)).collect();
+                let least =
+                    above.iter().copied().find(|&c| above.iter().all(|&other| is_below(c, other)));
                 let Some(least) = least else {
-                    let is_minimal = |c: &usize| !above.iter().any(|other| other != c && is_below(*other, *c));
-                    let minimal = above.iter().copied().filter(is_minimal).map(|c| elements[c]).collect();
+                    let is_minimal =
+                        |c: &usize| !above.iter().any(|other| other != c && is_below(*other, *c));
+                    let minimal =
+                        above.iter().copied().filter(is_minimal).map(|c| elements[c]).collect();
                     return Err(NoOrder::Bounds(elements[a], elements[b], minimal));
                 };
                 joins[a][b] = least;
@@ -157,17 +162,25 @@ impl Lattice {
                 if is_element { Ok(Some(value)) } else { Err(RuntimeError::OtherType) }
             }
             Lattice::Record(fields) => {
-                let parts =
-                    value.fields().filter(|parts| parts.len() == fields.len()).ok_or(RuntimeError::OtherType)?;
+                let parts = value
+                    .fields()
+                    .filter(|parts| parts.len() == fields.len())
+                    .ok_or(RuntimeError::OtherType)?;
                 let admitted: Result<Vec<Option<Value>>, RuntimeError> =
                     fields.iter().zip(parts).map(|(lattice, &part)| lattice.admit(part)).collect();
                 let admitted = admitted?;
-                if admitted.iter().all(Option::is_none) { Ok(None) } else { record(admitted).map(Some) }
+                if admitted.iter().all(Option::is_none) {
+                    Ok(None)
+                } else {
+                    record(admitted).map(Some)
+                }
             }
             Lattice::Own(own) => {
                 let fields = &own.meaning.fields;
-                let parts =
-                    value.fields().filter(|parts| parts.len() == fields.len()).ok_or(RuntimeError::OtherType)?;
+                let parts = value
+                    .fields()
+                    .filter(|parts| parts.len() == fields.len())
+                    .ok_or(RuntimeError::OtherType)?;
                 for (lattice, &part) in fields.iter().zip(parts) {
                     lattice.as_ref().map_or(Ok(None), |lattice| lattice.admit(part))?;
                 }
@@ -186,7 +199,8 @@ impl Lattice {
                 let entries = value.entries().ok_or(RuntimeError::OtherType)?;
                 let mut admitted = Vec::with_capacity(entries.len());
                 for (version, value) in entries {
-                    let version = types.0.admit(version)?.map_or_else(|| Value::set(Vec::new()), Ok)?;
+                    let version =
+                        types.0.admit(version)?.map_or_else(|| Value::set(Vec::new()), Ok)?;
                     admitted.extend(types.1.admit(value)?.map(|value| (version, value)));
                 }
                 // Versions that were written differently may now be equal, or in another order.
@@ -200,13 +214,17 @@ impl Lattice {
     /// Returns what a value of this type looks like, for messages about other values.
     pub fn expected(&self) -> &'static str {
         match self {
-            Lattice::Max | Lattice::Min => "expected a number, a symbol or a tuple that merges in the same way",
+            Lattice::Max | Lattice::Min => {
+                "expected a number, a symbol or a tuple that merges in the same way"
+            }
             Lattice::Bool(_) => "expected `true`, the only value of a `bool`",
             Lattice::Set => "expected a set, such as `{X}`",
             Lattice::Map(_) => "expected a map whose values have the right type, such as `{K: V}`",
             Lattice::Dom(_) => "expected a map from a version to a value, such as `{{a: 1}: {V}}`",
             Lattice::Order(_) => "expected one of the values that the type orders",
-            Lattice::Record(_) | Lattice::Own(_) => "expected a tuple with the fields of the type, such as `(T, V)`",
+            Lattice::Record(_) | Lattice::Own(_) => {
+                "expected a tuple with the fields of the type, such as `(T, V)`"
+            }
         }
     }
 
@@ -221,14 +239,16 @@ impl Lattice {
             Lattice::Bool(only) => *only,
             _ if a == b => a,
             Lattice::Order(order) => order.meaning.join(a, b).ok_or(RuntimeError::OtherType)?,
-            Lattice::Record(fields) => record(by_field(fields, a, b, |lattice, a, b| match (a, b) {
-                (Some(a), Some(b)) => lattice.join(a, b).map(Some),
-                (a, b) => Ok(a.or(b)),
-            })?)?,
-            Lattice::Own(own) => own.meaning.join(a, b)?,
-            Lattice::Set => {
-                Value::set([a.elements(), b.elements()].into_iter().flatten().flatten().copied().collect())?
+            Lattice::Record(fields) => {
+                record(by_field(fields, a, b, |lattice, a, b| match (a, b) {
+                    (Some(a), Some(b)) => lattice.join(a, b).map(Some),
+                    (a, b) => Ok(a.or(b)),
+                })?)?
             }
+            Lattice::Own(own) => own.meaning.join(a, b)?,
+            Lattice::Set => Value::set(
+                [a.elements(), b.elements()].into_iter().flatten().flatten().copied().collect(),
+            )?,
             Lattice::Map(values) => Value::map(by_key(values, a, b)?)?,
             Lattice::Dom(types) => {
                 let mut entries = by_key(&types.1, a, b)?;
@@ -252,18 +272,24 @@ impl Lattice {
                 lower.reduce(|c, d| order.meaning.join(c, d).unwrap_or(c))
             }
             Lattice::Record(fields) => {
-                let meets =
-                    by_field(fields, a, b, |lattice, a, b| Ok(a.zip(b).and_then(|(a, b)| lattice.meet(a, b)))).ok()?;
+                let meets = by_field(fields, a, b, |lattice, a, b| {
+                    Ok(a.zip(b).and_then(|(a, b)| lattice.meet(a, b)))
+                })
+                .ok()?;
                 if meets.iter().all(Option::is_none) { None } else { record(meets).ok() }
             }
             // Values of which none is below the other have no known meet.
-            Lattice::Own(_) | Lattice::Dom(_) => {
-                [(a, b), (b, a)].into_iter().find(|&(low, high)| self.join(low, high) == Ok(high)).map(|(low, _)| low)
-            }
+            Lattice::Own(_) | Lattice::Dom(_) => [(a, b), (b, a)]
+                .into_iter()
+                .find(|&(low, high)| self.join(low, high) == Ok(high))
+                .map(|(low, _)| low),
             Lattice::Set => {
                 let (a, b) = (a.elements()?, b.elements()?);
-                let common: Vec<Value> = a.iter().copied().filter(|element| b.binary_search(element).is_ok()).collect();
-                (!common.is_empty()).then(|| Value::set(common).expect("internal error: a part of a set is too large"))
+                let common: Vec<Value> =
+                    a.iter().copied().filter(|element| b.binary_search(element).is_ok()).collect();
+                (!common.is_empty()).then(|| {
+                    Value::set(common).expect("internal error: a part of a set is too large")
+                })
             }
             Lattice::Map(values) => {
                 let others = b.entries()?;
@@ -272,35 +298,53 @@ impl Lattice {
                     Some((key, values.meet(value, other)?))
                 });
                 let common: Vec<(Value, Value)> = common.collect();
-                (!common.is_empty()).then(|| Value::map(common).expect("internal error: a part of a map is too large"))
+                (!common.is_empty()).then(|| {
+                    Value::map(common).expect("internal error: a part of a map is too large")
+                })
             }
         }
     }
 
-    /// Returns values below `value` of which at least one is not below u, for each u that `value` is not below. For a
-    /// set, these are the sets with one of its elements. A declared join has only `value` itself.
+    /// Returns values below `value` of which at least one is not below u, for each u that `value`
+    /// is not below. For a set, these are the sets with one of its elements. A declared join has
+    /// only `value` itself.
     pub fn parts(&self, value: Value) -> Vec<Value> {
         let small = "internal error: a part of a value is too large";
         match self {
-            Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Own(_) | Lattice::Dom(_) => vec![value],
-            Lattice::Order(order) => {
-                order.meaning.elements.iter().copied().filter(|&element| self.is_below(element, value)).collect()
+            Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Own(_) | Lattice::Dom(_) => {
+                vec![value]
             }
+            Lattice::Order(order) => order
+                .meaning
+                .elements
+                .iter()
+                .copied()
+                .filter(|&element| self.is_below(element, value))
+                .collect(),
             Lattice::Set => {
                 let elements = value.elements().unwrap_or_default().iter();
                 elements.map(|&element| Value::set(vec![element]).expect(small)).collect()
             }
             Lattice::Map(values) => {
                 let entries = value.entries().into_iter().flatten();
-                let parts = entries.flat_map(|(key, value)| values.parts(value).into_iter().map(move |one| (key, one)));
+                let parts = entries.flat_map(|(key, value)| {
+                    values.parts(value).into_iter().map(move |one| (key, one))
+                });
                 parts.map(|entry| Value::map(vec![entry]).expect(small)).collect()
             }
             Lattice::Record(fields) => {
                 let mut parts = Vec::new();
-                for (at, (lattice, &field)) in fields.iter().zip(value.fields().unwrap_or_default()).enumerate() {
-                    for part in lattice.admit(field).ok().flatten().map_or_else(Vec::new, |field| lattice.parts(field))
+                for (at, (lattice, &field)) in
+                    fields.iter().zip(value.fields().unwrap_or_default()).enumerate()
+                {
+                    for part in lattice
+                        .admit(field)
+                        .ok()
+                        .flatten()
+                        .map_or_else(Vec::new, |field| lattice.parts(field))
                     {
-                        let alone = (0..fields.len()).map(|other| (other == at).then_some(part)).collect();
+                        let alone =
+                            (0..fields.len()).map(|other| (other == at).then_some(part)).collect();
                         parts.push(record(alone).expect(small));
                     }
                 }
@@ -320,8 +364,8 @@ impl Lattice {
         }
     }
 
-    /// Returns whether the laws of the type are known for all its values. Without a proof, those of a declared join are
-    /// checked on small values only.
+    /// Returns whether the laws of the type are known for all its values. Without a proof, those of
+    /// a declared join are checked on small values only.
     pub fn is_proved(&self) -> bool {
         match self {
             Lattice::Own(own) => own.meaning.proved.get().is_some(),
@@ -332,8 +376,9 @@ impl Lattice {
         }
     }
 
-    /// Returns whether each two values have a greatest lower bound, or only ⊥ below both. This is not so for versions:
-    /// below two versions of which none replaces the other, a common smaller version can have any value.
+    /// Returns whether each two values have a greatest lower bound, or only ⊥ below both. This is
+    /// not so for versions: below two versions of which none replaces the other, a common smaller
+    /// version can have any value.
     pub fn has_meets(&self) -> bool {
         match self {
             Lattice::Own(_) | Lattice::Dom(_) => false,
@@ -348,8 +393,8 @@ impl Lattice {
         self.meet(a, b) == Some(a)
     }
 
-    /// Returns whether of two values always one is below the other. Then each function that keeps the order also keeps
-    /// joins.
+    /// Returns whether of two values always one is below the other. Then each function that keeps
+    /// the order also keeps joins.
     pub fn is_total(&self) -> bool {
         matches!(self, Lattice::Max | Lattice::Min | Lattice::Bool(_))
     }
@@ -363,7 +408,8 @@ fn by_field(
     combine: impl Fn(&Lattice, Option<Value>, Option<Value>) -> Result<Option<Value>, RuntimeError>,
 ) -> Result<Vec<Option<Value>>, RuntimeError> {
     let pairs = a.fields().unwrap_or_default().iter().zip(b.fields().unwrap_or_default());
-    let of = |(lattice, (&a, &b)): (&Lattice, _)| combine(lattice, lattice.admit(a)?, lattice.admit(b)?);
+    let of =
+        |(lattice, (&a, &b)): (&Lattice, _)| combine(lattice, lattice.admit(a)?, lattice.admit(b)?);
     fields.iter().zip(pairs).map(of).collect()
 }
 
@@ -373,7 +419,10 @@ fn by_key(values: &Lattice, a: Value, b: Value) -> Result<Vec<(Value, Value)>, R
 }
 
 /// Sorts entries by key, and joins the values of each key.
-fn with_unique_keys(values: &Lattice, mut entries: Vec<(Value, Value)>) -> Result<Vec<(Value, Value)>, RuntimeError> {
+fn with_unique_keys(
+    values: &Lattice,
+    mut entries: Vec<(Value, Value)>,
+) -> Result<Vec<(Value, Value)>, RuntimeError> {
     entries.sort_unstable();
     let mut joined: Vec<(Value, Value)> = Vec::with_capacity(entries.len());
     for (key, value) in entries {
@@ -400,7 +449,8 @@ fn latest(versions: &Lattice, entries: &mut Vec<(Value, Value)>) -> Result<(), R
         }
         Ok(false)
     };
-    let replaced: Vec<bool> = all.iter().map(|version| is_replaced(*version)).collect::<Result<_, _>>()?;
+    let replaced: Vec<bool> =
+        all.iter().map(|version| is_replaced(*version)).collect::<Result<_, _>>()?;
     let mut at = 0..;
     entries.retain(|_| !replaced[at.next().unwrap_or(0)]);
     Ok(())
@@ -420,13 +470,18 @@ mod tests {
     fn joins_and_meets_have_the_laws_of_a_lattice() {
         let int = Value::Int;
         let set = |elements: &[i64]| {
-            Value::set(elements.iter().map(|&element| int(element)).collect()).expect("a small value")
+            Value::set(elements.iter().map(|&element| int(element)).collect())
+                .expect("a small value")
         };
         let sets = vec![set(&[1]), set(&[2]), set(&[1, 2]), set(&[2, 3]), set(&[1, 2, 3])];
         let maps = |values: &[Value]| -> Vec<Value> {
             let entry = |key, value: &Value| (int(key), *value);
-            let one = values.iter().flat_map(|value| [Value::map([entry(1, value)]), Value::map([entry(2, value)])]);
-            let two = values.iter().flat_map(|a| values.iter().map(|b| Value::map([entry(1, a), entry(2, b)])));
+            let one = values
+                .iter()
+                .flat_map(|value| [Value::map([entry(1, value)]), Value::map([entry(2, value)])]);
+            let two = values
+                .iter()
+                .flat_map(|a| values.iter().map(|b| Value::map([entry(1, a), entry(2, b)])));
             one.chain(two).map(|value| value.expect("a small value")).collect()
         };
         let numbers = vec![int(-1), int(0), int(5)];
@@ -448,13 +503,16 @@ mod tests {
             (Lattice::Record(vec![Lattice::Max, Lattice::Set]), records(&numbers, &sets)),
         ];
         let clock = |entries: &[(i64, i64)]| {
-            Value::map(entries.iter().map(|&(node, time)| (int(node), int(time)))).expect("a small value")
+            Value::map(entries.iter().map(|&(node, time)| (int(node), int(time))))
+                .expect("a small value")
         };
-        let clocks = [clock(&[(1, 1)]), clock(&[(2, 1)]), clock(&[(1, 1), (2, 1)]), clock(&[(1, 2)])];
+        let clocks =
+            [clock(&[(1, 1)]), clock(&[(2, 1)]), clock(&[(1, 1), (2, 1)]), clock(&[(1, 2)])];
         let dom = Lattice::Dom((Lattice::Map(Lattice::Max.into()), Lattice::Set).into());
         let one = clocks.iter().flat_map(|&a| sets.iter().map(move |&value| vec![(a, value)]));
         let two = sets.iter().map(|&value| vec![(clocks[0], value), (clocks[1], sets[0])]);
-        let versions = one.chain(two).map(|entries| Value::map(entries).expect("a small value")).collect();
+        let versions =
+            one.chain(two).map(|entries| Value::map(entries).expect("a small value")).collect();
         for (lattice, values) in all.into_iter().chain([(dom, versions)]) {
             let join = |a, b| lattice.join(a, b).expect("a small value");
             for &a in &values {
@@ -465,13 +523,19 @@ mod tests {
                 for &b in &values {
                     assert_eq!((join(a, b), lattice.meet(a, b)), (join(b, a), lattice.meet(b, a)));
                     assert!(lattice.is_below(a, join(a, b)));
-                    assert_eq!(lattice.is_below(a, b), parts.iter().all(|&part| lattice.is_below(part, b)));
+                    assert_eq!(
+                        lattice.is_below(a, b),
+                        parts.iter().all(|&part| lattice.is_below(part, b))
+                    );
                     assert_eq!(lattice.is_below(a, b), join(a, b) == b, "{lattice:?} {a:?} {b:?}");
                     let (joined, meet) = (join(a, b), lattice.meet(a, b));
                     for &c in &values {
                         assert_eq!(join(joined, c), join(a, join(b, c)));
                         let both = lattice.is_below(c, a) && lattice.is_below(c, b);
-                        assert!(!lattice.has_meets() || both == meet.is_some_and(|meet| lattice.is_below(c, meet)));
+                        assert!(
+                            !lattice.has_meets()
+                                || both == meet.is_some_and(|meet| lattice.is_below(c, meet))
+                        );
                     }
                 }
             }

@@ -1,4 +1,5 @@
-//! The Dedalus language: source files, diagnostics, syntax, name and type checks, and schedules of runs.
+//! The Dedalus language: source files, diagnostics, syntax, name and type checks, and schedules of
+//! runs.
 
 pub mod aggregate;
 pub mod diagnostic;

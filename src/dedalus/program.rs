@@ -1,8 +1,9 @@
 //! The checked program. All later stages read this form, and none reads the syntax tree.
 //!
-//! [`resolve`] creates it from the syntax trees ([`crate::syntax::ast`]) and reports all errors. In both spellings, the
-//! location is separate from the columns. A fact has a relation, a node and the other columns. A rule has one location
-//! for its body and a destination for its head. The functions of [`names`] write the location as the program spells it.
+//! [`resolve`] creates it from the syntax trees ([`crate::syntax::ast`]) and reports all errors. In
+//! both spellings, the location is separate from the columns. A fact has a relation, a node and the
+//! other columns. A rule has one location for its body and a destination for its head. The
+//! functions of [`names`] write the location as the program spells it.
 
 pub mod binding;
 pub mod clauses;
@@ -38,8 +39,8 @@ pub use premises::{Premise, Premises, WrittenFact};
 pub use property::{Difference, Key, Promise, Property, PropertyKind};
 pub use relation::{Kind, Relation, RelationId};
 pub use rule::{
-    Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, Pattern, Rule,
-    RuleId, RuleKind, Term, VariableId,
+    Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom,
+    NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,
 };
 use serde::{Deserialize, Serialize};
 pub use visibility::Visibility;
@@ -49,7 +50,8 @@ pub use visibility::Visibility;
 pub enum Spelling {
     /// The first column of every relation is its location. No atom contains `#`.
     FirstColumn,
-    /// The location is written `#X`, as the first argument. An atom without it is at the location of its rule.
+    /// The location is written `#X`, as the first argument. An atom without it is at the location
+    /// of its rule.
     Hash,
 }
 
@@ -62,29 +64,31 @@ pub struct Program {
     pub spelling: Spelling,
     /// All symbols of the program, in byte order.
     pub symbols: Symbols,
-    /// The names that `const` declares, sorted. They stand for other values, so a generated symbol must avoid them.
+    /// The names that `const` declares, sorted. They stand for other values, so a generated symbol
+    /// must avoid them.
     pub constant_names: Vec<String>,
     /// The values from `--const`, such as `n=5`, in order of their names.
     pub given_constants: Vec<String>,
     /// All relations in order of first appearance, indexed by [`RelationId`].
     pub relations: Vec<Relation>,
-    /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made superfluous are
-    /// removed.
+    /// The operational rules in source order, indexed by [`RuleId`]. Rules that normalization made
+    /// superfluous are removed.
     pub rules: Vec<Rule>,
-    /// The observer rules. The deductive ones read a global snapshot of all nodes, and have strata of their own. The
-    /// inductive ones derive history. The first argument of each atom is its location.
+    /// The observer rules. The deductive ones read a global snapshot of all nodes, and have strata
+    /// of their own. The inductive ones derive history. The first argument of each atom is its
+    /// location.
     pub observers: Vec<Rule>,
-    /// Operational rules that join across nodes or read a given round. They exist only with synchronous rounds
-    /// (semantics §5).
+    /// Operational rules that join across nodes or read a given round. They exist only with
+    /// synchronous rounds (semantics §5).
     ///
-    /// As in observer rules, the first argument of each body atom is its location. The columns of the head do not
-    /// include the location, and the destination is `At` or `Everywhere`. A message is sent from the location of the
-    /// first body atom in source order.
+    /// As in observer rules, the first argument of each body atom is its location. The columns of
+    /// the head do not include the location, and the destination is `At` or `Everywhere`. A message
+    /// is sent from the location of the first body atom in source order.
     pub synchronous: Vec<Rule>,
     /// The nodes of the network, sorted and indexed by [`NodeId`].
     pub nodes: Vec<Value>,
-    /// Whether the network was inferred from facts and rules, because neither the program nor the command line declares
-    /// it.
+    /// Whether the network was inferred from facts and rules, because neither the program nor the
+    /// command line declares it.
     pub nodes_inferred: bool,
     /// The order in which the network may deliver messages.
     pub order: Order,
@@ -98,22 +102,27 @@ pub struct Program {
     pub helpers: Vec<RelationId>,
     /// The faults that runs can have. The program text does not say this; commands set it.
     pub faults: FaultLimits,
-    /// The facts of the program, sorted and without duplicates. A fact that holds at every node has one entry for each
-    /// node. Arguments about every network read [`Program::given_in_any_instance`] instead.
+    /// The facts of the program, sorted and without duplicates. A fact that holds at every node has
+    /// one entry for each node. Arguments about every network read
+    /// [`Program::given_in_any_instance`] instead.
     pub facts: Vec<InitialFact>,
-    /// The first fact of a derived relation that has a body. Other instances have other such facts, so no result about
-    /// the rules and `facts` holds for all instances.
+    /// The first fact of a derived relation that has a body. Other instances have other such facts,
+    /// so no result about the rules and `facts` holds for all instances.
     pub computed_facts: Option<Span>,
-    /// The output relations, without duplicates. They have the order of their declaration or of the command line. If
-    /// there is neither, these are all IDB relations in order of first appearance, except observer relations.
+    /// The output relations, without duplicates. They have the order of their declaration or of the
+    /// command line. If there is neither, these are all IDB relations in order of first appearance,
+    /// except observer relations.
     pub outputs: Vec<RelationId>,
     /// Whether `outputs` was declared in the program or on the command line.
     pub outputs_declared: bool,
-    /// Whether the text declares a property, apart from promises. This stays true in a copy without that property.
+    /// Whether the text declares a property, apart from promises. This stays true in a copy without
+    /// that property.
     pub properties_declared: bool,
-    /// The relations declared with `choice`, without duplicates and in order of declaration. A race may decide them.
+    /// The relations declared with `choice`, without duplicates and in order of declaration. A race
+    /// may decide them.
     pub choices: Vec<RelationId>,
-    /// The properties declared with `never` and `finally`, without duplicates and in order of declaration.
+    /// The properties declared with `never` and `finally`, without duplicates and in order of
+    /// declaration.
     pub properties: Vec<Property>,
     /// The assumptions about instances, and what else all instances have in common.
     pub premises: Premises,
@@ -123,22 +132,25 @@ pub struct Program {
     pub table_writes: std::collections::BTreeMap<RelationId, (RelationId, columns::Change)>,
     /// The declared keys.
     pub keys: Vec<Key>,
-    /// The `converge` declarations. Each is among the properties, as `finally never` of a generated relation.
+    /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
+    /// relation.
     pub convergences: Vec<Convergence>,
-    /// The stratum of each relation for the operational deductive rules, indexed by [`RelationId`]. The lowest stratum
-    /// is 0.
+    /// The stratum of each relation for the operational deductive rules, indexed by [`RelationId`].
+    /// The lowest stratum is 0.
     pub strata: Vec<usize>,
     /// The stratum of each relation for the observer rules, indexed by [`RelationId`].
     pub observer_strata: Vec<usize>,
-    /// Whether each column must hold integers, according to the rules (semantics §1). Indexed by [`RelationId`] and
-    /// column.
+    /// Whether each column must hold integers, according to the rules (semantics §1). Indexed by
+    /// [`RelationId`] and column.
     pub integers: Vec<Vec<bool>>,
 }
 
 impl Program {
-    /// Adds a generated relation without rules. It gets a new highest stratum, so its rules may negate any other relation.
+    /// Adds a generated relation without rules. It gets a new highest stratum, so its rules may
+    /// negate any other relation.
     pub fn add_relation(&mut self, relation: Relation) -> RelationId {
-        for (strata, is_own) in [(&mut self.strata, !relation.observer), (&mut self.observer_strata, relation.observer)]
+        for (strata, is_own) in
+            [(&mut self.strata, !relation.observer), (&mut self.observer_strata, relation.observer)]
         {
             strata.push(strata.iter().max().filter(|_| is_own).map_or(0, |last| last + 1));
         }
@@ -152,12 +164,16 @@ impl Program {
         &self.relations[id.0 as usize]
     }
 
-    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command that asks about
-    /// all instances.
+    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command that
+    /// asks about all instances.
     pub fn refuses_all_instances(&self, what: &str) -> Option<Diagnostic> {
         let message = format!("{what} does not support a fact with a body for a derived relation");
-        let finding =
-            Diagnostic::at(codes::FACTS_DEPEND_ON_INSTANCE, self.computed_facts?, message, "depends on the instance");
+        let finding = Diagnostic::at(
+            codes::FACTS_DEPEND_ON_INSTANCE,
+            self.computed_facts?,
+            message,
+            "depends on the instance",
+        );
         Some(finding.help("check single instances with `--const` or `--instance`, or derive these facts from an event"))
     }
 
@@ -166,14 +182,16 @@ impl Program {
         self.relations.iter().any(|relation| relation.lattice.is_some())
     }
 
-    /// Returns where the program first has a column that merges, a tuple, a set or a map. Some commands do not support
-    /// these.
+    /// Returns where the program first has a column that merges, a tuple, a set or a map. Some
+    /// commands do not support these.
     pub fn first_compound(&self) -> Option<Span> {
         let is_compound = |value: &Value| value.compound().is_some();
         let uses = |rule: &&Rule| {
             let terms = rule.positive.iter().flat_map(|atom| &atom.terms);
             rule.conditions.iter().any(|condition| matches!(condition, Condition::Member { .. }))
-                || terms.into_iter().any(|term| matches!(term, Term::Constant(value) if is_compound(value)))
+                || terms
+                    .into_iter()
+                    .any(|term| matches!(term, Term::Constant(value) if is_compound(value)))
                 || rule.exprs().flat_map(Expr::parts).any(|part| match part {
                     Expr::Constant(value) => is_compound(value),
                     Expr::Apply(..) => true,
@@ -184,11 +202,13 @@ impl Program {
         let given = || self.facts.iter().find(|given| given.fact.values.iter().any(is_compound));
         let mut rules = self.rules.iter().chain(&self.observers).chain(&self.synchronous);
         let merges = merges.map(|relation| relation.span);
-        merges.or_else(|| given().map(|given| given.span)).or_else(|| rules.find(uses).map(|rule| rule.span))
+        merges
+            .or_else(|| given().map(|given| given.span))
+            .or_else(|| rules.find(uses).map(|rule| rule.span))
     }
 
-    /// Returns whether a fact holds wherever `other` does: they are equal, or values of the same cell, and the value of
-    /// `fact` is below that of `other`.
+    /// Returns whether a fact holds wherever `other` does: they are equal, or values of the same
+    /// cell, and the value of `fact` is below that of `other`.
     pub fn is_below(&self, fact: &Fact, other: &Fact) -> bool {
         let cells = (fact.values.split_last(), other.values.split_last());
         match (&self.relation(fact.relation).lattice, cells) {
@@ -199,7 +219,8 @@ impl Program {
         }
     }
 
-    /// Returns whether a step with the output fact `other` counts toward making `fact` permanently true.
+    /// Returns whether a step with the output fact `other` counts toward making `fact` permanently
+    /// true.
     pub fn is_implied_output(&self, fact: &Fact, other: &Fact) -> bool {
         match self.relation(fact.relation).outcome_lattice() {
             Some(_) => self.is_below(fact, other),
@@ -207,14 +228,16 @@ impl Program {
         }
     }
 
-    /// Returns facts as a step has them: sorted, and with the values of each cell joined. Values whose join fails stay apart,
-    /// because it is the step that reports this error.
+    /// Returns facts as a step has them: sorted, and with the values of each cell joined. Values
+    /// whose join fails stay apart, because it is the step that reports this error.
     pub fn joined<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {
         let mut joined: Vec<Fact> = Vec::new();
         for fact in facts.into_iter().collect::<std::collections::BTreeSet<_>>() {
             if let Some(lattice) = &self.relation(fact.relation).lattice
-                && let Some(known) = joined.last_mut().filter(|known| known.relation == fact.relation)
-                && let Some(((old, cell), (&new, other))) = known.values.split_last_mut().zip(fact.values.split_last())
+                && let Some(known) =
+                    joined.last_mut().filter(|known| known.relation == fact.relation)
+                && let Some(((old, cell), (&new, other))) =
+                    known.values.split_last_mut().zip(fact.values.split_last())
                 && cell == other
                 && let Ok(value) = lattice.join(*old, new)
             {
@@ -228,7 +251,10 @@ impl Program {
 
     /// Finds a relation by name. The built-in relation `node/1` is not found.
     pub fn relation_named(&self, name: &str) -> Option<RelationId> {
-        self.relations.iter().position(|r| r.name == name && !r.builtin).map(|i| RelationId(i as u32))
+        self.relations
+            .iter()
+            .position(|r| r.name == name && !r.builtin)
+            .map(|i| RelationId(i as u32))
     }
 
     /// Finds the node with this name. Returns `None` if it is not in the network.
@@ -247,7 +273,8 @@ impl Program {
         (0..self.nodes.len() as u32).map(NodeId)
     }
 
-    /// Returns the last local step at which the program gives a fact to `node`, or 0 if there is no such step.
+    /// Returns the last local step at which the program gives a fact to `node`, or 0 if there is no
+    /// such step.
     pub fn last_event(&self, node: NodeId) -> u64 {
         self.facts
             .iter()

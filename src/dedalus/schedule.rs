@@ -1,11 +1,13 @@
-//! Schedules: the choices that determine a run. Each step says which node acts and which messages it receives.
+//! Schedules: the choices that determine a run. Each step says which node acts and which messages
+//! it receives.
 //!
-//! A schedule has a short text form (interface, *A schedule in text*): `n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s`.
-//! With ordered channels, a message may name its sender: `s{m(#s, a) from n1}`. Faults follow the step:
-//! `n1 omission s`, `n1 duplication s`, `n1 restart` and `n1 crash`. A fault that affects only some messages lists them:
-//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A waiting loop follows the timer
-//! that it justifies: `s{t(#s)} waiting (n1 ; s)`. A schedule does not contain what is
-//! derived or sent, because this follows from the program.
+//! A schedule has a short text form (interface, *A schedule in text*):
+//! `n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s`. With ordered channels, a message may name its
+//! sender: `s{m(#s, a) from n1}`. Faults follow the step: `n1 omission s`, `n1 duplication s`,
+//! `n1 restart` and `n1 crash`. A fault that affects only some messages lists them:
+//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A waiting loop
+//! follows the timer that it justifies: `s{t(#s)} waiting (n1 ; s)`. A schedule does not contain
+//! what is derived or sent, because this follows from the program.
 
 pub mod parse;
 
@@ -17,16 +19,17 @@ use std::collections::BTreeMap;
 pub struct ScheduledStep {
     /// The node that takes the step.
     pub node: NodeId,
-    /// The messages it receives, sorted and without duplicates. With ordered channels, a fact may have one entry for
-    /// each sender.
+    /// The messages it receives, sorted and without duplicates. With ordered channels, a fact may
+    /// have one entry for each sender.
     pub deliver: Vec<Delivered>,
-    /// The offer of a `may` or `must` rule that it takes ([`crate::program::environment::InputRule`]). Such a step receives
-    /// no message.
+    /// The offer of a `may` or `must` rule that it takes
+    /// ([`crate::program::environment::InputRule`]). Such a step receives no message.
     pub input: Option<Fact>,
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
-    /// Loops from the state before the step, in which the system could wait forever for the timers that fire. They are
-    /// not part of the run, but `timely` needs them if the step repeats forever and the system is not quiet.
+    /// Loops from the state before the step, in which the system could wait forever for the timers
+    /// that fire. They are not part of the run, but `timely` needs them if the step repeats forever
+    /// and the system is not quiet.
     pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
@@ -35,7 +38,8 @@ pub struct ScheduledStep {
 pub struct Delivered {
     /// The fact that is delivered.
     pub fact: Fact,
-    /// The sender, which matters only with ordered channels. If it is missing there, only one sender is possible.
+    /// The sender, which matters only with ordered channels. If it is missing there, only one
+    /// sender is possible.
     pub from: Option<NodeId>,
     /// The number of copies, at least 1.
     pub copies: u64,
@@ -50,7 +54,8 @@ impl ScheduledStep {
             *sum = sum.saturating_add(copies);
         }
         let deliver = sums.into_iter().filter(|&(_, copies)| copies > 0);
-        let deliver = deliver.map(|((fact, from), copies)| Delivered { fact, from, copies }).collect();
+        let deliver =
+            deliver.map(|((fact, from), copies)| Delivered { fact, from, copies }).collect();
         ScheduledStep { node, deliver, input: None, faults: Vec::new(), waiting_loops: Vec::new() }
     }
 
@@ -85,10 +90,12 @@ impl Schedule {
         self.stem.iter().chain(&self.cycle)
     }
 
-    /// Returns the inputs that each node gets from `may` rules: node by node, and for each node in the order of its steps.
+    /// Returns the inputs that each node gets from `may` rules: node by node, and for each node in
+    /// the order of its steps.
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
         let input = |step: &ScheduledStep| {
-            let offer = step.input.as_ref().filter(|offer| !program.is_obligation(offer.relation))?;
+            let offer =
+                step.input.as_ref().filter(|offer| !program.is_obligation(offer.relation))?;
             Some(LocatedFact { node: step.node, fact: program.input_of(offer) })
         };
         let mut inputs: Vec<LocatedFact> = self.steps().filter_map(input).collect();
@@ -118,7 +125,9 @@ fn show_step(program: &Program, step: &ScheduledStep) -> String {
         let copies: Vec<String> = step
             .deliver
             .iter()
-            .flat_map(|delivered| (0..delivered.copies).map(|_| show_copy(program, step.node, delivered)))
+            .flat_map(|delivered| {
+                (0..delivered.copies).map(|_| show_copy(program, step.node, delivered))
+            })
             .collect();
         text.push_str(&format!("{{{}}}", copies.join(", ")));
     }
@@ -136,11 +145,12 @@ fn show_step(program: &Program, step: &ScheduledStep) -> String {
     text
 }
 
-/// Formats the input of a step of `node`. If it comes from the second or a later `may` rule of its relation, `by` and the
-/// number of the rule follow.
+/// Formats the input of a step of `node`. If it comes from the second or a later `may` rule of its
+/// relation, `by` and the number of the rule follow.
 pub fn show_input(program: &Program, node: NodeId, offer: &Fact) -> String {
     let input = program.input_of(offer);
-    let mut rules = program.environment.inputs.iter().filter(|rule| rule.relation == input.relation);
+    let mut rules =
+        program.environment.inputs.iter().filter(|rule| rule.relation == input.relation);
     match rules.position(|rule| rule.offer == offer.relation) {
         None | Some(0) => program.show_fact(node, &input),
         Some(earlier) => format!("{} by {}", program.show_fact(node, &input), earlier + 1),

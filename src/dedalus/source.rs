@@ -1,7 +1,8 @@
 //! Source text: files, byte spans, and the line and column numbers shown to users.
 //!
-//! All program text is in a [`SourceMap`], and every later stage refers to it with a [`Span`]. To find a line takes a
-//! binary search. To find a column takes constant time, even if the whole file is one line.
+//! All program text is in a [`SourceMap`], and every later stage refers to it with a [`Span`]. To
+//! find a line takes a binary search. To find a column takes constant time, even if the whole file
+//! is one line.
 
 use crate::diagnostic::{Code, Diagnostic};
 use crate::escape;
@@ -33,7 +34,11 @@ impl Span {
     /// Returns the smallest range that covers both spans, or `self` if they are in different files.
     pub fn to(self, other: Span) -> Span {
         if self.file == other.file {
-            Span { file: self.file, start: self.start.min(other.start), end: self.end.max(other.end) }
+            Span {
+                file: self.file,
+                start: self.start.min(other.start),
+                end: self.end.max(other.end),
+            }
         } else {
             self
         }
@@ -68,7 +73,8 @@ impl SourceFile {
         SourceFile { name, text, line_starts, characters }
     }
 
-    /// Returns the line that contains a byte offset, counted from 0. A line includes its line break.
+    /// Returns the line that contains a byte offset, counted from 0. A line includes its line
+    /// break.
     pub fn line_of(&self, offset: usize) -> usize {
         self.line_starts.partition_point(|&start| start as usize <= offset) - 1
     }
@@ -108,7 +114,8 @@ impl SourceMap {
         Self::default()
     }
 
-    /// Adds a file and returns its identifier. The caller must check that the text is shorter than 4 GiB.
+    /// Adds a file and returns its identifier. The caller must check that the text is shorter than
+    /// 4 GiB.
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>) -> FileId {
         let id = FileId(u32::try_from(self.files.len()).unwrap_or(u32::MAX));
         self.files.push(SourceFile::new(name.into(), text.into()));
@@ -135,14 +142,20 @@ impl SourceMap {
 
     /// Returns whether the item in which `span` starts has a comment `// allow:` with this code.
     pub fn allows(&self, code: Code, span: Span) -> bool {
-        let contains = |item: Span| item.file == span.file && (item.start..item.end).contains(&span.start);
+        let contains =
+            |item: Span| item.file == span.file && (item.start..item.end).contains(&span.start);
         self.allowed.iter().any(|&(allowed, item)| allowed == code && contains(item))
     }
 
-    /// Returns whether a diagnostic is allowed at one of its positions. One without a position can be allowed anywhere.
+    /// Returns whether a diagnostic is allowed at one of its positions. One without a position can
+    /// be allowed anywhere.
     pub fn silences(&self, finding: &Diagnostic) -> bool {
         match &finding.primary {
-            Some(first) => finding.secondary.iter().chain([first]).any(|label| self.allows(finding.code, label.span)),
+            Some(first) => finding
+                .secondary
+                .iter()
+                .chain([first])
+                .any(|label| self.allows(finding.code, label.span)),
             None => self.allowed_codes().any(|code| code == finding.code),
         }
     }
@@ -157,7 +170,8 @@ impl SourceMap {
         format!("{}:{}", escape::line(&self.file(span.file).name), self.line_column(span).0)
     }
 
-    /// Returns the line and column of the first byte of a span. Both count from 1, and columns count characters.
+    /// Returns the line and column of the first byte of a span. Both count from 1, and columns
+    /// count characters.
     pub fn line_column(&self, span: Span) -> (usize, usize) {
         let file = self.file(span.file);
         let line = file.line_of(span.start as usize);

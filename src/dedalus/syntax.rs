@@ -1,4 +1,5 @@
-//! Syntax: lexer, parser, loader for included files, and printer. Nothing here depends on what a program means.
+//! Syntax: lexer, parser, loader for included files, and printer. Nothing here depends on what a
+//! program means.
 
 mod allow;
 pub mod aspect;

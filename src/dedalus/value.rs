@@ -1,8 +1,9 @@
-//! Values: integers, symbols, and values that consist of others. They have one total order (semantics §1): integers,
-//! then symbols by their bytes, then tuples, sets and maps by their parts.
+//! Values: integers, symbols, and values that consist of others. They have one total order
+//! (semantics §1): integers, then symbols by their bytes, then tuples, sets and maps by their
+//! parts.
 //!
-//! This file defines each kind of value, with its order, its text and its encoding. All other code either asks for an
-//! integer or a symbol, or passes values on.
+//! This file defines each kind of value, with its order, its text and its encoding. All other code
+//! either asks for an integer or a symbol, or passes values on.
 
 use crate::escape::is_hidden;
 use rustc_hash::{FxBuildHasher, FxHasher};
@@ -13,7 +14,8 @@ use std::fmt::{self, Display, Write as _};
 use std::hash::{Hash, Hasher};
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-/// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare like the symbols.
+/// Identifies a symbol of a [`Symbols`] table: its index in byte order. So identifiers compare like
+/// the symbols.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SymbolId(pub u32);
 
@@ -39,7 +41,8 @@ impl Serialize for Value {
 impl<'de> Deserialize<'de> for Value {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let words = Vec::<u64>::deserialize(deserializer)?;
-        Value::decode(&mut words.into_iter()).ok_or_else(|| serde::de::Error::custom("expected a value"))
+        Value::decode(&mut words.into_iter())
+            .ok_or_else(|| serde::de::Error::custom("expected a value"))
     }
 }
 
@@ -50,14 +53,15 @@ pub enum Shape {
     Tuple,
     /// `{a, b}`: distinct values, sorted. The empty set is also the empty map.
     Set,
-    /// `{a: 1, b: 2}`: alternating keys and values, sorted by key. There is at least one, and no key occurs twice.
+    /// `{a: 1, b: 2}`: alternating keys and values, sorted by key. There is at least one, and no
+    /// key occurs twice.
     Map,
 }
 
 /// A tuple, a set or a map.
 ///
-/// Equal ones are stored once, and are never freed. So a value can be copied, and equality takes constant time. A
-/// process needs memory for each tuple, set and map that it has ever created.
+/// Equal ones are stored once, and are never freed. So a value can be copied, and equality takes
+/// constant time. A process needs memory for each tuple, set and map that it has ever created.
 #[derive(Clone, Copy)]
 pub struct Compound(&'static Content);
 
@@ -78,13 +82,15 @@ const MAX_HEIGHT: u32 = 100;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TooLarge;
 
-static STORED: LazyLock<Mutex<HashSet<&'static Content, FxBuildHasher>>> = LazyLock::new(Mutex::default);
+static STORED: LazyLock<Mutex<HashSet<&'static Content, FxBuildHasher>>> =
+    LazyLock::new(Mutex::default);
 
 impl Compound {
     /// Returns the value with these parts, which must be as [`Shape`] says.
     fn new(shape: Shape, parts: Vec<Value>) -> Result<Compound, TooLarge> {
         let inner = || parts.iter().filter_map(|part| part.compound());
-        let size = inner().fold(parts.len() as u32 + 1, |size, part| size.saturating_add(part.0.size));
+        let size =
+            inner().fold(parts.len() as u32 + 1, |size, part| size.saturating_add(part.0.size));
         let height = inner().map(|part| part.0.height).max().unwrap_or(0) + 1;
         if size > MAX_SIZE || height > MAX_HEIGHT || parts.len() > MAX_SIZE as usize {
             return Err(TooLarge);
@@ -259,13 +265,14 @@ impl Value {
             _ => return None,
         };
         let height = height.checked_sub(1)?;
-        let parts: Option<Vec<Value>> = (0..content).map(|_| Self::decode_within(words, height)).collect();
+        let parts: Option<Vec<Value>> =
+            (0..content).map(|_| Self::decode_within(words, height)).collect();
         Compound::new(shape, parts?).ok().map(Value::Compound)
     }
 }
 
-/// A value that does not depend on the numbering of symbols, so that it can be compared across programs. The derived
-/// order is the order of the language.
+/// A value that does not depend on the numbering of symbols, so that it can be compared across
+/// programs. The derived order is the order of the language.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Constant {
     /// A 64-bit integer.
@@ -332,7 +339,8 @@ impl Display for Constant {
     }
 }
 
-/// Returns a symbol in Dedalus syntax: a plain lower-case identifier as it is, other symbols in quotes with escapes.
+/// Returns a symbol in Dedalus syntax: a plain lower-case identifier as it is, other symbols in
+/// quotes with escapes.
 pub fn quote(symbol: &str) -> String {
     let mut chars = symbol.chars();
     let plain = chars.next().is_some_and(|c| c.is_ascii_lowercase())
@@ -358,7 +366,8 @@ pub fn in_quotes(value: &str) -> String {
     text
 }
 
-/// The symbols of a program, sorted by their bytes. Rules cannot create symbols, so the table never changes.
+/// The symbols of a program, sorted by their bytes. Rules cannot create symbols, so the table never
+/// changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Symbols {
     names: Vec<String>,
@@ -398,13 +407,15 @@ impl Symbols {
         match value {
             Value::Int(integer) => Constant::Int(integer),
             Value::Symbol(id) => Constant::Symbol(self.name(id).to_string()),
-            Value::Compound(compound) => {
-                Constant::Compound(compound.shape(), compound.parts().iter().map(|&part| self.constant(part)).collect())
-            }
+            Value::Compound(compound) => Constant::Compound(
+                compound.shape(),
+                compound.parts().iter().map(|&part| self.constant(part)).collect(),
+            ),
         }
     }
 
-    /// Returns the value of a constant, or `None` if it contains a symbol that is not in this table.
+    /// Returns the value of a constant, or `None` if it contains a symbol that is not in this
+    /// table.
     pub fn value(&self, constant: &Constant) -> Option<Value> {
         match constant {
             Constant::Int(integer) => Some(Value::Int(*integer)),
@@ -425,8 +436,8 @@ impl Symbols {
         }
     }
 
-    /// Returns the text of a value, for languages that have no such values: the name of a symbol without quotes, and
-    /// other values in Dedalus syntax.
+    /// Returns the text of a value, for languages that have no such values: the name of a symbol
+    /// without quotes, and other values in Dedalus syntax.
     pub fn text(&self, value: Value) -> String {
         value.symbol().map_or_else(|| self.show(value), |id| self.name(id).to_string())
     }
@@ -449,7 +460,15 @@ mod tests {
         assert_eq!(Value::set(Vec::new()), Value::map([]));
         let pair = |a, b| Value::tuple(vec![int(a), int(b)]).expect("a small value");
         let map = Value::map([(int(1), int(2))]).expect("a small value");
-        let sorted = [int(9), symbol, pair(1, 5), pair(2, 0), Value::set(Vec::new()).expect("a small value"), set, map];
+        let sorted = [
+            int(9),
+            symbol,
+            pair(1, 5),
+            pair(2, 0),
+            Value::set(Vec::new()).expect("a small value"),
+            set,
+            map,
+        ];
         assert!(sorted.is_sorted());
         let mut words = Vec::new();
         sorted.iter().for_each(|value| value.encode(&mut words));

@@ -1,4 +1,5 @@
-//! Advances a search on tables step by step, and keeps its states in memory, in a checkpoint or on other machines.
+//! Advances a search on tables step by step, and keeps its states in memory, in a checkpoint or on
+//! other machines.
 
 use search::checkpoint::{Checkpoints, Reader, Writer};
 use search::cover::{Shards, Store};
@@ -16,17 +17,20 @@ pub enum End {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that the program needs another search, for example because an
-    /// ordered channel grows, or because a node can receive too many batches.
+    /// A limit was reached. [`Bound::Copies`] means that the program needs another search, for
+    /// example because an ordered channel grows, or because a node can receive too many batches.
     Bound(Bound),
 }
 
-/// A search whose states are in a [`Store`]. Threads, checkpoints and other machines work the same way for all of them.
+/// A search whose states are in a [`Store`]. Threads, checkpoints and other machines work the same
+/// way for all of them.
 pub trait Search {
-    /// The size of the search. The transitions include those before it last started over, and the steps in its tables.
+    /// The size of the search. The transitions include those before it last started over, and the
+    /// steps in its tables.
     fn progress(&self) -> Progress;
 
-    /// Whether its states usually need more memory than its tables, which decides how two processes divide them.
+    /// Whether its states usually need more memory than its tables, which decides how two processes
+    /// divide them.
     fn has_wide_states(&self) -> bool;
 
     /// Whether there is more to do, and this is a good time to let other jobs work.
@@ -59,7 +63,8 @@ pub trait SharedStore: Store + Debug {
     /// Empties the store for the next search. See [`Search::has_wide_states`].
     fn open(&mut self, has_wide_states: bool);
 
-    /// Records that a search could not use the store, because the reference search is not distributed.
+    /// Records that a search could not use the store, because the reference search is not
+    /// distributed.
     fn note_unused(&mut self);
 }
 
@@ -68,16 +73,22 @@ pub trait SharedStore: Store + Debug {
 pub enum Storage<'c> {
     /// In this process.
     Memory,
-    /// In this process, and from time to time in a file, from which it also resumes (`--checkpoint`).
+    /// In this process, and from time to time in a file, from which it also resumes
+    /// (`--checkpoint`).
     File(Checkpoints),
     /// With the workers of this and other processes.
     Cluster(&'c mut dyn SharedStore),
 }
 
 impl Storage<'_> {
-    /// Returns the slot for the next search in the checkpoint file, if there is one. `identity` says what is searched, and how.
+    /// Returns the slot for the next search in the checkpoint file, if there is one. `identity`
+    /// says what is searched, and how.
     pub fn slot(&self, identity: &dyn Debug) -> Option<Slot> {
-        if let Storage::File(checkpoints) = self { Some(Slot::next(checkpoints, identity)) } else { None }
+        if let Storage::File(checkpoints) = self {
+            Some(Slot::next(checkpoints, identity))
+        } else {
+            None
+        }
     }
 }
 
@@ -86,7 +97,8 @@ impl Storage<'_> {
 pub struct Driver<S> {
     /// The search.
     pub search: S,
-    /// Its size when it could last pause, or at its end. This is saved too, so a resumed search reports the same sizes.
+    /// Its size when it could last pause, or at its end. This is saved too, so a resumed search
+    /// reports the same sizes.
     pub progress: Progress,
     shards: Shards,
     slot: Option<Slot>,
@@ -109,20 +121,24 @@ impl<S: Search> Driver<S> {
             Ok(())
         };
         let is_damaged = slot.as_ref().is_some_and(|slot| !slot.resume(restore));
-        // Counterexamples are not saved, so a search may have to find them again before it is dismissed.
+        // Counterexamples are not saved, so a search may have to find them again before it is
+        // dismissed.
         progress.violates_invariant &= search.progress().violates_invariant;
         Driver { search, progress, shards, slot, is_damaged }
     }
 
-    /// Works until the search can pause, and returns why it has ended, if it has. With `dismiss`, it ends at once. The storage must
-    /// be the one that [`Self::new`] got.
+    /// Works until the search can pause, and returns why it has ended, if it has. With `dismiss`,
+    /// it ends at once. The storage must be the one that [`Self::new`] got.
     pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<End> {
         if self.is_damaged {
             return Some(End::Bound(Bound::Interrupt));
         }
         let end = if dismiss { End::Dismissed } else { self.advance(storage)? };
-        let bound =
-            if let End::Bound(bound) = end { Some(bound).filter(|&bound| bound != Bound::Copies) } else { None };
+        let bound = if let End::Bound(bound) = end {
+            Some(bound).filter(|&bound| bound != Bound::Copies)
+        } else {
+            None
+        };
         self.save_if(|slot| slot.keeps_ended(bound));
         let store = store(&mut self.shards, storage);
         let end = self.search.finish(store, end);

@@ -1,7 +1,8 @@
 //! The search for fair runs, which decides confluence and `finally` on tables of local steps.
 //!
-//! A fair run consists of a finite *stem* and a *loop*. Whether the start of a loop can be reached is a safety question, so
-//! [`search::cover`] finds the stems, without storing transitions. Fairness is judged afterwards, on a graph that is usually small.
+//! A fair run consists of a finite *stem* and a *loop*. Whether the start of a loop can be reached
+//! is a safety question, so [`search::cover`] finds the stems, without storing transitions.
+//! Fairness is judged afterwards, on a graph that is usually small.
 //!
 //! | Files | What they do |
 //! |---|---|
@@ -14,17 +15,20 @@
 //! | `judge`, `outcomes`, `comparison` | say what the loops show |
 //! | `plan`, `execution`, `witness` | turn that into runs of the program |
 //!
-//! **Why no fair run is missed.** Let an expanded state stand for the real state in which the rest of a stem begins. If that rest
-//! is not silent, the files above rearrange it, without changing its loop, so that it begins with a move that the search takes. The
-//! result is covered by an expanded state again. Either it has more early facts, or the rest now sends, spends or records less, or it
-//! is shorter. So we end at a state from which silent paths lead to the loop.
+//! **Why no fair run is missed.** Let an expanded state stand for the real state in which the rest
+//! of a stem begins. If that rest is not silent, the files above rearrange it, without changing its
+//! loop, so that it begins with a move that the search takes. The result is covered by an expanded
+//! state again. Either it has more early facts, or the rest now sends, spends or records less, or
+//! it is shorter. So we end at a state from which silent paths lead to the loop.
 //!
-//! Several reductions guess from the steps that are known so far. A search counts only after it has confirmed all guesses without
-//! finding another step, and then the known steps include those of all runs (`partial_order`). The graph of loops must
-//! not find another step either, because it needs dead messages and cyclic steps to follow from the same table.
+//! Several reductions guess from the steps that are known so far. A search counts only after it has
+//! confirmed all guesses without finding another step, and then the known steps include those of
+//! all runs (`partial_order`). The graph of loops must not find another step either, because it
+//! needs dead messages and cyclic steps to follow from the same table.
 //!
-//! **Levels.** Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the search is repeated
-//! with more [`Precision`], and after that the caller falls back on the reference search, which counts copies.
+//! **Levels.** Lasting messages add runs, so a counterexample counts only if it replays. If it does
+//! not, the search is repeated with more [`Precision`], and after that the caller falls back on the
+//! reference search, which counts copies.
 
 mod comparison;
 mod configurations;
@@ -75,34 +79,41 @@ use tables::{Access, Tables};
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
-        Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices | History | SeenCrashes => true,
-        Serial | Fifo | Timers | Timely | Inputs | Must | Omissions | Duplications | Restarts | Crashes => true,
+        Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices | History
+        | SeenCrashes => true,
+        Serial | Fifo | Timers | Timely | Inputs | Must | Omissions | Duplications | Restarts
+        | Crashes => true,
         // Every step can block another node, so none is silent.
         Drift => false,
     }
 }
 
-/// Returns whether this search suits a program with only `never` properties better than [`crate::safety`] does: its nodes receive
-/// batches, and some messages can be staged.
+/// Returns whether this search suits a program with only `never` properties better than
+/// [`crate::safety`] does: its nodes receive batches, and some messages can be staged.
 pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
     let treatments = monotonicity::treatments(program, reductions, true);
     let mut sent = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let stages = sent.any(|rule| treatments[rule.head.relation.0 as usize].staged_as.is_some());
-    let is_plain = [Feature::Serial, Feature::Fifo, Feature::Crashes].into_iter().all(|feature| !program.has(feature));
+    let is_plain = [Feature::Serial, Feature::Fifo, Feature::Crashes]
+        .into_iter()
+        .all(|feature| !program.has(feature));
     is_plain && program.is_within(partial_order::supports) && stages
 }
 
-/// The guesses are first tested at this many states, and then whenever the states have grown by [`GROWTH`].
+/// The guesses are first tested at this many states, and then whenever the states have grown by
+/// [`GROWTH`].
 const FIRST_REVIEW: usize = 1 << 6;
 const GROWTH: usize = 4;
 
-/// From this many states on, each of these reviews also looks for loops, because a counterexample needs no complete search.
+/// From this many states on, each of these reviews also looks for loops, because a counterexample
+/// needs no complete search.
 const FIRST_LOOPS: usize = 1 << 10;
 
 /// A long computation reports its progress after this much work at the earliest.
 const MIN_PAUSE: usize = 1 << 15;
 
-/// The search turns to orbits ([`symmetry`]) if it knows this many steps, and has this many symmetric values.
+/// The search turns to orbits ([`symmetry`]) if it knows this many steps, and has this many
+/// symmetric values.
 const MANY_STEPS: usize = 1 << 14;
 const MANY_VALUES: usize = 8;
 
@@ -144,12 +155,14 @@ pub struct Options {
     pub detail: Detail,
     /// The maximum number of outcomes to list.
     pub max_models: usize,
-    /// If this is given, outcomes are compared only if they have the same inputs, and the same facts of these outputs. It must be
-    /// empty if faults are allowed.
+    /// If this is given, outcomes are compared only if they have the same inputs, and the same
+    /// facts of these outputs. It must be empty if faults are allowed.
     pub choices: Option<Vec<RelationId>>,
-    /// An outcome for which a run is wanted instead of a comparison, and whether its crashes and inputs count.
+    /// An outcome for which a run is wanted instead of a comparison, and whether its crashes and
+    /// inputs count.
     pub wanted: Option<(Ending, bool)>,
-    /// Whether to start with the random runs and the symmetry that only pay off for larger searches. Tests use this.
+    /// Whether to start with the random runs and the symmetry that only pay off for larger
+    /// searches. Tests use this.
     pub is_large: bool,
 }
 
@@ -169,7 +182,8 @@ struct Control {
     next_review: usize,
     /// The states with a partial expansion, each with its note.
     reduced: Vec<(u32, List)>,
-    /// The number of expanded states in which a message is due twice, since one was last found to be pumped.
+    /// The number of expanded states in which a message is due twice, since one was last found to
+    /// be pumped.
     with_duplicates: usize,
     searches: usize,
 }
@@ -193,7 +207,8 @@ impl<'p> FairSearch<'p> {
         if program.nodes.is_empty() || !program.is_within(supports) {
             return None;
         }
-        let stems = Stems { tables: Tables::new(program, budget, &options), observed: Default::default() };
+        let stems =
+            Stems { tables: Tables::new(program, budget, &options), observed: Default::default() };
         // We forget the last snapshot of a node that crashes, but `never` can still see it.
         if stems.tables.tests_snapshots && program.has(Feature::Crashes) {
             return None;
@@ -227,9 +242,15 @@ impl<'p> FairSearch<'p> {
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
         let tables = &self.stems.tables;
-        let eager = self.control.reduced.iter().filter(|&&(_, note)| tables.steps.list(note)[0] == EAGER).count();
+        let eager = self
+            .control
+            .reduced
+            .iter()
+            .filter(|&&(_, note)| tables.steps.list(note)[0] == EAGER)
+            .count();
         Savings {
-            covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
+            covered: (self.cover.states() - self.cover.frontier())
+                .saturating_sub(self.cover.expanded),
             dead: tables.learned.dead.count(),
             symmetric: tables.symmetric_values().len(),
             early: tables.steps.table.messages.iter().filter(|message| message.is_early).count(),
@@ -242,7 +263,10 @@ impl<'p> FairSearch<'p> {
 
     fn symmetries(&self) -> Option<Renaming> {
         let tables = &self.stems.tables;
-        Renaming::new(tables, &crate::reduction::symmetry::classes(tables.steps.program, tables.reductions.mutation))
+        Renaming::new(
+            tables,
+            &crate::reduction::symmetry::classes(tables.steps.program, tables.reductions.mutation),
+        )
     }
 
     fn start(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
@@ -282,7 +306,8 @@ impl<'p> FairSearch<'p> {
         Ok(())
     }
 
-    /// Handles the notes of the latest expansions. Looking for a pumping loop takes a whole path, so we do it less and less often.
+    /// Handles the notes of the latest expansions. Looking for a pumping loop takes a whole path,
+    /// so we do it less and less often.
     fn read_notes(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         for (state, note) in std::mem::take(&mut self.cover.notes) {
             if note != [COPIES] {
@@ -291,8 +316,11 @@ impl<'p> FairSearch<'p> {
             }
             self.control.with_duplicates += 1;
             if self.control.with_duplicates.isqrt().pow(2) == self.control.with_duplicates {
-                let path: Vec<_> =
-                    Paths { cover: &self.cover, store }.to(state)?.into_iter().map(|step| step.0).collect();
+                let path: Vec<_> = Paths { cover: &self.cover, store }
+                    .to(state)?
+                    .into_iter()
+                    .map(|step| step.0)
+                    .collect();
                 if self.stems.tables.find_pumped(&path) {
                     self.control.with_duplicates = 0;
                 }
@@ -304,9 +332,12 @@ impl<'p> FairSearch<'p> {
     /// Finds runs for the goals that states have violated. Returns whether all of them have one.
     fn replay_violations(&mut self, store: &mut dyn Store) -> Result<bool, Bound> {
         for (&goal, &state) in &self.cover.violations {
-            if let std::collections::btree_map::Entry::Vacant(entry) = self.findings.violations.entry(goal) {
+            if let std::collections::btree_map::Entry::Vacant(entry) =
+                self.findings.violations.entry(goal)
+            {
                 let paths = &mut Paths { cover: &self.cover, store };
-                let Some(run) = witness::finite_run(&mut self.stems.tables, paths, state, goal)? else {
+                let Some(run) = witness::finite_run(&mut self.stems.tables, paths, state, goal)?
+                else {
                     return Ok(false);
                 };
                 entry.insert(run);
@@ -327,7 +358,8 @@ impl<'p> FairSearch<'p> {
         None
     }
 
-    /// Tests the reduced states with all known steps, and puts those back into the queue whose reduction is no longer justified.
+    /// Tests the reduced states with all known steps, and puts those back into the queue whose
+    /// reduction is no longer justified.
     fn confirm_reductions(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
         let mut invalid = Vec::new();
@@ -339,7 +371,8 @@ impl<'p> FairSearch<'p> {
             let mut shares: Vec<Vec<_>> = uncovered.chunks(SHARE).map(Vec::from_iter).collect();
             tables.steps.budget.threads.share(&mut shares, |_, open| {
                 open.retain(|(at, state)| {
-                    Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1)) != Ok(true)
+                    Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1))
+                        != Ok(true)
                 });
             });
             for &(at, ref state) in shares.into_iter().flatten() {
@@ -355,12 +388,14 @@ impl<'p> FairSearch<'p> {
         Ok(())
     }
 
-    /// Looks for counterexamples among the states so far, with a fraction of the work that they took.
+    /// Looks for counterexamples among the states so far, with a fraction of the work that they
+    /// took.
     fn judge_early(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let allowance = self.progress().transitions / 4 + MIN_PAUSE;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
-        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, false) {
+        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, false)
+        {
             Err(Bound::States | Bound::Transitions | Bound::Copies) => Ok(()),
             other => other.map(drop),
         }
@@ -369,32 +404,45 @@ impl<'p> FairSearch<'p> {
     /// Returns whether symmetry is likely to save more than it costs to rename all steps.
     fn symmetry_pays(&self) -> bool {
         let tables = &self.stems.tables;
-        let is_possible = tables.reductions.symmetry && !tables.learned.has_early_facts.contains(&true);
-        is_possible && self.cover.transitions > tables.steps.table.known.len() && self.symmetries().is_some()
+        let is_possible =
+            tables.reductions.symmetry && !tables.learned.has_early_facts.contains(&true);
+        is_possible
+            && self.cover.transitions > tables.steps.table.known.len()
+            && self.symmetries().is_some()
     }
 
-    /// Lets the search start over with orbits if the local states seem to grow exponentially with the symmetric values.
+    /// Lets the search start over with orbits if the local states seem to grow exponentially with
+    /// the symmetric values.
     fn consider_orbits(&mut self) {
         let tables = &self.stems.tables;
         let is_large = self.options.is_large;
-        if self.control.has_considered_orbits || !is_large && tables.steps.table.known.len() < MANY_STEPS {
+        if self.control.has_considered_orbits
+            || !is_large && tables.steps.table.known.len() < MANY_STEPS
+        {
             return;
         }
         self.control.has_considered_orbits = true;
-        let is_allowed = tables.reductions.symmetry && tables.steps.program.is_within(symmetry::orbits_support);
+        let is_allowed =
+            tables.reductions.symmetry && tables.steps.program.is_within(symmetry::orbits_support);
         let Some(renaming) = self.symmetries().filter(|_| is_allowed) else { return };
-        if is_large || renaming.values().len() >= MANY_VALUES && !may_talk_forever(&tables.steps, renaming.values()) {
+        if is_large
+            || renaming.values().len() >= MANY_VALUES
+                && !may_talk_forever(&tables.steps, renaming.values())
+        {
             self.stems.tables.learned.counts_orbits = true;
             self.control.is_symmetric = true;
             self.control.is_started = false;
         }
     }
 
-    /// Tests the guesses about orbits and dead messages, and lets the search start over if one is wrong.
+    /// Tests the guesses about orbits and dead messages, and lets the search start over if one is
+    /// wrong.
     fn confirm_guesses(&mut self) -> Result<bool, Bound> {
         self.analyze()?;
         let tables = &mut self.stems.tables;
-        if tables.learned.counts_orbits && may_talk_forever(&tables.steps, tables.symmetric_values()) {
+        if tables.learned.counts_orbits
+            && may_talk_forever(&tables.steps, tables.symmetric_values())
+        {
             tables.learned.counts_orbits = false;
             self.control.is_symmetric = self.options.is_large;
             self.control.is_started = false;
@@ -408,7 +456,10 @@ impl<'p> FairSearch<'p> {
     /// Reviews a search that has grown.
     fn review(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let is_confirmed = self.confirm_guesses()?;
-        if is_confirmed && self.cover.states() >= FIRST_LOOPS && self.options.detail == Detail::Verdict {
+        if is_confirmed
+            && self.cover.states() >= FIRST_LOOPS
+            && self.options.detail == Detail::Verdict
+        {
             self.judge_early(store)?;
         }
         let turns_symmetric = !self.control.is_symmetric && self.symmetry_pays();
@@ -429,10 +480,12 @@ impl<'p> FairSearch<'p> {
         if !self.cover.is_complete() || tables.has_new_steps() {
             return Ok(None);
         }
-        // Outputs that flicker can make the loops far larger than the stems, so other jobs can work in between.
+        // Outputs that flicker can make the loops far larger than the stems, so other jobs can work
+        // in between.
         let pause = 2 * GROWTH * (tables.learned.work + self.cover.transitions + MIN_PAUSE);
         tables.max_work = tables.max_work.min(pause);
-        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, true) {
+        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, true)
+        {
             Err(Bound::Transitions) if tables.learned.work > pause => {
                 self.control.is_judging = true;
                 return Ok(None);
@@ -446,7 +499,8 @@ impl<'p> FairSearch<'p> {
         Ok(if is_decided && comparison.is_sufficient { Some(End::Complete) } else { self.refine() })
     }
 
-    /// Expands some states. A single one can take very long, so this also returns after a fraction of the work so far.
+    /// Expands some states. A single one can take very long, so this also returns after a fraction
+    /// of the work so far.
     fn expand(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
         tables.learn_images(&mut self.control.renamed_steps)?;
@@ -454,9 +508,13 @@ impl<'p> FairSearch<'p> {
         let pause = tables.learned.work + MIN_PAUSE.max(tables.learned.work / 2);
         tables.max_work = tables.max_work.min(pause);
         match self.cover.advance(&mut self.stems, store, &budget) {
-            Err(Stop::Bound(Bound::Transitions)) if self.stems.tables.learned.work > pause => Ok(()),
+            Err(Stop::Bound(Bound::Transitions)) if self.stems.tables.learned.work > pause => {
+                Ok(())
+            }
             Err(Stop::Bound(bound)) => Err(bound),
-            Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
+            Err(Stop::RuntimeError { .. }) => {
+                unreachable!("internal error: a runtime error without its step")
+            }
             Ok(()) => Ok(()),
         }
     }
@@ -466,9 +524,19 @@ impl<'p> FairSearch<'p> {
         let mut sample = Sample::default();
         for configuration in unpack(words).0.nodes {
             let local = tables[configuration].local;
-            sample.locals.push((!tables.steps.has_crashed(local)).then(|| tables.steps.local(local).id));
-            let lasting = tables.steps.list(tables[configuration].lasting).iter().map(|&message| (message, OMEGA));
-            let all = tables.due(configuration).iter().map(|copy| (copy.message, copy.rank)).chain(lasting);
+            sample
+                .locals
+                .push((!tables.steps.has_crashed(local)).then(|| tables.steps.local(local).id));
+            let lasting = tables
+                .steps
+                .list(tables[configuration].lasting)
+                .iter()
+                .map(|&message| (message, OMEGA));
+            let all = tables
+                .due(configuration)
+                .iter()
+                .map(|copy| (copy.message, copy.rank))
+                .chain(lasting);
             sample.in_flight.extend(all.map(|(id, amount)| Occurrence {
                 route: id.0,
                 fact: tables.steps.message(id).fact,
@@ -481,7 +549,8 @@ impl<'p> FairSearch<'p> {
 
 impl Search for FairSearch<'_> {
     fn progress(&self) -> Progress {
-        let is_refuted = self.findings.comparison.divergence.is_some() && self.options.detail == Detail::Verdict;
+        let is_refuted =
+            self.findings.comparison.divergence.is_some() && self.options.detail == Detail::Verdict;
         Progress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),
@@ -501,7 +570,8 @@ impl Search for FairSearch<'_> {
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
         self.consider_orbits();
         let tables = &mut self.stems.tables;
-        tables.max_work = tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
+        tables.max_work =
+            tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
         tables.check_work()?;
         if !self.control.is_started || tables.cache.is_outdated {
             self.control.is_started = false;
@@ -516,10 +586,13 @@ impl Search for FairSearch<'_> {
         }
         let program = self.stems.tables.steps.program;
         let violations = &self.findings.violations;
-        let are_all_violated = !violations.is_empty() && violations.len() == program.properties.len();
+        let are_all_violated =
+            !violations.is_empty() && violations.len() == program.properties.len();
         if violations.contains_key(&FAILURE) {
             Ok(Some(End::Failure))
-        } else if are_all_violated && program.outputs.is_empty() || self.findings.comparison.run.is_some() {
+        } else if are_all_violated && program.outputs.is_empty()
+            || self.findings.comparison.run.is_some()
+        {
             Ok(Some(End::Complete))
         } else if self.cover.is_complete() {
             self.conclude(store)
@@ -531,15 +604,20 @@ impl Search for FairSearch<'_> {
     }
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
-        let is_too_large = matches!(end, End::Bound(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory));
+        let is_too_large = matches!(
+            end,
+            End::Bound(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory)
+        );
         // If the search was about to start over, its states no longer fit its tables.
         if is_too_large && self.control.is_started && self.cover.states() > 0 {
-            // The states so far may show a counterexample. If another limit prevents that, the answer names the first one.
+            // The states so far may show a counterexample. If another limit prevents that, the
+            // answer names the first one.
             let _ = self.replay_violations(store);
             if matches!(end, End::Bound(Bound::States | Bound::Transitions)) {
                 let _ = self.analyze().and_then(|()| self.judge_early(store));
             }
-            let states: Vec<u32> = profile::samples(self.cover.states()).map(|state| state as u32).collect();
+            let states: Vec<u32> =
+                profile::samples(self.cover.states()).map(|state| state as u32).collect();
             if let Ok(fetched) = self.cover.fetch(store, &states) {
                 let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
                 let samples: Vec<Sample> = rows.map(|words| self.sample(words)).collect();

@@ -1,6 +1,8 @@
-//! The switches of the reductions, their deliberate bugs for tests, and what the searches on tables share.
+//! The switches of the reductions, their deliberate bugs for tests, and what the searches on tables
+//! share.
 //!
-//! The reductions themselves, each with its argument, are in [`crate::liveness`] and [`crate::safety`].
+//! The reductions themselves, each with its argument, are in [`crate::liveness`] and
+//! [`crate::safety`].
 
 pub(crate) mod dead;
 pub mod names;
@@ -36,15 +38,18 @@ pub struct Savings {
 /// The reductions that are switched on (`--reduce` and `--no-reduction`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reductions {
-    /// Drop dead messages and take eager steps. With `batches`, also deliver early messages at once.
+    /// Drop dead messages and take eager steps. With `batches`, also deliver early messages at
+    /// once.
     pub eager: bool,
-    /// If a set of nodes can receive nothing more until one of them moves, try only the moves of these nodes.
+    /// If a set of nodes can receive nothing more until one of them moves, try only the moves of
+    /// these nodes.
     pub persistent: bool,
     /// Stage the messages of kept relations one by one instead of trying all batches.
     pub batches: bool,
     /// Explore only one of several states that differ only in the names of values.
     pub symmetry: bool,
-    /// Search on tables of local steps, merge silent steps and skip covered states. All other reductions build on this.
+    /// Search on tables of local steps, merge silent steps and skip covered states. All other
+    /// reductions build on this.
     pub tables: bool,
     /// A deliberate bug in one of the reductions, for tests.
     #[serde(skip)]
@@ -53,8 +58,8 @@ pub struct Reductions {
 
 /// A deliberate bug that tests must detect.
 ///
-/// Tests compare answers with and without reductions. With these bugs, they show that they would notice a wrong
-/// reduction. No command uses them.
+/// Tests compare answers with and without reductions. With these bugs, they show that they would
+/// notice a wrong reduction. No command uses them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Mutation {
     /// Persistent sets ignore what other nodes may send.
@@ -159,11 +164,23 @@ type Switch = fn(&mut Reductions) -> &mut bool;
 
 impl Reductions {
     /// All reductions.
-    pub const ALL: Reductions =
-        Reductions { eager: true, persistent: true, batches: true, symmetry: true, tables: true, mutation: None };
+    pub const ALL: Reductions = Reductions {
+        eager: true,
+        persistent: true,
+        batches: true,
+        symmetry: true,
+        tables: true,
+        mutation: None,
+    };
     /// No reductions: the system as semantics §2 defines it.
-    pub const NONE: Reductions =
-        Reductions { eager: false, persistent: false, batches: false, symmetry: false, tables: false, mutation: None };
+    pub const NONE: Reductions = Reductions {
+        eager: false,
+        persistent: false,
+        batches: false,
+        symmetry: false,
+        tables: false,
+        mutation: None,
+    };
     /// The switches with their names, in the order in which the reductions are applied.
     const SWITCHES: [(&'static str, Switch); 5] = [
         ("eager", |reductions| &mut reductions.eager),
@@ -178,7 +195,8 @@ impl Reductions {
         Reductions::SWITCHES.into_iter().map(|(name, _)| name)
     }
 
-    /// Returns only the reduction with this name and the tables that it needs, or `None` if there is no such reduction.
+    /// Returns only the reduction with this name and the tables that it needs, or `None` if there
+    /// is no such reduction.
     pub fn only(name: &str) -> Option<Reductions> {
         let (_, switch) = Reductions::SWITCHES.into_iter().find(|(other, _)| *other == name)?;
         let mut only = Reductions { tables: true, ..Reductions::NONE };
@@ -204,8 +222,11 @@ impl Default for Reductions {
 impl fmt::Display for Reductions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut on = *self;
-        let names: Vec<&str> =
-            Reductions::SWITCHES.into_iter().filter(|(_, switch)| *switch(&mut on)).map(|(name, _)| name).collect();
+        let names: Vec<&str> = Reductions::SWITCHES
+            .into_iter()
+            .filter(|(_, switch)| *switch(&mut on))
+            .map(|(name, _)| name)
+            .collect();
         f.write_str(if names.is_empty() { "none" } else { "" })?;
         f.write_str(&names.join(","))
     }

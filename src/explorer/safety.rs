@@ -1,7 +1,7 @@
 //! The search for violations of `never`, on tables of local steps.
 //!
-//! Such a property needs no fair run, and no message has to be delivered. Nodes have few local states, so each local step
-//! is evaluated once, and all reductions come from the results.
+//! Such a property needs no fair run, and no message has to be delivered. Nodes have few local
+//! states, so each local step is evaluated once, and all reductions come from the results.
 //!
 //! | File | What it leaves out |
 //! |---|---|
@@ -10,9 +10,10 @@
 //! | `system`, with [`search::cover`] | states that have fewer messages or faults left than another one |
 //! | [`symmetry`] and `renaming` | states that differ only in names |
 //!
-//! Each file has its own argument. Together, they show this by induction over the moves of a run: an image of the state of
-//! the program, without its dead messages, is covered by what silent paths lead to from some expanded state. The local steps
-//! of the run are images of steps in the tables, and its snapshots are images of those that the search tests.
+//! Each file has its own argument. Together, they show this by induction over the moves of a run:
+//! an image of the state of the program, without its dead messages, is covered by what silent paths
+//! lead to from some expanded state. The local steps of the run are images of steps in the tables,
+//! and its snapshots are images of those that the search tests.
 
 mod node_states;
 mod runs;
@@ -44,7 +45,8 @@ pub fn supports(feature: Feature) -> bool {
         LocalNever | GlobalNever | Reachable | Lattices => true,
         // These are about fair runs.
         Outcome | Choice | Finally | Timely => false,
-        // The steps of a node state are those of the program, with their restrictions, timers, inputs and faults.
+        // The steps of a node state are those of the program, with their restrictions, timers,
+        // inputs and faults.
         Serial | Fifo | Timers | Omissions | Duplications | Restarts => true,
         // A step that changes the history or the adversary is not silent.
         Drift | Crashes | SeenCrashes | Inputs | Must | History => true,
@@ -59,7 +61,8 @@ const FIRST_CONFIRMATION: usize = 1 << 6;
 pub struct TableSearch<'p> {
     tables: Tables<'p>,
     cover: Cover,
-    /// After the search, the words of the states on the paths to violations, and of those that show its profile.
+    /// After the search, the words of the states on the paths to violations, and of those that show
+    /// its profile.
     words: BTreeMap<u32, Vec<u32>>,
     /// The number of states at which dead messages are confirmed next.
     confirm_at: usize,
@@ -79,20 +82,33 @@ impl<'p> TableSearch<'p> {
             node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
         if reductions.symmetry {
-            node_states.renaming =
-                Renaming::new(&node_states.system, &crate::reduction::symmetry::classes(program, reductions.mutation));
+            node_states.renaming = Renaming::new(
+                &node_states.system,
+                &crate::reduction::symmetry::classes(program, reductions.mutation),
+            );
         }
         let mut tables = Tables::new(node_states);
         let cover = tables.start();
         let words = BTreeMap::new();
-        TableSearch { cover, words, tables, confirm_at: FIRST_CONFIRMATION, earlier: 0, searches: 1 }
+        TableSearch {
+            cover,
+            words,
+            tables,
+            confirm_at: FIRST_CONFIRMATION,
+            earlier: 0,
+            searches: 1,
+        }
     }
 
     /// Returns the end of a search whose violations leave nothing to find.
     fn early_end(&self) -> Option<End> {
         let violations = &self.cover.violations;
         let are_all_violated = violations.len() == self.system().program.properties.len();
-        if violations.contains_key(&FAILURE) { Some(End::Failure) } else { are_all_violated.then_some(End::Complete) }
+        if violations.contains_key(&FAILURE) {
+            Some(End::Failure)
+        } else {
+            are_all_violated.then_some(End::Complete)
+        }
     }
 
     /// Returns whether all dropped messages are dead.
@@ -100,7 +116,9 @@ impl<'p> TableSearch<'p> {
         let max_steps = self.tables.node_states.max_steps();
         let NodeStates { dead, system, .. } = &mut self.tables.node_states;
         match dead {
-            Some(known) if known.known_steps() > max_steps => Ok(dead.take().is_some_and(|dead| !dead.has_dropped())),
+            Some(known) if known.known_steps() > max_steps => {
+                Ok(dead.take().is_some_and(|dead| !dead.has_dropped()))
+            }
             Some(dead) => dead.confirm(system.tables_mut().0),
             None => Ok(true),
         }
@@ -113,12 +131,15 @@ impl<'p> TableSearch<'p> {
         self.cover = self.tables.start();
     }
 
-    /// Returns what varies most in the states of a search that has reached a limit. `None` if they are lost.
+    /// Returns what varies most in the states of a search that has reached a limit. `None` if they
+    /// are lost.
     pub fn profile(&mut self) -> Option<StateProfile> {
         let count = self.cover.states();
         let words = &self.words;
         let is_kept = profile::samples(count).all(|state| words.contains_key(&(state as u32)));
-        is_kept.then(|| self.tables.node_states.system.profile(count, &|state| &words[&(state as u32)]))
+        is_kept.then(|| {
+            self.tables.node_states.system.profile(count, &|state| &words[&(state as u32)])
+        })
     }
 
     /// The transition system whose steps are in the tables.
@@ -135,24 +156,32 @@ impl<'p> TableSearch<'p> {
     pub fn savings(&self) -> Savings {
         let NodeStates { dead, renaming, .. } = &self.tables.node_states;
         Savings {
-            covered: (self.cover.states() - self.cover.frontier()).saturating_sub(self.cover.expanded),
+            covered: (self.cover.states() - self.cover.frontier())
+                .saturating_sub(self.cover.expanded),
             dead: dead.as_ref().map_or(0, DeadMessages::dropped),
             symmetric: renaming.as_ref().map_or(0, |renaming| renaming.values().len()),
             ..Savings::default()
         }
     }
 
-    /// Returns a run that violates the property with this index, if the search has found one. With `None`, returns a run
-    /// that ends with a runtime error. The run has not been replayed. On ordered channels, it lacks the steps that
-    /// deliver dead messages, and may be no run of the program even with them.
+    /// Returns a run that violates the property with this index, if the search has found one. With
+    /// `None`, returns a run that ends with a runtime error. The run has not been replayed. On
+    /// ordered channels, it lacks the steps that deliver dead messages, and may be no run of the
+    /// program even with them.
     ///
     /// # Errors
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.
-    pub fn run_to(&mut self, property: Option<usize>, budget: &Budget) -> Result<Option<Schedule>, Stop> {
+    pub fn run_to(
+        &mut self,
+        property: Option<usize>,
+        budget: &Budget,
+    ) -> Result<Option<Schedule>, Stop> {
         let goal = property.map_or(FAILURE, |index| index as u32);
         self.tables.node_states.set_budget(budget);
         let state = self.cover.violations.get(&goal);
-        state.map(|&state| runs::run_to(&mut self.tables, (&self.cover, &self.words), state, goal)).transpose()
+        state
+            .map(|&state| runs::run_to(&mut self.tables, (&self.cover, &self.words), state, goal))
+            .transpose()
     }
 }
 
@@ -194,21 +223,30 @@ impl Search for TableSearch<'_> {
         let budget = &self.tables.node_states.budget.clone();
         match self.cover.advance(&mut self.tables, store, budget) {
             Err(Stop::Bound(bound)) => Err(bound),
-            Err(Stop::RuntimeError { .. }) => unreachable!("internal error: a runtime error without its step"),
+            Err(Stop::RuntimeError { .. }) => {
+                unreachable!("internal error: a runtime error without its step")
+            }
             Ok(()) => Ok(None),
         }
     }
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
         let paths = self.cover.violations.values().flat_map(|&state| self.cover.path(state));
-        let samples = profile::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
+        let samples =
+            profile::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
         let states: Vec<u32> = paths.chain(samples.map(|state| state as u32)).collect();
-        let fetched =
-            if states.is_empty() { Ok(Vec::new()) } else { self.cover.fetch(store, &states).map(|all| all.words) };
+        let fetched = if states.is_empty() {
+            Ok(Vec::new())
+        } else {
+            self.cover.fetch(store, &states).map(|all| all.words)
+        };
         match fetched {
             Ok(words) => {
                 let width = self.system().width();
-                self.words = states.into_iter().zip(words.chunks_exact(width).map(<[u32]>::to_vec)).insert_all();
+                self.words = states
+                    .into_iter()
+                    .zip(words.chunks_exact(width).map(<[u32]>::to_vec))
+                    .insert_all();
                 end
             }
             Err(bound) => {

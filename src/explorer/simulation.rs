@@ -1,12 +1,12 @@
 //! Random runs, with faults. They find violations and outcomes that are too far away for a search.
 //!
-//! A run often starts like an earlier one ([`starts`]). It takes random steps ([`draw`]) on remembered local steps
-//! ([`run`]). For `finally` and for outcomes, it then ends in a fair loop ([`rounds`]). A run that shows something is
-//! shortened ([`shorten`]). The runs count all copies exactly and use no reduction, so they are real. If they find
-//! nothing, this proves nothing.
+//! A run often starts like an earlier one ([`starts`]). It takes random steps ([`draw`]) on
+//! remembered local steps ([`run`]). For `finally` and for outcomes, it then ends in a fair loop
+//! ([`rounds`]). A run that shows something is shortened ([`shorten`]). The runs count all copies
+//! exactly and use no reduction, so they are real. If they find nothing, this proves nothing.
 //!
-//! Work is counted and not timed, so the same program always gets the same runs. A unit of work takes about as long as a
-//! transition of a fast search.
+//! Work is counted and not timed, so the same program always gets the same runs. A unit of work
+//! takes about as long as a transition of a fast search.
 
 mod draw;
 mod rounds;
@@ -27,7 +27,8 @@ use semantics::budget::{Bound, Budget};
 use starts::Starts;
 use std::collections::BTreeSet;
 
-/// Returns whether the runs are real for programs with a feature. `reachable` must be asked as `never`.
+/// Returns whether the runs are real for programs with a feature. `reachable` must be asked as
+/// `never`.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
@@ -63,7 +64,8 @@ pub struct Outcome {
     pub inputs: Vec<LocatedFact>,
     /// Whether all these runs have faults.
     pub has_faults: bool,
-    /// The shortest run so far, the number of its events before the loop, and how its rounds deliver.
+    /// The shortest run so far, the number of its events before the loop, and how its rounds
+    /// deliver.
     log: Vec<Event>,
     stem: usize,
     apart: bool,
@@ -76,7 +78,8 @@ impl Outcome {
     }
 }
 
-/// An [`Outcome`] in numbers: the set of output facts of each running node, and the inputs with their nodes.
+/// An [`Outcome`] in numbers: the set of output facts of each running node, and the inputs with
+/// their nodes.
 type Ending = (Vec<Option<u32>>, Vec<(NodeId, FactId)>);
 
 /// Takes random runs of a program, and collects what they show.
@@ -104,10 +107,14 @@ pub struct Sampler<'p> {
 }
 
 impl<'p> Sampler<'p> {
-    /// Creates a sampler that wants nothing yet. The limits on states and transitions apply to the steps of all runs.
+    /// Creates a sampler that wants nothing yet. The limits on states and transitions apply to the
+    /// steps of all runs.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         Sampler {
-            run: Run::new(program, &Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() }),
+            run: Run::new(
+                program,
+                &Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() },
+            ),
             random: Random(0),
             seeks: vec![false; program.properties.len()],
             compares: false,
@@ -138,7 +145,8 @@ impl<'p> Sampler<'p> {
         self.run.violations.len()
     }
 
-    /// For each `never` property that some run has violated, the number of distinct local steps in which it did.
+    /// For each `never` property that some run has violated, the number of distinct local steps in
+    /// which it did.
     pub fn hits(&self) -> &[Option<usize>] {
         &self.run.hits
     }
@@ -148,17 +156,25 @@ impl<'p> Sampler<'p> {
         &self.outcomes
     }
 
-    /// Whether the limits allow another run. Other runs would reach a step with too many facts, too.
+    /// Whether the limits allow another run. Other runs would reach a step with too many facts,
+    /// too.
     pub fn can_go_on(&self) -> bool {
-        self.steps_left() > 0 && self.error != Some(Stop::Bound(Bound::Facts)) && self.run.budget.check().is_ok()
+        self.steps_left() > 0
+            && self.error != Some(Stop::Bound(Bound::Facts))
+            && self.run.budget.check().is_ok()
     }
 
     fn steps_left(&self) -> usize {
-        self.run.budget.max_states.min(self.run.budget.max_transitions).saturating_sub(self.run.steps)
+        self.run
+            .budget
+            .max_states
+            .min(self.run.budget.max_transitions)
+            .saturating_sub(self.run.steps)
     }
 
-    /// Takes runs until [`Self::work`] is at least `work`, or until a run violates wanted properties. Returns the index of
-    /// each of them with a short run. They are then no longer wanted.
+    /// Takes runs until [`Self::work`] is at least `work`, or until a run violates wanted
+    /// properties. Returns the index of each of them with a short run. They are then no longer
+    /// wanted.
     pub fn sample(&mut self, work: usize) -> Vec<(usize, Schedule)> {
         let mut found = Vec::new();
         while found.is_empty() && self.work() < work && self.can_go_on() {
@@ -189,19 +205,23 @@ impl<'p> Sampler<'p> {
         };
         let before = self.work();
         let is_first = self.focuses.is_none();
-        let is_fair = (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
+        let is_fair =
+            (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
         let bias = self.bias(is_fair);
         let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
         let walked = self.walk(bias);
         if is_first && !is_fair {
             self.run.max_clock = self.run.max_clock.min(FIRST_STEPS * self.run.nodes());
         }
-        let closed = walked.and_then(|()| (is_fair || is_first).then(|| self.run.close(apart)).transpose());
+        let closed =
+            walked.and_then(|()| (is_fair || is_first).then(|| self.run.close(apart)).transpose());
         if is_first {
             self.focuses = Some(focuses(&self.run.log));
         }
         let closed = closed.and_then(|closed| match closed {
-            Some(closed) if self.compares => self.note_outcome(closed.stem, apart).map(|()| Some(closed)),
+            Some(closed) if self.compares => {
+                self.note_outcome(closed.stem, apart).map(|()| Some(closed))
+            }
             _ => Ok(closed),
         });
         let closed = closed.unwrap_or_else(|stop| {
@@ -229,15 +249,21 @@ impl<'p> Sampler<'p> {
         walked
     }
 
-    /// Draws the bias of the next run. The first run has only rounds, and some after it have a focus.
+    /// Draws the bias of the next run. The first run has only rounds, and some after it have a
+    /// focus.
     fn bias(&mut self, is_fair: bool) -> Bias {
         let random = &mut self.random;
         let nodes = self.run.nodes();
         let Some(focuses) = &mut self.focuses else { return Bias::default() };
-        let focus = if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
+        let focus =
+            if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
         let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
-        bias.length =
-            nodes << if is_fair && focus.is_none() { random.below(8) as u32 } else { random.pick(&[3, 4, 5, 5, 6, 7]) };
+        bias.length = nodes
+            << if is_fair && focus.is_none() {
+                random.below(8) as u32
+            } else {
+                random.pick(&[3, 4, 5, 5, 6, 7])
+            };
         bias.defers_no_ops &= !is_fair || random.one_in(2);
         let faults = &self.run.system.program.faults;
         // Outcomes are compared with those of runs without faults.
@@ -251,9 +277,12 @@ impl<'p> Sampler<'p> {
 
     /// Returns short runs for the wanted properties that the latest run violates.
     fn violations(&mut self, closed: Option<rounds::Loop>, apart: bool) -> Vec<(usize, Schedule)> {
-        let in_loop =
-            |index: usize| closed.as_ref().filter(|closed| closed.contradicted[index]).map(|closed| closed.stem);
-        let is_shown = |&index: &usize| self.seeks[index] && (self.run.violated[index] || in_loop(index).is_some());
+        let in_loop = |index: usize| {
+            closed.as_ref().filter(|closed| closed.contradicted[index]).map(|closed| closed.stem)
+        };
+        let is_shown = |&index: &usize| {
+            self.seeks[index] && (self.run.violated[index] || in_loop(index).is_some())
+        };
         let shown: Vec<usize> = (0..self.seeks.len()).filter(is_shown).collect();
         let log = if shown.is_empty() { Vec::new() } else { self.run.log.clone() };
         let mut found = Vec::new();
@@ -264,7 +293,8 @@ impl<'p> Sampler<'p> {
                 })
             } else {
                 let mut shows = |run: &mut Run<'_>, events: &[Event]| {
-                    (run.replay(events, Some(index)).is_ok() && run.violated[index]).then_some(run.log.len())
+                    (run.replay(events, Some(index)).is_ok() && run.violated[index])
+                        .then_some(run.log.len())
                 };
                 let Some(length) = shows(&mut self.run, &log) else { continue };
                 self.run.shorten(self.run.log.clone(), length, &mut shows)
@@ -304,7 +334,15 @@ impl<'p> Sampler<'p> {
             let inputs = ending.1.iter().map(|&(node, fact)| located(node, fact)).collect();
             self.run.work += 2 * model.len();
             self.endings.insert(ending, self.outcomes.len());
-            self.outcomes.push(Outcome { model, crashed, inputs, has_faults, log: self.run.log.clone(), stem, apart });
+            self.outcomes.push(Outcome {
+                model,
+                crashed,
+                inputs,
+                has_faults,
+                log: self.run.log.clone(),
+                stem,
+                apart,
+            });
         }
         Ok(())
     }
@@ -345,7 +383,9 @@ fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
 fn focuses(log: &[Event]) -> Vec<Focus> {
     let mut messages = Vec::new();
     for events in log.split_inclusive(Event::is_step) {
-        let Some(&Event::Step { key: StepKey { node: to, .. }, .. }) = events.last() else { continue };
+        let Some(&Event::Step { key: StepKey { node: to, .. }, .. }) = events.last() else {
+            continue;
+        };
         for event in events {
             if let Event::Receive { fact, .. } = *event
                 && messages.len() < MAX_FOCUSED
@@ -355,5 +395,9 @@ fn focuses(log: &[Event]) -> Vec<Focus> {
             }
         }
     }
-    messages.into_iter().rev().flat_map(|(to, fact)| [false, true].map(|is_last| Focus { to, fact, is_last })).collect()
+    messages
+        .into_iter()
+        .rev()
+        .flat_map(|(to, fact)| [false, true].map(|is_last| Focus { to, fact, is_last }))
+        .collect()
 }

@@ -1,6 +1,7 @@
 //! Runs `watershed check` on the texts in the editor, in a process of its own.
 //!
-//! The texts are copied to a temporary directory, because they may not be saved yet. The answer is a web page there.
+//! The texts are copied to a temporary directory, because they may not be saved yet. The answer is
+//! a web page there.
 
 use crate::document::Document;
 use dedalus::files;
@@ -26,14 +27,21 @@ pub struct Answer {
     pub page: PathBuf,
 }
 
-/// Checks a program, of which `files` has the first file first. `executable` is the `watershed` command.
+/// Checks a program, of which `files` has the first file first. `executable` is the `watershed`
+/// command.
 ///
 /// # Errors
 /// Returns a message if there is no answer.
-pub fn check(executable: &Path, files: &[Arc<Document>], canceled: &AtomicBool) -> Result<Answer, String> {
+pub fn check(
+    executable: &Path,
+    files: &[Arc<Document>],
+    canceled: &AtomicBool,
+) -> Result<Answer, String> {
     let no_files = |error| format!("cannot write temporary files: {error}");
     let directory = files::create_temporary_directory().map_err(no_files)?;
-    let answer = copy(files, &directory).map_err(no_files).and_then(|()| run(executable, files, &directory, canceled));
+    let answer = copy(files, &directory)
+        .map_err(no_files)
+        .and_then(|()| run(executable, files, &directory, canceled));
     if answer.is_err() {
         // The system deletes temporary files at some time, so it is no problem if this fails.
         let _ = files::remove_directory(&directory);
@@ -42,7 +50,12 @@ pub fn check(executable: &Path, files: &[Arc<Document>], canceled: &AtomicBool) 
 }
 
 /// Runs the command in the directory with the texts.
-fn run(executable: &Path, files: &[Arc<Document>], directory: &Path, canceled: &AtomicBool) -> Result<Answer, String> {
+fn run(
+    executable: &Path,
+    files: &[Arc<Document>],
+    directory: &Path,
+    canceled: &AtomicBool,
+) -> Result<Answer, String> {
     let page = directory.join("answer.html");
     let first = files.first().map(|file| below(files, file)).unwrap_or_default();
     let mut child = Command::new(executable)
@@ -68,7 +81,8 @@ fn run(executable: &Path, files: &[Arc<Document>], directory: &Path, canceled: &
         }
     };
     let mut output = String::new();
-    // The output is short enough for the buffer of a pipe, so the process does not wait until someone reads it.
+    // The output is short enough for the buffer of a pipe, so the process does not wait until
+    // someone reads it.
     child.stdout.take().map(|mut stdout| stdout.read_to_string(&mut output));
     match status.code() {
         Some(0 | 1 | 3) if page.is_file() => {
@@ -89,12 +103,16 @@ fn copy(files: &[Arc<Document>], directory: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns the path of a file below the innermost directory that has all files. If a text was never saved, its path is
-/// its last name. So the path never leads out of a directory.
+/// Returns the path of a file below the innermost directory that has all files. If a text was never
+/// saved, its path is its last name. So the path never leads out of a directory.
 fn below(files: &[Arc<Document>], file: &Document) -> PathBuf {
-    let saved = files.iter().map(|file| Path::new(&file.file().name)).filter(|path| path.is_absolute());
+    let saved =
+        files.iter().map(|file| Path::new(&file.file().name)).filter(|path| path.is_absolute());
     let path = Path::new(&file.file().name);
-    let common = path.ancestors().skip(1).find(|directory| saved.clone().all(|other| other.starts_with(directory)));
+    let common = path
+        .ancestors()
+        .skip(1)
+        .find(|directory| saved.clone().all(|other| other.starts_with(directory)));
     match common.and_then(|directory| path.strip_prefix(directory).ok()) {
         Some(below) if path.is_absolute() => below.to_path_buf(),
         _ => path.file_name().unwrap_or_default().to_string_lossy().replace(':', "-").into(),
@@ -111,7 +129,11 @@ mod tests {
         let document = |name: &&str| Arc::new(Document::new(name, String::new(), 1, String::new()));
         let files: Vec<Arc<Document>> = names.iter().map(document).collect();
         let paths: Vec<PathBuf> = files.iter().map(|file| below(&files, file)).collect();
-        assert_eq!(paths, ["a/main.ded", "a/rules/x.ded", "b/other.ded", "untitled-Untitled-1"].map(PathBuf::from));
+        assert_eq!(
+            paths,
+            ["a/main.ded", "a/rules/x.ded", "b/other.ded", "untitled-Untitled-1"]
+                .map(PathBuf::from)
+        );
         assert_eq!(below(&files[..2], &files[1]), Path::new("rules/x.ded"));
         assert_eq!(below(&files[3..], &files[3]), Path::new("untitled-Untitled-1"));
     }

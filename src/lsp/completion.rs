@@ -1,5 +1,5 @@
-//! Suggests names and keywords at a position. It only needs the tokens before the position, so it works in items that
-//! are not complete.
+//! Suggests names and keywords at a position. It only needs the tokens before the position, so it
+//! works in items that are not complete.
 
 use crate::document::Document;
 use crate::hover::signature;
@@ -31,7 +31,8 @@ enum CursorContext {
     Nowhere,
 }
 
-/// Returns the suggestions at a byte offset of a file. The editor filters them by what the user has typed.
+/// Returns the suggestions at a byte offset of a file. The editor filters them by what the user has
+/// typed.
 pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec<CompletionItem> {
     let text = &document.file().text;
     let items = &document.syntax().items;
@@ -40,9 +41,14 @@ pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec
     let place = place(&text[start..offset]);
     let end = text[offset..].find(';').map_or(text.len(), |length| offset + length);
     let variables = variables(&text[start..end]);
-    let item = |label: &str, kind| CompletionItem { label: label.to_string(), kind: Some(kind), ..Default::default() };
-    let keywords =
-        |words: &[&str]| words.iter().map(|word| item(word, CompletionItemKind::Keyword)).collect::<Vec<_>>();
+    let item = |label: &str, kind| CompletionItem {
+        label: label.to_string(),
+        kind: Some(kind),
+        ..Default::default()
+    };
+    let keywords = |words: &[&str]| {
+        words.iter().map(|word| item(word, CompletionItemKind::Keyword)).collect::<Vec<_>>()
+    };
     match place {
         CursorContext::Nowhere => Vec::new(),
         CursorContext::Suffix => keywords(&["next", "async"]),
@@ -50,10 +56,16 @@ pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec
         CursorContext::Literal => {
             let functions = Function::names().map(|name| item(name, CompletionItemKind::Function));
             let variables = variables.iter().map(|name| item(name, CompletionItemKind::Variable));
-            [relations(files), keywords(&["notin", "exact", "forall"]), functions.chain(variables).collect()].concat()
+            [
+                relations(files),
+                keywords(&["notin", "exact", "forall"]),
+                functions.chain(variables).collect(),
+            ]
+            .concat()
         }
         CursorContext::Argument => {
-            let aggregates = AggregateFunction::ALL.map(|function| item(function.name(), CompletionItemKind::Function));
+            let aggregates = AggregateFunction::ALL
+                .map(|function| item(function.name(), CompletionItemKind::Function));
             let symbols = names(files, Kind::Symbol).into_keys();
             let symbols = symbols.map(|name| item(&quote(&name), CompletionItemKind::Constant));
             let variables = variables.iter().map(|name| item(name, CompletionItemKind::Variable));
@@ -62,18 +74,20 @@ pub fn items(files: &[Arc<Document>], document: &Document, offset: usize) -> Vec
     }
 }
 
-/// Returns what can stand after `text`, which starts between two items. The name that is being typed does not count.
+/// Returns what can stand after `text`, which starts between two items. The name that is being
+/// typed does not count.
 fn place(text: &str) -> CursorContext {
     let lexed = lex(FileId(0), text);
-    let in_comment = lexed
-        .comments
-        .last()
-        .is_some_and(|(_, comment)| comment.ends_line() && !text[comment.span.start as usize..].contains('\n'));
+    let in_comment = lexed.comments.last().is_some_and(|(_, comment)| {
+        comment.ends_line() && !text[comment.span.start as usize..].contains('\n')
+    });
     let mut tokens = &lexed.tokens[..lexed.tokens.len() - 1];
     let typed = tokens.last().filter(|token| token.end as usize == text.len());
     match typed.map(|token| token.kind) {
         _ if in_comment => return CursorContext::Nowhere,
-        Some(TokenKind::Reported | TokenKind::String | TokenKind::Integer) => return CursorContext::Nowhere,
+        Some(TokenKind::Reported | TokenKind::String | TokenKind::Integer) => {
+            return CursorContext::Nowhere;
+        }
         Some(TokenKind::Identifier | TokenKind::Unknown) => tokens = &tokens[..tokens.len() - 1],
         _ => {}
     }
@@ -82,7 +96,8 @@ fn place(text: &str) -> CursorContext {
     for token in tokens {
         match token.kind {
             // The parentheses of `forall` contain literals, and not arguments.
-            TokenKind::LeftParen if text[..token.start as usize].trim_end().ends_with("forall") => {}
+            TokenKind::LeftParen if text[..token.start as usize].trim_end().ends_with("forall") => {
+            }
             TokenKind::LeftParen | TokenKind::LeftBrace => depth += 1,
             TokenKind::RightParen | TokenKind::RightBrace if depth > 0 => depth -= 1,
             _ => {}
@@ -99,9 +114,14 @@ fn place(text: &str) -> CursorContext {
 
 /// Returns the variables in a text.
 fn variables(text: &str) -> BTreeSet<&str> {
-    let tokens = lex(FileId(0), text).tokens.into_iter().filter(|token| token.kind == TokenKind::Identifier);
+    let tokens =
+        lex(FileId(0), text).tokens.into_iter().filter(|token| token.kind == TokenKind::Identifier);
     let words = tokens.map(|token| &text[token.start as usize..token.end as usize]);
-    words.filter(|word| *word != "_" && word.starts_with(|c: char| c.is_ascii_uppercase() || c == '_')).collect()
+    words
+        .filter(|word| {
+            *word != "_" && word.starts_with(|c: char| c.is_ascii_uppercase() || c == '_')
+        })
+        .collect()
 }
 
 /// Returns the relations of the program with their columns.

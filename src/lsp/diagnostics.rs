@@ -7,14 +7,18 @@ use dedalus::diagnostic::{Diagnostic, Label, Severity, codes};
 use dedalus::escape;
 use dedalus::syntax::ready_made::is_ready_made;
 use lsp_types::{
-    CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity, Range as LspRange, TextEdit,
+    CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity,
+    Range as LspRange, TextEdit,
 };
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
-pub fn by_file(program: &Program, encoding: Encoding) -> BTreeMap<String, Vec<lsp_types::Diagnostic>> {
+pub fn by_file(
+    program: &Program,
+    encoding: Encoding,
+) -> BTreeMap<String, Vec<lsp_types::Diagnostic>> {
     let files = program.files.iter().filter(|file| !is_ready_made(&file.file().name));
     let mut found: BTreeMap<_, _> = files.map(|file| (file.uri.clone(), Vec::new())).collect();
     for diagnostic in &program.diagnostics {
@@ -25,9 +29,14 @@ pub fn by_file(program: &Program, encoding: Encoding) -> BTreeMap<String, Vec<ls
     found
 }
 
-/// Returns the URI of the file in which a diagnostic appears, and the diagnostic as the protocol writes it. If it has
-/// no position in a file that the editor can open, it appears at the start of the program.
-fn shown(program: &Program, encoding: Encoding, diagnostic: &Diagnostic) -> Option<(String, lsp_types::Diagnostic)> {
+/// Returns the URI of the file in which a diagnostic appears, and the diagnostic as the protocol
+/// writes it. If it has no position in a file that the editor can open, it appears at the start of
+/// the program.
+fn shown(
+    program: &Program,
+    encoding: Encoding,
+    diagnostic: &Diagnostic,
+) -> Option<(String, lsp_types::Diagnostic)> {
     let location = |label: &Label| {
         let bytes = label.span.start as usize..label.span.end as usize;
         let file = program.file(label.span.file);
@@ -41,7 +50,10 @@ fn shown(program: &Program, encoding: Encoding, diagnostic: &Diagnostic) -> Opti
         .or_else(|| diagnostic.secondary.iter().find_map(location))
         .or_else(start)?;
     let related = diagnostic.secondary.iter().filter_map(|label| {
-        Some(DiagnosticRelatedInformation { location: location(label)?, message: escape::line(&label.text) })
+        Some(DiagnosticRelatedInformation {
+            location: location(label)?,
+            message: escape::line(&label.text),
+        })
     });
     let help = diagnostic.help.iter().map(|help| format!("\nhelp: {}", escape::line(help)));
     let severity = match diagnostic.severity() {
@@ -82,7 +94,12 @@ const CHANGES: [(&str, Change); 6] = [
 ];
 
 /// Returns the changes that the help of the diagnostics in a range suggests.
-pub fn actions(program: &Program, document: &Document, encoding: Encoding, range: LspRange) -> Vec<Value> {
+pub fn actions(
+    program: &Program,
+    document: &Document,
+    encoding: Encoding,
+    range: LspRange,
+) -> Vec<Value> {
     let mut actions = Vec::new();
     for diagnostic in &program.diagnostics {
         let is_here = |label: &&Label| program.file(label.span.file).uri == document.uri;
@@ -92,8 +109,11 @@ pub fn actions(program: &Program, document: &Document, encoding: Encoding, range
             continue;
         }
         let place = label.span.start as usize..label.span.end as usize;
-        let mut all: Vec<_> =
-            diagnostic.help.iter().flat_map(|help| changes(document, diagnostic, &place, help)).collect();
+        let mut all: Vec<_> = diagnostic
+            .help
+            .iter()
+            .flat_map(|help| changes(document, diagnostic, &place, help))
+            .collect();
         // Editors select the first change. It should correct a typo, and not declare it.
         all.sort_by_key(|(_, replaced, _)| replaced.is_empty());
         for (title, bytes, text) in all {
@@ -127,15 +147,23 @@ fn changes(
     }
     let pieces: Vec<&str> = help.split('`').collect();
     for (words, code) in pieces.iter().step_by(2).zip(pieces.iter().skip(1).step_by(2)) {
-        let change = CHANGES.iter().find(|(before, _)| words.ends_with(before)).map(|(_, change)| *change);
+        let change =
+            CHANGES.iter().find(|(before, _)| words.ends_with(before)).map(|(_, change)| *change);
         let is_sign = diagnostic.code == codes::UNEXPECTED_CHARACTER && *words == "write ";
         found.extend(match change.or(is_sign.then_some(Change::Replace)) {
             Some(Change::Replace) => {
                 let bytes = mentioned(&text[place.clone()], &diagnostic.message);
-                let bytes = bytes.map_or(place.clone(), |name| place.start + name.start..place.start + name.end);
-                Some((format!("Replace `{}` with `{code}`", &text[bytes.clone()]), bytes, code.to_string()))
+                let bytes = bytes
+                    .map_or(place.clone(), |name| place.start + name.start..place.start + name.end);
+                Some((
+                    format!("Replace `{}` with `{code}`", &text[bytes.clone()]),
+                    bytes,
+                    code.to_string(),
+                ))
             }
-            Some(Change::Append) => Some((format!("Insert `{code}`"), place.end..place.end, code.to_string())),
+            Some(Change::Append) => {
+                Some((format!("Insert `{code}`"), place.end..place.end, code.to_string()))
+            }
             Some(Change::Insert) if code.ends_with(';') && !code.contains('…') => {
                 let end = document.item_range(place.start).map_or(place.end, |item| item.end);
                 let end = text[end..].find('\n').map_or(text.len(), |length| end + length);
@@ -153,6 +181,8 @@ fn mentioned(text: &str, message: &str) -> Option<Range<usize>> {
     let in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
     message.split('`').skip(1).step_by(2).filter(|name| !name.is_empty()).find_map(|name| {
         let mut places = text.match_indices(name).map(|(start, _)| start..start + name.len());
-        places.find(|place| !text[..place.start].ends_with(in_name) && !text[place.end..].starts_with(in_name))
+        places.find(|place| {
+            !text[..place.start].ends_with(in_name) && !text[place.end..].starts_with(in_name)
+        })
     })
 }

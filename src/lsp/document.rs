@@ -10,7 +10,8 @@ use lsp_types::{Location, Position, TextDocumentContentChangeEvent};
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no names.
+/// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no
+/// names.
 pub const MAX_PARSED_BYTES: usize = 4 << 20;
 
 /// A file with its text.
@@ -18,7 +19,8 @@ pub const MAX_PARSED_BYTES: usize = 4 << 20;
 pub struct Document {
     /// The URI by which the client names the file.
     pub uri: String,
-    /// How many changes the server had seen when it got this text. It is 0 for a file that is not open.
+    /// How many changes the server had seen when it got this text. It is 0 for a file that is not
+    /// open.
     pub revision: u64,
     sources: SourceMap,
     syntax: OnceLock<Syntax>,
@@ -50,8 +52,14 @@ impl Document {
         self.sources.file(FileId(0))
     }
 
-    /// Returns the document after some changes. Each change refers to the text after the change before it.
-    pub fn changed(&self, encoding: Encoding, changes: Vec<TextDocumentContentChangeEvent>, revision: u64) -> Document {
+    /// Returns the document after some changes. Each change refers to the text after the change
+    /// before it.
+    pub fn changed(
+        &self,
+        encoding: Encoding,
+        changes: Vec<TextDocumentContentChangeEvent>,
+        revision: u64,
+    ) -> Document {
         let with = |text| Document::new(&self.file().name, self.uri.clone(), revision, text);
         let mut document = with(self.file().text.clone());
         for change in changes {
@@ -62,7 +70,9 @@ impl Document {
                     let end = encoding.offset(file, change.range.end).max(start);
                     with([&file.text[..start], &change.text, &file.text[end..]].concat())
                 }
-                TextDocumentContentChangeEvent::TextDocumentContentChangeWholeDocument(change) => with(change.text),
+                TextDocumentContentChangeEvent::TextDocumentContentChangeWholeDocument(change) => {
+                    with(change.text)
+                }
             };
         }
         document
@@ -76,19 +86,26 @@ impl Document {
             }
             let (tree, diagnostics) = parser::parse(&self.sources, FileId(0));
             let includes = tree.items.iter().filter_map(|item| match &item.kind {
-                ItemKind::Include(file) => Some((file.span.start as usize..file.span.end as usize, file.value.clone())),
+                ItemKind::Include(file) => {
+                    Some((file.span.start as usize..file.span.end as usize, file.value.clone()))
+                }
                 _ => None,
             });
             Syntax {
                 names: names(&tree, &self.file().text),
-                items: tree.items.iter().map(|item| item.span.start as usize..item.span.end as usize).collect(),
+                items: tree
+                    .items
+                    .iter()
+                    .map(|item| item.span.start as usize..item.span.end as usize)
+                    .collect(),
                 includes: includes.collect(),
                 is_complete: !any_error(&diagnostics),
             }
         })
     }
 
-    /// Returns the name at a position. A name ends before the position after its last character, or there.
+    /// Returns the name at a position. A name ends before the position after its last character, or
+    /// there.
     pub fn name_at(&self, encoding: Encoding, position: Position) -> Option<&Occurrence> {
         let offset = encoding.offset(self.file(), position);
         let names = &self.syntax().names;
@@ -99,7 +116,9 @@ impl Document {
     /// Returns the byte range of the item that contains an offset.
     pub fn item_range(&self, offset: usize) -> Option<&Range<usize>> {
         let items = &self.syntax().items;
-        items.get(items.partition_point(|item| item.end <= offset)).filter(|item| item.start <= offset)
+        items
+            .get(items.partition_point(|item| item.end <= offset))
+            .filter(|item| item.start <= offset)
     }
 
     /// Returns the text of the item that contains an offset.
@@ -112,7 +131,8 @@ impl Document {
         Location::new(self.uri.as_str().into(), encoding.range(self.file(), bytes))
     }
 
-    /// Returns a relation with its columns, as the text writes them after the name that ends at `end`.
+    /// Returns a relation with its columns, as the text writes them after the name that ends at
+    /// `end`.
     pub fn signature(&self, name: &Occurrence) -> Option<&str> {
         let text = &self.file().text[name.bytes.start..];
         let columns = text[name.bytes.len()..].trim_start().strip_prefix('(')?;
@@ -133,12 +153,18 @@ mod tests {
 
     #[test]
     fn changes_apply_one_after_the_other() {
-        let document = Document::new("a.ded", "file:///a.ded".to_string(), 1, "p();\nq();\n".to_string());
+        let document =
+            Document::new("a.ded", "file:///a.ded".to_string(), 1, "p();\nq();\n".to_string());
         let change = |line, from, to, text: &str| {
             let range = Range::new(Position::new(line, from), Position::new(line, to));
-            TextDocumentContentChangePartial { range, text: text.to_string(), ..Default::default() }.into()
+            TextDocumentContentChangePartial { range, text: text.to_string(), ..Default::default() }
+                .into()
         };
-        let document = document.changed(Encoding::Utf16, vec![change(0, 0, 1, "é\n𝄞"), change(1, 2, 3, "[")], 2);
+        let document = document.changed(
+            Encoding::Utf16,
+            vec![change(0, 0, 1, "é\n𝄞"), change(1, 2, 3, "[")],
+            2,
+        );
         assert_eq!(document.file().text, "é\n𝄞[);\nq();\n");
     }
 }

@@ -1,6 +1,8 @@
-//! Splits the client's stream into messages, each a header with `Content-Length`, an empty line, and a body.
+//! Splits the client's stream into messages, each a header with `Content-Length`, an empty line,
+//! and a body.
 //!
-//! The reader of `lsp_server` allocates whatever length a header claims, so one damaged header would abort the process.
+//! The reader of `lsp_server` allocates whatever length a header claims, so one damaged header
+//! would abort the process.
 
 use std::io::{self, BufRead, ErrorKind, Read as _};
 
@@ -10,8 +12,8 @@ const MAX_BODY: u64 = 256 << 20;
 /// The number of bytes that are kept from the end of a header line.
 const MAX_LINE: usize = 4 << 10;
 
-/// Reads the body of the next message. If a length is invalid or above [`MAX_BODY`], everything up to the next valid
-/// header is skipped.
+/// Reads the body of the next message. If a length is invalid or above [`MAX_BODY`], everything up
+/// to the next valid header is skipped.
 ///
 /// # Errors
 /// Returns an error if reading fails, or if the stream ends before the next body.
@@ -19,7 +21,8 @@ pub fn read_body(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut length = None;
     loop {
         let line = read_line_end(input)?.to_ascii_lowercase();
-        // A skipped body does not end with a line break, so the next header can start in the middle of a line.
+        // A skipped body does not end with a line break, so the next header can start in the middle
+        // of a line.
         if let Some((_, value)) = line.rsplit_once("content-length:") {
             length = value.trim().parse::<u64>().ok().filter(|&length| length <= MAX_BODY);
         } else if line.trim().is_empty()

@@ -1,4 +1,5 @@
-//! What the editor shows about a relation: its columns, where its facts come from, and how they change over time.
+//! What the editor shows about a relation: its columns, where its facts come from, and how they
+//! change over time.
 
 use crate::document::Document;
 use crate::names::{Kind, Occurrence, Role};
@@ -21,27 +22,41 @@ const WORDS: [(&str, &str); 7] = [
         "nodes",
         "`nodes replica[3], lock;` declares the network. A role also gives the facts `replica(replica1)` and so on.",
     ),
-    ("timer", "An `@async` rule sets a timer, and `delete` cancels it. So does a restart, unless it is `durable`."),
-    ("timely", "Timeouts are eventually long enough: a timer waits until the system is quiescent or busy forever."),
+    (
+        "timer",
+        "An `@async` rule sets a timer, and `delete` cancels it. So does a restart, unless it is `durable`.",
+    ),
+    (
+        "timely",
+        "Timeouts are eventually long enough: a timer waits until the system is quiescent or busy forever.",
+    ),
     (
         "history",
         "A history relation records past events, like a ghost variable. It has no location, and only \
      properties depend on it.",
     ),
     ("reachable", "This property holds if the relation is nonempty in some reachable state."),
-    ("may", "An input that may occur while the body is true. The number caps its occurrences across all nodes."),
-    ("must", "A weakly fair action: enabled while the body is true, and eventually taken if it stays enabled."),
+    (
+        "may",
+        "An input that may occur while the body is true. The number caps its occurrences across all nodes.",
+    ),
+    (
+        "must",
+        "A weakly fair action: enabled while the body is true, and eventually taken if it stays enabled.",
+    ),
 ];
 
 /// Returns the byte range and the meaning of the word that starts an item, if `offset` is in it.
 pub fn keyword(document: &Document, offset: usize) -> Option<(Range<usize>, String)> {
     let (start, item) = (document.item_range(offset)?.start, document.item(offset)?);
     let first = item.split(|c: char| !c.is_ascii_alphanumeric()).next()?;
-    let (word, meaning) = WORDS.iter().find(|(word, _)| *word == first && offset <= start + word.len())?;
+    let (word, meaning) =
+        WORDS.iter().find(|(word, _)| *word == first && offset <= start + word.len())?;
     Some((start..start + word.len(), meaning.to_string()))
 }
 
-/// Returns a relation with its columns, as a declaration writes them, or else a rule, or else a fact.
+/// Returns a relation with its columns, as a declaration writes them, or else a rule, or else a
+/// fact.
 pub fn signature<'a>(places: &[(&'a Document, &'a Occurrence)]) -> Option<&'a str> {
     let written = |role| {
         let mut of_role = places.iter().filter(move |(_, one)| one.role == role);
@@ -50,7 +65,8 @@ pub fn signature<'a>(places: &[(&'a Document, &'a Occurrence)]) -> Option<&'a st
     [Role::Declared, Role::Derived, Role::Used, Role::Given].into_iter().find_map(written)
 }
 
-/// Returns what is known about a name, in Markdown. `program` is the last version of the program that was analyzed.
+/// Returns what is known about a name, in Markdown. `program` is the last version of the program
+/// that was analyzed.
 pub fn text(name: &Name<'_>, program: &Program) -> Option<String> {
     let places = name.places();
     if name.occurrence.kind != Kind::Relation {
@@ -69,7 +85,11 @@ pub fn text(name: &Name<'_>, program: &Program) -> Option<String> {
 }
 
 /// Returns what the analysis says about each relation of a program, in Markdown.
-pub fn relations(checked: &program::Program, sources: &SourceMap, analysis: &Analysis) -> BTreeMap<String, String> {
+pub fn relations(
+    checked: &program::Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+) -> BTreeMap<String, String> {
     let mut reasons = vec![Vec::new(); checked.relations.len()];
     for reason in &analysis.classification.reasons {
         let line = sources.line_column(reason.span).0;
@@ -85,11 +105,18 @@ pub fn relations(checked: &program::Program, sources: &SourceMap, analysis: &Ana
 }
 
 /// Returns the columns and the kind of a relation, and how its facts change.
-fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, id: RelationId) -> String {
+fn facts(
+    checked: &program::Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+    id: RelationId,
+) -> String {
     let relation = checked.relation(id);
     let columns = match relation.arity {
         0 => "no columns".to_string(),
-        _ if checked.columns.contains_key(&id) => format!("`{}`", checked.columns[&id].names.join("`, `")),
+        _ if checked.columns.contains_key(&id) => {
+            format!("`{}`", checked.columns[&id].names.join("`, `"))
+        }
         1 => "1 column".to_string(),
         more => format!("{more} columns"),
     };
@@ -97,14 +124,19 @@ fn facts(checked: &program::Program, sources: &SourceMap, analysis: &Analysis, i
         _ if checked.is_history(id) => "history, which records past events",
         _ if checked.is_timer(id) => "a timer",
         _ if checked.may_rules().any(|rule| rule.relation == id) => "an input that may occur",
-        _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => "a step that must be taken",
-        _ if checked.environment.unlocated.contains(&id) => "an observer relation about the whole network",
+        _ if checked.environment.inputs.iter().any(|rule| rule.relation == id) => {
+            "a step that must be taken"
+        }
+        _ if checked.environment.unlocated.contains(&id) => {
+            "an observer relation about the whole network"
+        }
         _ if relation.observer => "an observer relation, which reads all nodes",
         Source::Static => "an input whose facts hold at every step",
         Source::Event => "an input whose facts hold at single steps (event)",
         Source::Idb => "derived by rules",
     };
-    let location = if checked.environment.unlocated.contains(&id) { "no location" } else { "the location" };
+    let location =
+        if checked.environment.unlocated.contains(&id) { "no location" } else { "the location" };
     let mut text = format!("**Columns:** {columns} and {location}  \n**Kind:** {kind}");
     if checked.is_event(id) {
         text.push_str("  \n**In properties:** an event relation, whose facts stay visible until the node's next step");
@@ -126,7 +158,10 @@ fn class(class: Class, reasons: &[String]) -> String {
         text.push_str(&format!("\n- {reason}"));
     }
     if reasons.len() > MAX_REASONS {
-        text.push_str(&format!("\n- and {} more: `watershed classify`", reasons.len() - MAX_REASONS));
+        text.push_str(&format!(
+            "\n- and {} more: `watershed classify`",
+            reasons.len() - MAX_REASONS
+        ));
     }
     text
 }

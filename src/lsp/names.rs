@@ -1,11 +1,13 @@
-//! The names in a file: where relations, variables, symbols, functions and types are declared, derived and used.
+//! The names in a file: where relations, variables, symbols, functions and types are declared,
+//! derived and used.
 //!
 //! Only items without syntax errors are in the syntax tree, so names in other items are not found.
 
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
-    Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function, Item, ItemKind, Literal,
-    LiteralKind, Member, MergeType, Name, Premise, Rule, Shorthand, Term, TermKind, Time,
+    Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
+    Item, ItemKind, Literal, LiteralKind, Member, MergeType, Name, Premise, Rule, Shorthand, Term,
+    TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
 use std::borrow::Cow;
@@ -28,7 +30,8 @@ pub enum Kind {
     Type,
 }
 
-/// What the program says about a name in one place. Of these, the first that a program has is the definition.
+/// What the program says about a name in one place. Of these, the first that a program has is the
+/// definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
     /// A declaration, or the atom that binds a variable.
@@ -56,7 +59,11 @@ impl Occurrence {
     /// Returns the name, without quotes.
     pub fn name<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let written = &text[self.bytes.clone()];
-        if written.starts_with('"') { Cow::Owned(unescape(written)) } else { Cow::Borrowed(written) }
+        if written.starts_with('"') {
+            Cow::Owned(unescape(written))
+        } else {
+            Cow::Borrowed(written)
+        }
     }
 }
 
@@ -157,23 +164,29 @@ impl Names<'_> {
             }
             Declaration::Drift(steps) => self.term(steps, Used),
             Declaration::Assume(assumptions) => {
-                assumptions.iter().flat_map(|one| [&one.left, &one.right]).for_each(|side| self.expr(side, Used));
+                assumptions
+                    .iter()
+                    .flat_map(|one| [&one.left, &one.right])
+                    .for_each(|side| self.expr(side, Used));
             }
             Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
                 body.iter().for_each(|literal| self.literal(literal));
             }
             Declaration::Hint(body) => {
                 body.iter().for_each(|(_, literal, _)| self.literal(literal));
-                body.iter().flat_map(|(.., stamp)| stamp).flatten().for_each(|term| self.term(term, Used));
+                body.iter()
+                    .flat_map(|(.., stamp)| stamp)
+                    .flatten()
+                    .for_each(|term| self.term(term, Used));
             }
             Declaration::Premise(Premise::Ring(ring)) => self.add(Kind::Relation, Used, ring.span),
             Declaration::Converge(relations, role) => {
                 self.all(Kind::Relation, Used, &[relations, role.as_slice()].concat())
             }
             Declaration::Timely(_) => {}
-            Declaration::Event(relations) | Declaration::Timer(relations) | Declaration::History(relations) => {
-                self.all(Kind::Relation, Declared, relations)
-            }
+            Declaration::Event(relations)
+            | Declaration::Timer(relations)
+            | Declaration::History(relations) => self.all(Kind::Relation, Declared, relations),
             Declaration::Output(relations)
             | Declaration::Choice(relations)
             | Declaration::Durable(relations)
@@ -182,10 +195,14 @@ impl Names<'_> {
             | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
             | Declaration::Property(_, relations) => self.all(Kind::Relation, Used, relations),
             Declaration::Input(relations) => {
-                relations.iter().for_each(|(relation, _)| self.add(Kind::Relation, Declared, relation.span));
+                relations
+                    .iter()
+                    .for_each(|(relation, _)| self.add(Kind::Relation, Declared, relation.span));
             }
             Declaration::Key(atoms) => atoms.iter().for_each(|atom| self.atom(atom, Used)),
-            Declaration::Seal(left, right) => [left, right].into_iter().for_each(|atom| self.atom(atom, Used)),
+            Declaration::Seal(left, right) => {
+                [left, right].into_iter().for_each(|atom| self.atom(atom, Used))
+            }
             Declaration::Const(constants) => {
                 for (name, value) in constants {
                     self.add(Kind::Symbol, Declared, name.span);
@@ -204,7 +221,10 @@ impl Names<'_> {
             }
             Declaration::Record(name, fields) => {
                 self.add(Kind::Type, Declared, name.span);
-                fields.iter().filter_map(|(_, merge)| merge.as_ref()).for_each(|merge| self.merge(merge));
+                fields
+                    .iter()
+                    .filter_map(|(_, merge)| merge.as_ref())
+                    .for_each(|merge| self.merge(merge));
             }
             Declaration::Clause(clause) => self.clause(clause),
         }
@@ -236,7 +256,11 @@ impl Names<'_> {
         atom.location.iter().for_each(|location| self.leaf(&location.kind, role, location.span));
         atom.arguments.iter().for_each(|argument| self.argument(argument, role));
         if let Some((Time::Named(name), span)) = &atom.time {
-            self.add(Kind::Symbol, Role::Used, Span { start: span.end - name.len() as u32, ..*span });
+            self.add(
+                Kind::Symbol,
+                Role::Used,
+                Span { start: span.end - name.len() as u32, ..*span },
+            );
         }
     }
 
@@ -258,12 +282,15 @@ impl Names<'_> {
         }
     }
 
-    /// Adds a variable or a symbol of an atom. An atom can bind a variable, but it only uses a symbol.
+    /// Adds a variable or a symbol of an atom. An atom can bind a variable, but it only uses a
+    /// symbol.
     fn leaf(&mut self, term: &TermKind, role: Role, span: Span) {
         match term {
             TermKind::Variable(_) => self.add(Kind::Variable(self.item), role, span),
             TermKind::Unknown(_) => self.add(Kind::Unknown, Role::Used, span),
-            TermKind::Constant(constant) if constant.symbol().is_some() => self.add(Kind::Symbol, Role::Used, span),
+            TermKind::Constant(constant) if constant.symbol().is_some() => {
+                self.add(Kind::Symbol, Role::Used, span)
+            }
             TermKind::Constant(_) | TermKind::Anonymous => {}
         }
     }
@@ -272,7 +299,9 @@ impl Names<'_> {
         match &expr.kind {
             ExprKind::Term(term) => self.leaf(term, role, expr.span),
             ExprKind::Negate(inner) => self.expr(inner, Role::Used),
-            ExprKind::Binary(_, left, right) => [left, right].into_iter().for_each(|side| self.expr(side, Role::Used)),
+            ExprKind::Binary(_, left, right) => {
+                [left, right].into_iter().for_each(|side| self.expr(side, Role::Used))
+            }
             ExprKind::Apply(function, parts) => {
                 if let Function::Named(name) = function {
                     self.add(Kind::Function, Role::Used, name.span);

@@ -31,19 +31,26 @@ impl<'a> Name<'a> {
         places(self.files, self.document, self.occurrence.kind, &self.text())
     }
 
-    /// Returns the places that define the name: its declarations, or else the rules that derive it, or else its first
-    /// fact. Of the rules, those that read the relation itself do not count, unless there are no others.
+    /// Returns the places that define the name: its declarations, or else the rules that derive it,
+    /// or else its first fact. Of the rules, those that read the relation itself do not count,
+    /// unless there are no others.
     pub fn definitions(&self) -> Vec<(&'a Document, &'a Occurrence)> {
         let places = self.places();
-        let Some(role) = places.iter().map(|(_, occurrence)| occurrence.role).min() else { return Vec::new() };
-        let mut found: Vec<_> = places.iter().copied().filter(|(_, occurrence)| occurrence.role == role).collect();
+        let Some(role) = places.iter().map(|(_, occurrence)| occurrence.role).min() else {
+            return Vec::new();
+        };
+        let mut found: Vec<_> =
+            places.iter().copied().filter(|(_, occurrence)| occurrence.role == role).collect();
         if role != Role::Derived && self.occurrence.kind != Kind::Symbol {
             found.truncate(1);
         }
         let reads_itself = |(document, head): &(&'a Document, &'a Occurrence)| {
             let item = document.item_range(head.bytes.start);
-            let in_item = |one: &Occurrence| item.is_some_and(|item| item.contains(&one.bytes.start));
-            places.iter().any(|(file, one)| std::ptr::eq(*file, *document) && one.role == Role::Used && in_item(one))
+            let in_item =
+                |one: &Occurrence| item.is_some_and(|item| item.contains(&one.bytes.start));
+            places.iter().any(|(file, one)| {
+                std::ptr::eq(*file, *document) && one.role == Role::Used && in_item(one)
+            })
         };
         if role == Role::Derived && found.len() > 1 {
             let others: Vec<_> = found.iter().copied().filter(|head| !reads_itself(head)).collect();
@@ -58,10 +65,17 @@ impl<'a> Name<'a> {
     ///
     /// # Errors
     /// Returns a message if the program would mean something else afterwards.
-    pub fn rename(&self, encoding: Encoding, new: &str) -> Result<BTreeMap<String, Vec<TextEdit>>, String> {
+    pub fn rename(
+        &self,
+        encoding: Encoding,
+        new: &str,
+    ) -> Result<BTreeMap<String, Vec<TextEdit>>, String> {
         let (kind, old) = (self.occurrence.kind, self.text());
         if let Some(broken) = self.files.iter().find(|file| !file.syntax().is_complete) {
-            return Err(format!("`{}` has syntax errors. Correct them before you rename", broken.file().name));
+            return Err(format!(
+                "`{}` has syntax errors. Correct them before you rename",
+                broken.file().name
+            ));
         }
         let written = match kind {
             Kind::Symbol => quote(new.trim_matches('"')),
@@ -75,7 +89,9 @@ impl<'a> Name<'a> {
         }
         let spelled = written.trim_matches('"');
         if old != spelled && !self::places(self.files, self.document, kind, spelled).is_empty() {
-            return Err(format!("`{new}` already exists, so renaming would change the program's meaning"));
+            return Err(format!(
+                "`{new}` already exists, so renaming would change the program's meaning"
+            ));
         }
         let mut edits: BTreeMap<String, Vec<TextEdit>> = BTreeMap::new();
         for file in self.files {
@@ -85,10 +101,13 @@ impl<'a> Name<'a> {
                 continue;
             }
             if !keeps_names(file, &here, &written) {
-                return Err(format!("`{new}` cannot replace `{old}`: that would change the program's meaning"));
+                return Err(format!(
+                    "`{new}` cannot replace `{old}`: that would change the program's meaning"
+                ));
             }
-            let edit =
-                |one: &&Occurrence| TextEdit::new(encoding.range(file.file(), one.bytes.clone()), written.clone());
+            let edit = |one: &&Occurrence| {
+                TextEdit::new(encoding.range(file.file(), one.bytes.clone()), written.clone())
+            };
             edits.insert(file.uri.clone(), here.iter().map(edit).collect());
         }
         Ok(edits)
@@ -102,16 +121,20 @@ fn places<'a>(
     name: &str,
 ) -> Vec<(&'a Document, &'a Occurrence)> {
     let is_local = matches!(kind, Kind::Variable(_));
-    let files = files.iter().map(|file| &**file).filter(|file| !is_local || std::ptr::eq(*file, document));
+    let files =
+        files.iter().map(|file| &**file).filter(|file| !is_local || std::ptr::eq(*file, document));
     let of_file = |file: &'a Document| {
         let text = &file.file().text;
         let names = file.syntax().names.iter();
-        names.filter(move |one| one.kind == kind && one.name(text) == name).map(move |one| (file, one))
+        names
+            .filter(move |one| one.kind == kind && one.name(text) == name)
+            .map(move |one| (file, one))
     };
     files.flat_map(of_file).collect()
 }
 
-/// Returns whether a file has the same names after some of them are replaced by `written`, apart from their spelling.
+/// Returns whether a file has the same names after some of them are replaced by `written`, apart
+/// from their spelling.
 fn keeps_names(file: &Document, replaced: &[&Occurrence], written: &str) -> bool {
     let text = &file.file().text;
     let mut changed = String::with_capacity(text.len());

@@ -1,8 +1,8 @@
 //! Finds the programs of the open files and has them analyzed, on a thread of its own.
 //!
-//! An open file is a program, unless another program includes it. Such programs are searched in the directory of the
-//! file and in the directories above it, up to the folder that is open in the editor. If there are several, open files
-//! come first, and then the alphabet decides.
+//! An open file is a program, unless another program includes it. Such programs are searched in the
+//! directory of the file and in the directories above it, up to the folder that is open in the
+//! editor. If there are several, open files come first, and then the alphabet decides.
 
 use crate::document::{Document, MAX_PARSED_BYTES};
 use crate::worker::{Request, Summary, Worker};
@@ -30,14 +30,18 @@ pub struct Program {
 }
 
 impl Program {
-    /// Reads and analyzes the program that starts with the file `root`. `members` are its open files.
+    /// Reads and analyzes the program that starts with the file `root`. `members` are its open
+    /// files.
     fn new<'a>(
         root: &'a str,
         members: impl Iterator<Item = &'a str>,
         documents: &Documents,
         worker: &Worker,
     ) -> Program {
-        let texts = documents.iter().map(|(name, document)| (name.clone(), document.file().text.clone())).collect();
+        let texts = documents
+            .iter()
+            .map(|(name, document)| (name.clone(), document.file().text.clone()))
+            .collect();
         let summary = worker.analyze(&Request { root: root.to_string(), texts });
         let Summary { files, relations, diagnostics } = summary.unwrap_or_else(|failure| {
             let files = std::iter::once(root).chain(members.filter(|name| *name != root));
@@ -45,7 +49,8 @@ impl Program {
             Summary { files, relations: None, diagnostics: vec![*failure] }
         });
         let files = files.into_iter().map(|(name, text)| {
-            let new = || Arc::new(Document::new(&name, escape::uri(&name), 0, text.unwrap_or_default()));
+            let new =
+                || Arc::new(Document::new(&name, escape::uri(&name), 0, text.unwrap_or_default()));
             documents.get(&name).cloned().unwrap_or_else(new)
         });
         Program { files: files.collect(), relations, diagnostics }
@@ -108,7 +113,12 @@ pub struct Job {
 /// Analyzes the texts of each job. If jobs come faster than that, only the last one counts.
 ///
 /// `folders` are the folders that are open in the editor. `finish` gets the result of each job.
-pub fn analyze(jobs: &Receiver<Job>, folders: &[String], worker: &Worker, finish: impl Fn(Analyzed)) {
+pub fn analyze(
+    jobs: &Receiver<Job>,
+    folders: &[String],
+    worker: &Worker,
+    finish: impl Fn(Analyzed),
+) {
     let mut analyzed = Analyzed::default();
     while let Ok(mut job) = jobs.recv() {
         while let Ok(next) = jobs.try_recv() {
@@ -120,10 +130,17 @@ pub fn analyze(jobs: &Receiver<Job>, folders: &[String], worker: &Worker, finish
         }
         let before = std::mem::take(&mut analyzed.programs);
         for root in analyzed.roots.values().collect::<BTreeSet<_>>() {
-            let known = before.get(root).filter(|program| !job.refresh && program.is_current(documents));
-            let members = analyzed.roots.iter().filter(|(_, own)| *own == root).map(|(name, _)| name.as_str());
+            let known =
+                before.get(root).filter(|program| !job.refresh && program.is_current(documents));
+            let members = analyzed
+                .roots
+                .iter()
+                .filter(|(_, own)| *own == root)
+                .map(|(name, _)| name.as_str());
             let new = || Program::new(root, members, documents, worker);
-            analyzed.programs.insert(root.clone(), known.cloned().unwrap_or_else(|| Arc::new(new())));
+            analyzed
+                .programs
+                .insert(root.clone(), known.cloned().unwrap_or_else(|| Arc::new(new())));
         }
         analyzed.revision = job.revision;
         finish(analyzed.clone());
@@ -150,7 +167,8 @@ impl Includes<'_> {
         // Files can include each other in a cycle.
         while seen.insert(root.clone()) {
             let directories: Vec<PathBuf> = self.directories(&root);
-            let including = directories.into_iter().find_map(|directory| self.including(&root, directory));
+            let including =
+                directories.into_iter().find_map(|directory| self.including(&root, directory));
             match including {
                 Some(including) if !seen.contains(&including) => root = including,
                 _ => break,
@@ -162,7 +180,8 @@ impl Includes<'_> {
     /// Returns the directories of programs that may include a file.
     fn directories(&self, name: &str) -> Vec<PathBuf> {
         let above = Path::new(name).ancestors().skip(1);
-        let is_open = |directory: &&Path| self.folders.iter().any(|folder| directory.starts_with(folder));
+        let is_open =
+            |directory: &&Path| self.folders.iter().any(|folder| directory.starts_with(folder));
         let first = above.clone().take(1).filter(|directory| directory.is_absolute());
         first.chain(above.skip(1).take_while(is_open)).map(Path::to_path_buf).collect()
     }
@@ -172,31 +191,40 @@ impl Includes<'_> {
         let documents = self.documents;
         let files = self.known.entry(directory).or_insert_with_key(|directory| {
             let paths = files::entries(directory).unwrap_or_default();
-            let programs = paths.iter().filter(|path| path.extension().is_some_and(|end| end == "ded"));
+            let programs =
+                paths.iter().filter(|path| path.extension().is_some_and(|end| end == "ded"));
             let mut files: Vec<_> = programs.filter_map(|path| included(path, documents)).collect();
             files.sort_by_key(|(name, _)| !documents.contains_key(name));
             files
         });
-        files.iter().find(|(_, included)| included.iter().any(|one| one == name)).map(|(name, _)| name.clone())
+        files
+            .iter()
+            .find(|(_, included)| included.iter().any(|one| one == name))
+            .map(|(name, _)| name.clone())
     }
 }
 
-/// Returns the name of a file, and those of the files that it includes. Returns `None` if there are none.
+/// Returns the name of a file, and those of the files that it includes. Returns `None` if there are
+/// none.
 fn included(path: &Path, documents: &Documents) -> Option<(String, Vec<String>)> {
     let name = path.display().to_string();
     let document = match documents.get(&name) {
         Some(document) => document.clone(),
-        None if !files::metadata(path).is_ok_and(|file| file.is_file() && file.len() <= MAX_PARSED_BYTES as u64) => {
+        None if !files::metadata(path)
+            .is_ok_and(|file| file.is_file() && file.len() <= MAX_PARSED_BYTES as u64) =>
+        {
             return None;
         }
         None => {
             let (_, text) = read_text(&Input::Path(path.to_path_buf())).ok()?;
             // Most files include nothing, so they need not be parsed.
-            text.contains("include").then(|| Arc::new(Document::new(&name, String::new(), 0, text)))?
+            text.contains("include")
+                .then(|| Arc::new(Document::new(&name, String::new(), 0, text)))?
         }
     };
     let directory = files::directory_of(path);
-    let names = document.syntax().includes.iter().map(|(_, included)| plain(&directory.join(included)));
+    let names =
+        document.syntax().includes.iter().map(|(_, included)| plain(&directory.join(included)));
     let names: Vec<String> = names.collect();
     (!names.is_empty()).then_some((name, names))
 }

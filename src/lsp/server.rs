@@ -1,6 +1,7 @@
 //! Talks to the client. One thread reads messages, another analyzes programs, and this one answers.
 //!
-//! Requests that need the analysis of the current texts wait for it. All others are answered at once.
+//! Requests that need the analysis of the current texts wait for it. All others are answered at
+//! once.
 
 use crate::check::{self, Answer};
 use crate::document::Document;
@@ -15,8 +16,8 @@ use dedalus::syntax::load::{Input, load_alone};
 use dedalus::syntax::ready_made::is_ready_made;
 use lsp_server::{ErrorCode, Message, Notification, Request, RequestId, Response};
 use lsp_types::{
-    CodeActionParams, Diagnostic, DidChangeTextDocumentParams, DidOpenTextDocumentParams, Position, Range,
-    RenameParams, SymbolKind, TextDocumentPositionParams, TextEdit,
+    CodeActionParams, Diagnostic, DidChangeTextDocumentParams, DidOpenTextDocumentParams, Position,
+    Range, RenameParams, SymbolKind, TextDocumentPositionParams, TextEdit,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -71,20 +72,28 @@ struct Server<W> {
 
 /// Serves a client until it ends the session. Returns whether it did so as the protocol demands.
 ///
-/// `worker` analyzes the programs. Its command also runs checks. The streams are trait objects, because a generic server would
-/// be compiled in the crate of the command line, which releases do not optimize.
+/// `worker` analyzes the programs. Its command also runs checks. The streams are trait objects,
+/// because a generic server would be compiled in the crate of the command line, which releases do
+/// not optimize.
 ///
 /// # Errors
 /// Returns an error if writing to the client fails.
-pub fn serve(input: Box<dyn BufRead + Send>, mut output: &mut dyn Write, worker: Worker) -> std::io::Result<bool> {
+pub fn serve(
+    input: Box<dyn BufRead + Send>,
+    mut output: &mut dyn Write,
+    worker: Worker,
+) -> std::io::Result<bool> {
     let (events, received) = channel();
     let sender = events.clone();
     thread::spawn(move || read(input, &sender));
     let Some(parameters) = initialize(&received, &mut output)? else { return Ok(false) };
     let is_set = |pointer: &str| parameters.pointer(pointer) == Some(&Value::Bool(true));
     let (jobs, work) = channel();
-    let (sender, folders, executable) = (events.clone(), folders(&parameters), worker.executable.clone());
-    thread::spawn(move || analyze(&work, &folders, &worker, |analyzed| drop(sender.send(Event::Analyzed(analyzed)))));
+    let (sender, folders, executable) =
+        (events.clone(), folders(&parameters), worker.executable.clone());
+    thread::spawn(move || {
+        analyze(&work, &folders, &worker, |analyzed| drop(sender.send(Event::Analyzed(analyzed))))
+    });
     let mut server = Server {
         output,
         executable,
@@ -122,8 +131,12 @@ fn read(mut input: impl BufRead, events: &Sender<Event>) {
     let _ = events.send(Event::Closed);
 }
 
-/// Waits for the request `initialize`, answers it and returns its parameters. Returns `None` if the session ends first.
-fn initialize(received: &Receiver<Event>, output: &mut impl Write) -> std::io::Result<Option<Value>> {
+/// Waits for the request `initialize`, answers it and returns its parameters. Returns `None` if the
+/// session ends first.
+fn initialize(
+    received: &Receiver<Event>,
+    output: &mut impl Write,
+) -> std::io::Result<Option<Value>> {
     while let Ok(event) = received.recv() {
         match event {
             Event::Message(Message::Request(request)) if request.method == "initialize" => {
@@ -139,7 +152,11 @@ fn initialize(received: &Receiver<Event>, output: &mut impl Write) -> std::io::R
                 let code = ErrorCode::ServerNotInitialized as i32;
                 Message::from(Response::new_err(request.id, code, message)).write(output)?;
             }
-            Event::Message(Message::Notification(notification)) if notification.method == "exit" => return Ok(None),
+            Event::Message(Message::Notification(notification))
+                if notification.method == "exit" =>
+            {
+                return Ok(None);
+            }
             Event::Closed => return Ok(None),
             _ => {}
         }
@@ -167,8 +184,10 @@ fn capabilities(encoding: Encoding) -> Value {
 
 /// Returns bytes if the client supports them, because they need no conversion.
 fn encoding(parameters: &Value) -> Encoding {
-    let supported = parameters.pointer("/capabilities/general/positionEncodings").and_then(Value::as_array);
-    let has_bytes = supported.is_some_and(|names| names.iter().any(|name| name == Encoding::Utf8.name()));
+    let supported =
+        parameters.pointer("/capabilities/general/positionEncodings").and_then(Value::as_array);
+    let has_bytes =
+        supported.is_some_and(|names| names.iter().any(|name| name == Encoding::Utf8.name()));
     if has_bytes { Encoding::Utf8 } else { Encoding::Utf16 }
 }
 
@@ -193,10 +212,14 @@ impl<W: Write> Server<W> {
                     self.answer(request.id, Ok(written(&())))?;
                 }
                 Event::Message(Message::Request(request)) => self.request(request)?,
-                Event::Message(Message::Notification(notification)) if notification.method == "exit" => {
+                Event::Message(Message::Notification(notification))
+                    if notification.method == "exit" =>
+                {
                     return Ok(is_shut_down);
                 }
-                Event::Message(Message::Notification(notification)) => self.notification(notification)?,
+                Event::Message(Message::Notification(notification)) => {
+                    self.notification(notification)?
+                }
                 Event::Message(Message::Response(_)) => {}
                 Event::Closed => return Ok(false),
                 Event::Analyzed(analyzed) => self.analyzed(analyzed)?,
@@ -210,11 +233,14 @@ impl<W: Write> Server<W> {
         match answer {
             // `Response` would copy the answer several times, and answers can be long.
             Ok(result) => {
-                let text = format!(r#"{{"jsonrpc":"2.0","id":{},"result":{result}}}"#, written(&id));
+                let text =
+                    format!(r#"{{"jsonrpc":"2.0","id":{},"result":{result}}}"#, written(&id));
                 write!(self.output, "Content-Length: {}\r\n\r\n{text}", text.len())?;
                 self.output.flush()
             }
-            Err((code, message)) => Message::from(Response::new_err(id, code as i32, message)).write(&mut self.output),
+            Err((code, message)) => {
+                Message::from(Response::new_err(id, code as i32, message)).write(&mut self.output)
+            }
         }
     }
 
@@ -228,21 +254,37 @@ impl<W: Write> Server<W> {
         let Notification { method, params } = notification;
         match method.as_str() {
             "textDocument/didOpen" => {
-                let Ok(DidOpenTextDocumentParams { text_document }) = serde_json::from_value(params) else {
+                let Ok(DidOpenTextDocumentParams { text_document }) =
+                    serde_json::from_value(params)
+                else {
                     return Ok(());
                 };
                 self.revision += 1;
                 let name = file_name(text_document.uri.as_ref());
-                let document = Document::new(&name, text_document.uri.to_string(), self.revision, text_document.text);
+                let document = Document::new(
+                    &name,
+                    text_document.uri.to_string(),
+                    self.revision,
+                    text_document.text,
+                );
                 self.documents.insert(name, Arc::new(document));
                 self.start_analysis(false);
             }
             "textDocument/didChange" => {
-                let Ok(change) = serde_json::from_value::<DidChangeTextDocumentParams>(params) else { return Ok(()) };
+                let Ok(change) = serde_json::from_value::<DidChangeTextDocumentParams>(params)
+                else {
+                    return Ok(());
+                };
                 let uri = &change.text_document.text_document_identifier.uri;
-                let Some(document) = self.documents.get_mut(&file_name(uri.as_ref())) else { return Ok(()) };
+                let Some(document) = self.documents.get_mut(&file_name(uri.as_ref())) else {
+                    return Ok(());
+                };
                 self.revision += 1;
-                *document = Arc::new(document.changed(self.encoding, change.content_changes, self.revision));
+                *document = Arc::new(document.changed(
+                    self.encoding,
+                    change.content_changes,
+                    self.revision,
+                ));
                 self.start_analysis(false);
             }
             "textDocument/didClose" => {
@@ -255,13 +297,18 @@ impl<W: Write> Server<W> {
                 self.start_analysis(true);
             }
             "$/cancelRequest" => {
-                let Ok(id) = serde_json::from_value::<RequestId>(params["id"].clone()) else { return Ok(()) };
+                let Ok(id) = serde_json::from_value::<RequestId>(params["id"].clone()) else {
+                    return Ok(());
+                };
                 if let Some((canceled, _)) = self.checks.get(&id) {
                     canceled.store(true, Ordering::Relaxed);
                 }
                 if let Some(at) = self.waiting.iter().position(|request| request.id == id) {
                     self.waiting.remove(at);
-                    self.answer(id, Err((ErrorCode::RequestCanceled, "canceled by the client".to_string())))?;
+                    self.answer(
+                        id,
+                        Err((ErrorCode::RequestCanceled, "canceled by the client".to_string())),
+                    )?;
                 }
             }
             _ => {}
@@ -289,11 +336,19 @@ impl<W: Write> Server<W> {
                 });
             }
         }
-        let gone = self.published.keys().filter(|uri| !found.contains_key(*uri)).cloned().collect::<Vec<_>>();
+        let gone = self
+            .published
+            .keys()
+            .filter(|uri| !found.contains_key(*uri))
+            .cloned()
+            .collect::<Vec<_>>();
         found.extend(gone.into_iter().map(|uri| (uri, Vec::new())));
         for (uri, diagnostics) in &found {
             if self.published.get(uri) != Some(diagnostics) {
-                self.notify("textDocument/publishDiagnostics", json!({ "uri": uri, "diagnostics": diagnostics }))?;
+                self.notify(
+                    "textDocument/publishDiagnostics",
+                    json!({ "uri": uri, "diagnostics": diagnostics }),
+                )?;
             }
         }
         self.published = found;
@@ -304,9 +359,11 @@ impl<W: Write> Server<W> {
     // Requests.
 
     fn request(&mut self, request: Request) -> std::io::Result<()> {
-        let needs_analysis = ["textDocument/hover", "textDocument/codeAction"].contains(&request.method.as_str());
+        let needs_analysis =
+            ["textDocument/hover", "textDocument/codeAction"].contains(&request.method.as_str());
         let name = file_name(uri(&request.params));
-        let is_known = self.analyzed.roots.contains_key(&name) || !self.documents.contains_key(&name);
+        let is_known =
+            self.analyzed.roots.contains_key(&name) || !self.documents.contains_key(&name);
         if !is_known || needs_analysis && self.analyzed.revision < self.revision {
             // The text is parsed meanwhile.
             self.documents.get(&name).map(|document| document.syntax());
@@ -318,16 +375,19 @@ impl<W: Write> Server<W> {
         }
         let Request { id, method, params } = request;
         let answer = catch_unwind(AssertUnwindSafe(|| self.result(&method, &name, params)));
-        let internal = || Err((ErrorCode::InternalError, "internal error in watershed".to_string()));
+        let internal =
+            || Err((ErrorCode::InternalError, "internal error in watershed".to_string()));
         self.answer(id, answer.unwrap_or_else(|_| internal()))
     }
 
     /// Returns the current texts of the program to which a file belongs, the first file first.
     fn files(&self, name: &str) -> Vec<Arc<Document>> {
-        let files = self.analyzed.program(name).map(|program| program.files.as_slice()).unwrap_or_default();
+        let files =
+            self.analyzed.program(name).map(|program| program.files.as_slice()).unwrap_or_default();
         // The editor can neither open nor change the ready-made files, which come last.
         let files = &files[..files.partition_point(|file| !is_ready_made(&file.file().name))];
-        let current = |file: &Arc<Document>| self.documents.get(&file.file().name).unwrap_or(file).clone();
+        let current =
+            |file: &Arc<Document>| self.documents.get(&file.file().name).unwrap_or(file).clone();
         let mut files: Vec<Arc<Document>> = files.iter().map(current).collect();
         if !files.iter().any(|file| file.file().name == name) {
             files.extend(self.documents.get(name).cloned());
@@ -357,8 +417,9 @@ impl<W: Write> Server<W> {
             "textDocument/hover" => {
                 let position = at(&params)?;
                 let shown = match name_at(position) {
-                    Some(found) => (self.analyzed.program(name))
-                        .and_then(|program| Some((found.occurrence.bytes.clone(), hover::text(&found, program)?))),
+                    Some(found) => (self.analyzed.program(name)).and_then(|program| {
+                        Some((found.occurrence.bytes.clone(), hover::text(&found, program)?))
+                    }),
                     None => hover::keyword(document, encoding.offset(text, position)),
                 };
                 written(&shown.map(|(bytes, markdown)| {
@@ -369,11 +430,16 @@ impl<W: Write> Server<W> {
                 let position = at(&params)?;
                 match name_at(position) {
                     Some(name) => written(&locations(encoding, &name.definitions())),
-                    None => written(&Vec::from_iter(self.included(document, &files, encoding.offset(text, position)))),
+                    None => written(&Vec::from_iter(self.included(
+                        document,
+                        &files,
+                        encoding.offset(text, position),
+                    ))),
                 }
             }
             "textDocument/references" => {
-                let with_definition = params.pointer("/context/includeDeclaration") != Some(&Value::Bool(false));
+                let with_definition =
+                    params.pointer("/context/includeDeclaration") != Some(&Value::Bool(false));
                 let found = name_at(at(&params)?);
                 let mut places = found.map(|name| name.places()).unwrap_or_default();
                 places.retain(|(_, one)| with_definition || one.role == Role::Used);
@@ -403,9 +469,15 @@ impl<W: Write> Server<W> {
             "textDocument/documentSymbol" => written(&symbols(document, encoding)),
             "textDocument/codeAction" => self.code_actions(name, document, &params)?,
             "textDocument/codeLens" => {
-                let first = document.syntax().items.first().map(|item| encoding.range(text, item.start..item.start));
+                let first = document
+                    .syntax()
+                    .items
+                    .first()
+                    .map(|item| encoding.range(text, item.start..item.start));
                 let command = check_command(document);
-                written(&Vec::from_iter(first.map(|range| json!({ "range": range, "command": command }))))
+                written(&Vec::from_iter(
+                    first.map(|range| json!({ "range": range, "command": command })),
+                ))
             }
             _ => return Err((ErrorCode::MethodNotFound, format!("`{method}` is not supported"))),
         })
@@ -418,21 +490,31 @@ impl<W: Write> Server<W> {
         };
         let CodeActionParams { range, .. } = parsed(params.clone())?;
         let program = self.analyzed.program(name).filter(|_| is_wanted("quickfix"));
-        let mut actions =
-            program.map_or_else(Vec::new, |program| diagnostics::actions(program, document, self.encoding, range));
+        let mut actions = program.map_or_else(Vec::new, |program| {
+            diagnostics::actions(program, document, self.encoding, range)
+        });
         // Helix and Emacs show no code lenses.
         if is_wanted("source") {
-            actions.push(json!({ "title": "Check", "kind": "source", "command": check_command(document) }));
+            actions.push(
+                json!({ "title": "Check", "kind": "source", "command": check_command(document) }),
+            );
         }
         Ok(written(&actions))
     }
 
     /// Returns the start of the file that the text includes at an offset.
-    fn included(&self, document: &Document, files: &[Arc<Document>], offset: usize) -> Option<lsp_types::Location> {
+    fn included(
+        &self,
+        document: &Document,
+        files: &[Arc<Document>],
+        offset: usize,
+    ) -> Option<lsp_types::Location> {
         let includes = &document.syntax().includes;
-        let (_, included) = includes.iter().find(|(bytes, _)| bytes.start <= offset && offset <= bytes.end)?;
+        let (_, included) =
+            includes.iter().find(|(bytes, _)| bytes.start <= offset && offset <= bytes.end)?;
         let end = included.trim_start_matches(['.', '/']);
-        let file = files.iter().find(|file| std::path::Path::new(&file.file().name).ends_with(end))?;
+        let file =
+            files.iter().find(|file| std::path::Path::new(&file.file().name).ends_with(end))?;
         Some(file.location(self.encoding, 0..0))
     }
 
@@ -449,27 +531,34 @@ impl<W: Write> Server<W> {
         let canceled = Arc::new(AtomicBool::new(false));
         let (events, executable, id, switch) =
             (self.events.clone(), self.executable.clone(), request.id.clone(), canceled.clone());
-        let run = move || drop(events.send(Event::Checked(id, check::check(&executable, &files, &switch))));
+        let run = move || {
+            drop(events.send(Event::Checked(id, check::check(&executable, &files, &switch))))
+        };
         self.checks.insert(request.id, (canceled, thread::spawn(run)));
         Ok(())
     }
 
     /// Opens the answer page, and answers the request that started the check.
     fn checked(&mut self, id: RequestId, answer: Result<Answer, String>) -> std::io::Result<()> {
-        let canceled = self.checks.remove(&id).is_some_and(|(canceled, _)| canceled.load(Ordering::Relaxed));
+        let canceled =
+            self.checks.remove(&id).is_some_and(|(canceled, _)| canceled.load(Ordering::Relaxed));
         let code = if canceled { ErrorCode::RequestCanceled } else { ErrorCode::RequestFailed };
         let Answer { verdict, page } = match answer {
             Ok(answer) => answer,
             Err(message) => return self.answer(id, Err((code, message))),
         };
         let (page, uri) = (page.display().to_string(), escape::uri(&page.display().to_string()));
-        let message =
-            if self.shows_documents { verdict.clone() } else { format!("{verdict}. The answer is in {page}") };
+        let message = if self.shows_documents {
+            verdict.clone()
+        } else {
+            format!("{verdict}. The answer is in {page}")
+        };
         self.notify("window/showMessage", json!({ "type": 3, "message": message }))?;
         if self.shows_documents {
             self.requests += 1;
             let parameters = json!({ "uri": uri, "external": true });
-            let request = Request::new(self.requests.into(), "window/showDocument".to_string(), parameters);
+            let request =
+                Request::new(self.requests.into(), "window/showDocument".to_string(), parameters);
             Message::from(request).write(&mut self.output)?;
         }
         self.answer(id, Ok(written(&json!({ "verdict": verdict, "page": uri }))))
@@ -494,20 +583,26 @@ fn parsed<T: DeserializeOwned>(params: Value) -> Result<T, (ErrorCode, String)> 
     serde_json::from_value(params).map_err(|error| (ErrorCode::InvalidParams, error.to_string()))
 }
 
-/// Returns the edit that formats a file. There is none if the file has syntax errors or is formatted.
+/// Returns the edit that formats a file. There is none if the file has syntax errors or is
+/// formatted.
 fn formatted(document: &Document, encoding: Encoding) -> Vec<TextEdit> {
     if !document.syntax().is_complete {
         return Vec::new();
     }
     let file = document.file();
     let input = Input::Text { name: file.name.clone(), text: file.text.clone() };
-    let Some(new) = load_alone(&input).formatted().filter(|new| *new != file.text) else { return Vec::new() };
-    // Lines that stay the same at the start and at the end are no part of the edit, so that the cursor stays there.
+    let Some(new) = load_alone(&input).formatted().filter(|new| *new != file.text) else {
+        return Vec::new();
+    };
+    // Lines that stay the same at the start and at the end are no part of the edit, so that the
+    // cursor stays there.
     let (old, new) = (file.text.as_str(), new.as_str());
     let same = |(a, b): &(&str, &str)| a == b;
     let length = |(line, _): (&str, &str)| line.len();
-    let start: usize = old.split_inclusive('\n').zip(new.split_inclusive('\n')).take_while(same).map(length).sum();
-    let rest = old[start..].split_inclusive('\n').rev().zip(new[start..].split_inclusive('\n').rev());
+    let start: usize =
+        old.split_inclusive('\n').zip(new.split_inclusive('\n')).take_while(same).map(length).sum();
+    let rest =
+        old[start..].split_inclusive('\n').rev().zip(new[start..].split_inclusive('\n').rev());
     let end: usize = rest.take_while(same).map(length).sum();
     let range = encoding.range(file, start..old.len() - end);
     vec![TextEdit::new(range, new[start..new.len() - end].to_string())]
@@ -530,7 +625,11 @@ struct Symbol<'a> {
 fn symbols(document: &Document, encoding: Encoding) -> Vec<Symbol<'_>> {
     let text = document.file();
     let mut seen = BTreeSet::new();
-    let defined = document.syntax().names.iter().filter(|one| one.kind == Kind::Relation && one.role != Role::Used);
+    let defined = document
+        .syntax()
+        .names
+        .iter()
+        .filter(|one| one.kind == Kind::Relation && one.role != Role::Used);
     let first = defined.filter(|one| seen.insert(one.name(&text.text)));
     let symbol = |one: &Occurrence| {
         let range = encoding.range(text, one.bytes.clone());

@@ -1,7 +1,7 @@
 //! Positions in a text, and names of files, as the protocol writes them.
 //!
-//! The protocol names a position by its line and a column. Columns count UTF-16 code units, unless client and server
-//! agree on bytes. Everything else in Watershed uses byte offsets.
+//! The protocol names a position by its line and a column. Columns count UTF-16 code units, unless
+//! client and server agree on bytes. Everything else in Watershed uses byte offsets.
 
 use dedalus::source::SourceFile;
 use lsp_types::{Position, Range};
@@ -39,8 +39,8 @@ impl Encoding {
         Position::new(number(line), number(column))
     }
 
-    /// Returns the byte offset of a position. A column after the end of its line counts as the end of that line, and a
-    /// line after the end of the text as the end of the text.
+    /// Returns the byte offset of a position. A column after the end of its line counts as the end
+    /// of that line, and a line after the end of the text as the end of the text.
     pub fn offset(self, file: &SourceFile, position: Position) -> usize {
         if position.line as usize > file.line_of(file.text.len()) {
             return file.text.len();
@@ -65,7 +65,8 @@ fn number(value: usize) -> u32 {
     u32::try_from(value).unwrap_or(u32::MAX)
 }
 
-/// Returns the name of the file that a URI names: the path of a `file` URI, and any other URI as it is.
+/// Returns the name of the file that a URI names: the path of a `file` URI, and any other URI as it
+/// is.
 pub fn file_name(uri: &str) -> String {
     let Some(path) = uri.strip_prefix("file://") else { return uri.to_string() };
     // The host is empty or `localhost`.
@@ -73,7 +74,10 @@ pub fn file_name(uri: &str) -> String {
     let mut bytes = Vec::with_capacity(path.len());
     let mut rest = path.as_bytes();
     while let [first, after @ ..] = rest {
-        let escaped = after.get(..2).filter(|_| *first == b'%').and_then(|digits| std::str::from_utf8(digits).ok());
+        let escaped = after
+            .get(..2)
+            .filter(|_| *first == b'%')
+            .and_then(|digits| std::str::from_utf8(digits).ok());
         let byte = escaped.and_then(|digits| u8::from_str_radix(digits, 16).ok());
         bytes.push(byte.unwrap_or(*first));
         rest = if byte.is_some() { &after[2..] } else { after };
@@ -94,8 +98,14 @@ mod tests {
         sources.add("a.ded", "p(é);\r\n\"𝄞\" x\n");
         let file = sources.file(FileId(0));
         for encoding in [Encoding::Utf8, Encoding::Utf16] {
-            for (offset, c) in file.text.char_indices().chain([(file.text.len(), ' ')]).filter(|(_, c)| *c != '\n') {
-                assert_eq!(encoding.offset(file, encoding.position(file, offset)), offset, "{encoding:?} {c:?}");
+            for (offset, c) in
+                file.text.char_indices().chain([(file.text.len(), ' ')]).filter(|(_, c)| *c != '\n')
+            {
+                assert_eq!(
+                    encoding.offset(file, encoding.position(file, offset)),
+                    offset,
+                    "{encoding:?} {c:?}"
+                );
             }
         }
         let x = file.text.find('x').expect("x is there");
@@ -104,7 +114,10 @@ mod tests {
         // Positions outside the text, and inside a character.
         assert_eq!(Encoding::Utf16.offset(file, Position::new(0, 99)), "p(é);".len());
         assert_eq!(Encoding::Utf16.offset(file, Position::new(99, 0)), file.text.len());
-        assert_eq!(Encoding::Utf16.offset(file, Position::new(1, 2)), file.text.find('𝄞').expect("a clef"));
+        assert_eq!(
+            Encoding::Utf16.offset(file, Position::new(1, 2)),
+            file.text.find('𝄞').expect("a clef")
+        );
     }
 
     #[test]

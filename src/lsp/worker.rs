@@ -1,7 +1,7 @@
 //! Reads and analyzes a program in a process of its own.
 //!
-//! Only a process can be ended at any time. So no input can take the memory of the server, or keep it from answering.
-//! The server writes a [`Request`] to the process, and reads a [`Summary`].
+//! Only a process can be ended at any time. So no input can take the memory of the server, or keep
+//! it from answering. The server writes a [`Request`] to the process, and reads a [`Summary`].
 
 use crate::hover;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -69,15 +69,27 @@ impl Worker {
                     "run `watershed classify` on the file to see why",
                 ),
             },
-            Err(error) => (format!("cannot start `watershed`: {error}"), "restart the language server"),
+            Err(error) => {
+                (format!("cannot start `watershed`: {error}"), "restart the language server")
+            }
         };
-        Err(Box::new(Diagnostic::new(codes::EDITOR_LIMIT, format!("cannot analyze this program: {why}")).help(help)))
+        Err(Box::new(
+            Diagnostic::new(codes::EDITOR_LIMIT, format!("cannot analyze this program: {why}"))
+                .help(help),
+        ))
     }
 
     fn run(&self, request: &Request) -> io::Result<std::process::Output> {
         let text = serde_json::to_vec(request)?;
         let mut child = Command::new(&self.executable)
-            .args(["lsp", "--analyze", "--timeout", &self.timeout, "--max-memory", &self.max_memory])
+            .args([
+                "lsp",
+                "--analyze",
+                "--timeout",
+                &self.timeout,
+                "--max-memory",
+                &self.max_memory,
+            ])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
@@ -88,7 +100,8 @@ impl Worker {
     }
 }
 
-/// Answers the [`Request`] in `input` with the text of a [`Summary`]. The process that [`Worker`] starts does this.
+/// Answers the [`Request`] in `input` with the text of a [`Summary`]. The process that [`Worker`]
+/// starts does this.
 ///
 /// # Errors
 /// Returns an error if `input` is not a request.
@@ -116,7 +129,8 @@ fn summary(Request { root, texts }: &Request) -> Summary {
     let (errors, others): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
     Summary {
         files: files.collect(),
-        relations: checked.map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
+        relations: checked
+            .map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
         diagnostics: errors.into_iter().chain(others).take(MAX_DIAGNOSTICS).collect(),
     }
 }

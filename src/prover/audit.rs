@@ -1,9 +1,11 @@
-//! Cross-examines a proof for every network, by comparing what it took for granted with runs of small instances.
+//! Cross-examines a proof for every network, by comparing what it took for granted with runs of
+//! small instances.
 //!
-//! A solver can only confirm that the axioms imply a goal. If a side condition or the translation of a rule is wrong, then
-//! so is the proof, and no second solver will notice. But both are statements about all runs, so a single run can refute
-//! them. The runs come from the reference evaluator, and the instances include odd ones that nobody would write, because
-//! that is where such mistakes hide ([`Generator::varied`]).
+//! A solver can only confirm that the axioms imply a goal. If a side condition or the translation
+//! of a rule is wrong, then so is the proof, and no second solver will notice. But both are
+//! statements about all runs, so a single run can refute them. The runs come from the reference
+//! evaluator, and the instances include odd ones that nobody would write, because that is where
+//! such mistakes hide ([`Generator::varied`]).
 //!
 //! The translation is compared with the reference evaluator in four ways:
 //!
@@ -14,11 +16,16 @@
 //! | [`coverage`] | Each rule agrees with its clauses in states that fire it, even if no run does. |
 //! | [`network`] | The first two also hold under random traffic, which exercises `fifo`, timers and restarts. |
 //!
-//! Some mistakes show only over several steps, behind a comparison that no random input passes. So the values with which the
-//! solver has passed such comparisons become the inputs of a few more instances ([`Generator::directed`]).
+//! Some mistakes show only over several steps, behind a comparison that no random input passes. So
+//! the values with which the solver has passed such comparisons become the inputs of a few more
+//! instances ([`Generator::directed`]).
 //!
 //! Passing the examination proves nothing, whereas failing it means that Watershed has a bug.
-#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
+#![expect(
+    clippy::disallowed_fields,
+    clippy::disallowed_methods,
+    reason = "this module runs single instances"
+)]
 
 mod clauses;
 mod coverage;
@@ -42,7 +49,9 @@ use crate::smt::terms::Theory;
 use crate::{Limits, Task};
 use analysis::polarity::Standing;
 use dedalus::program::rule::BinaryOperator;
-use dedalus::program::{Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When};
+use dedalus::program::{
+    Expr, Fact, InitialFact, Order, Program, Property, RelationId, Value, When,
+};
 use dedalus::source::Span;
 use evaluate::Evaluator;
 use rand::SeedableRng as _;
@@ -83,13 +92,16 @@ enum Condition {
 /// How far an audit got without finding a contradiction.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Audit {
-    /// The number of instances that were run, which is 20 unless the budget ends or nearly all instances raise runtime errors.
+    /// The number of instances that were run, which is 20 unless the budget ends or nearly all
+    /// instances raise runtime errors.
     pub instances: usize,
-    /// The rules whose translation was not compared with the reference evaluator, because no state was found that fires them.
+    /// The rules whose translation was not compared with the reference evaluator, because no state
+    /// was found that fires them.
     pub unexamined: BTreeSet<Span>,
 }
 
-/// Examines the proof of the goals in `task`. `uses_axioms` says whether it comes from the axioms about runs.
+/// Examines the proof of the goals in `task`. `uses_axioms` says whether it comes from the axioms
+/// about runs.
 ///
 /// # Errors
 /// Returns a sentence about the first contradiction, which includes the instance or the state.
@@ -108,7 +120,9 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
     let mut conditions = analyzed_conditions(task);
     conditions.extend(prover.into_iter().flat_map(structural_conditions));
     // No proof of `never` needs a relation to be finite.
-    if !task.outcome && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual()) {
+    if !task.outcome
+        && task.properties.iter().all(|&index| !task.program.properties[index].kind.is_eventual())
+    {
         conditions.retain(|(_, condition)| *condition != Condition::Finite);
     }
 
@@ -142,7 +156,10 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
         audit.unexamined = coverage.unexamined;
 
         if let Some(offer) = clauses::unstable_offer(&prover.rules, &prover.structure) {
-            return Err(format!("it assumed that no input can disable `{}`", task.program.relation(offer).name));
+            return Err(format!(
+                "it assumed that no input can disable `{}`",
+                task.program.relation(offer).name
+            ));
         }
         // With two or three nodes, a few steps are enough for messages to overtake each other.
         let network = runs
@@ -150,24 +167,33 @@ fn examine(task: Task<'_>, prover: Option<&Prover<'_>>, budget: &Budget) -> Resu
             .map(|(instance, _)| instance)
             .min_by_key(|instance| (instance.nodes.len() == 1, instance.nodes.len()));
         if let Some(what) = network.and_then(|instance| network::mistranslated(instance, budget)) {
-            return Err(format!("it assumed that its axioms describe {what}, which is false under random traffic"));
+            return Err(format!(
+                "it assumed that its axioms describe {what}, which is false under random traffic"
+            ));
         }
 
-        for (seed, instance) in (0..).zip(generator.directed(&coverage.solutions).take(DIRECTED_INSTANCES)) {
+        for (seed, instance) in
+            (0..).zip(generator.directed(&coverage.solutions).take(DIRECTED_INSTANCES))
+        {
             examination.run(&generator, &instance, seed)?;
         }
     }
     Ok(audit)
 }
 
-/// Returns what the analysis of the rules claims, and that the outputs settle if the outcome is among the goals.
+/// Returns what the analysis of the rules claims, and that the outputs settle if the outcome is
+/// among the goals.
 fn analyzed_conditions(task: Task<'_>) -> BTreeSet<(RelationId, Condition)> {
     let Task { program, analysis, .. } = task;
     let polarity = &analysis.polarity;
-    let counting = analysis.counters.iter().map(|counter| program.rules[counter.rule.0 as usize].head.relation);
+    let counting = analysis
+        .counters
+        .iter()
+        .map(|counter| program.rules[counter.rule.0 as usize].head.relation);
     let is_endless = analysis.dependencies.depending_on(counting);
     let has_flags = crate::axioms::confluence::trusts_polarity(program, polarity);
-    let compares_all_runs = task.outcome && program.choices.is_empty() && !program.compares_inputs();
+    let compares_all_runs =
+        task.outcome && program.choices.is_empty() && !program.compares_inputs();
     let mut conditions = BTreeSet::new();
     for relation in (0..program.relations.len() as u32).map(RelationId) {
         let flags = polarity.flags(relation);
@@ -176,13 +202,18 @@ fn analyzed_conditions(task: Task<'_>) -> BTreeSet<(RelationId, Condition)> {
             (Condition::Grows, has_flags && flags.up),
             (Condition::Shrinks, has_flags && flags.down),
             (Condition::Timed, has_flags && flags.timed),
-            // Which values a merged column passes through depends on the batches, so its flag is about their parts.
-            (Condition::Occurs, has_flags && flags.occurs && program.relation(relation).lattice.is_none()),
+            // Which values a merged column passes through depends on the batches, so its flag is
+            // about their parts.
+            (
+                Condition::Occurs,
+                has_flags && flags.occurs && program.relation(relation).lattice.is_none(),
+            ),
             (Condition::Settles, has_flags && polarity.standing(relation).settles() || is_output),
             (Condition::Ends, has_flags && *polarity.standing(relation) == Standing::Ends),
             (Condition::Finite, has_flags && !is_endless[relation.0 as usize]),
         ];
-        conditions.extend(claims.into_iter().filter(|claim| claim.1).map(|claim| (relation, claim.0)));
+        conditions
+            .extend(claims.into_iter().filter(|claim| claim.1).map(|claim| (relation, claim.0)));
     }
     conditions
 }
@@ -196,7 +227,10 @@ fn structural_conditions(prover: &Prover<'_>) -> Vec<(RelationId, Condition)> {
             (Condition::Ends, prover.rules.predicates[at].ends),
             (Condition::Finite, prover.structure.is_finite[at]),
         ];
-        claims.into_iter().filter(|claim| claim.1).map(move |claim| (RelationId(at as u32), claim.0))
+        claims
+            .into_iter()
+            .filter(|claim| claim.1)
+            .map(move |claim| (RelationId(at as u32), claim.0))
     };
     (0..prover.task.program.relations.len()).flat_map(claims).collect()
 }
@@ -212,22 +246,34 @@ struct Examination<'e> {
 }
 
 impl Examination<'_> {
-    /// Returns two runs of an instance, if it has any, or a sentence about the claim that they contradict.
-    fn run(&mut self, generator: &Generator, instance: &Instance, seed: u64) -> Result<Option<[Trace; 2]>, String> {
+    /// Returns two runs of an instance, if it has any, or a sentence about the claim that they
+    /// contradict.
+    fn run(
+        &mut self,
+        generator: &Generator,
+        instance: &Instance,
+        seed: u64,
+    ) -> Result<Option<[Trace; 2]>, String> {
         let Some(traces) = self.simulate(&instance.program, seed) else { return Ok(None) };
         match self.contradiction(&instance.program, &traces) {
-            Some(claim) => Err(format!("{claim}, which is false in a run of `{}`", generator.text(instance))),
+            Some(claim) => {
+                Err(format!("{claim}, which is false in a run of `{}`", generator.text(instance)))
+            }
             None => Ok(Some(traces)),
         }
     }
 
-    /// Returns a run in which messages are quick and one in which they are slow, unless a rule fails or a limit is reached.
+    /// Returns a run in which messages are quick and one in which they are slow, unless a rule
+    /// fails or a limit is reached.
     fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[Trace; 2]> {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         // With larger integers, a bounded counter may well need more rounds than we wait.
         let may_wait = self.work < MAX_WORK && has_small_integers(instance);
-        let is_watched = |relation| may_wait && self.conditions.contains(&(relation, Condition::Finite));
-        let mut run = |haste| Trace::simulate(instance, haste, MAX_RUN_WORK, &is_watched, random, self.budget);
+        let is_watched =
+            |relation| may_wait && self.conditions.contains(&(relation, Condition::Finite));
+        let mut run = |haste| {
+            Trace::simulate(instance, haste, MAX_RUN_WORK, &is_watched, random, self.budget)
+        };
         let traces = [run(0.9)?, run(0.2)?];
         self.work += traces[0].work + traces[1].work;
         Some(traces)
@@ -236,20 +282,28 @@ impl Examination<'_> {
     /// Returns a claim that these runs contradict.
     fn contradiction(&self, instance: &Program, traces: &[Trace; 2]) -> Option<String> {
         let mut conditions = self.conditions.iter();
-        if let Some((id, condition)) = conditions.find(|(id, condition)| !condition.holds(instance, *id, traces)) {
-            return Some(format!("it assumed that `{}` {}", instance.relation(*id).name, condition.describe()));
+        if let Some((id, condition)) =
+            conditions.find(|(id, condition)| !condition.holds(instance, *id, traces))
+        {
+            return Some(format!(
+                "it assumed that `{}` {}",
+                instance.relation(*id).name,
+                condition.describe()
+            ));
         }
         if let Some((prover, transitions)) = self.translation {
             for trace in traces {
-                let wrong = clauses::mistranslated(instance, &prover.rules, &prover.structure, trace)
-                    .or_else(|| transitions.mistranslated(instance, trace, MAX_TRANSITIONS));
+                let wrong =
+                    clauses::mistranslated(instance, &prover.rules, &prover.structure, trace)
+                        .or_else(|| transitions.mistranslated(instance, trace, MAX_TRANSITIONS));
                 if let Some(what) = wrong {
                     return Some(format!("it assumed that its axioms describe {what}"));
                 }
             }
         }
         let mut properties = self.task.properties.iter().map(|&index| &instance.properties[index]);
-        let violated = properties.find(|property| traces.iter().any(|trace| violates(trace, property)))?;
+        let violated =
+            properties.find(|property| traces.iter().any(|trace| violates(trace, property)))?;
         Some(format!("it concluded `{}`", instance.show_property(violated)))
     }
 }
@@ -265,12 +319,14 @@ fn violates(trace: &Trace, property: &Property) -> bool {
     }
 }
 
-/// Whether all integers in the rules and the facts, and the steps of these, are between -10 and 10. A product counts as a large
-/// integer, unless it doubles a value as the test for a majority does.
+/// Whether all integers in the rules and the facts, and the steps of these, are between -10 and 10.
+/// A product counts as a large integer, unless it doubles a value as the test for a majority does.
 fn has_small_integers(instance: &Program) -> bool {
     fn is_small(value: Value) -> bool {
         value.integer().is_none_or(|integer| integer.unsigned_abs() < 10)
-            && value.compound().is_none_or(|compound| compound.parts().iter().copied().all(is_small))
+            && value
+                .compound()
+                .is_none_or(|compound| compound.parts().iter().copied().all(is_small))
     }
     let is_two = |factor: &Expr| matches!(factor, Expr::Constant(Value::Int(2)));
     let is_small_part = |part: &Expr| match part {
@@ -302,7 +358,8 @@ impl Condition {
     fn holds(self, instance: &Program, relation: RelationId, traces: &[Trace; 2]) -> bool {
         let is_below = |one: &StepRecord, other: &StepRecord| {
             facts_of(one, relation).all(|fact| {
-                other.derived.contains(fact) || facts_of(other, relation).any(|above| instance.is_below(fact, above))
+                other.derived.contains(fact)
+                    || facts_of(other, relation).any(|above| instance.is_below(fact, above))
             })
         };
         let mut successive = traces.iter().flat_map(Trace::successive_steps);

@@ -1,10 +1,13 @@
-//! The axioms about one run: the schemas of `theories/runs.smt2` for each predicate, and one axiom for each clause.
+//! The axioms about one run: the schemas of `theories/runs.smt2` for each predicate, and one axiom
+//! for each clause.
 //!
-//! **Names.** The solver identifies functions by their names, so two that share a name would be a false axiom. A name such as
-//! `only-row!12@2.m` consists of a word of the theory, `!` and a column, `@2` for the second run, and `.` and a predicate. Functions
-//! of values continue with `/` and their sorts, symbols start with `^`, and the Skolem functions of an axiom continue its name
-//! with `?`. No part contains a separator that can follow it, because the names of relations and symbols are escaped
-//! ([`crate::translate::rules::escaped`]). So a name can be taken apart in only one way.
+//! **Names.** The solver identifies functions by their names, so two that share a name would be a
+//! false axiom. A name such as `only-row!12@2.m` consists of a word of the theory, `!` and a
+//! column, `@2` for the second run, and `.` and a predicate. Functions of values continue with `/`
+//! and their sorts, symbols start with `^`, and the Skolem functions of an axiom continue its name
+//! with `?`. No part contains a separator that can follow it, because the names of relations and
+//! symbols are escaped ([`crate::translate::rules::escaped`]). So a name can be taken apart in only
+//! one way.
 
 pub(crate) mod confluence;
 pub(crate) mod guess;
@@ -15,7 +18,9 @@ mod values;
 
 use crate::axioms::snapshots::ReadAt;
 use crate::smt::terms::{Axiom, Sort, Source, Term, Theory, Trigger};
-use crate::translate::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time};
+use crate::translate::rules::{
+    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time,
+};
 use dedalus::program::RuleKind;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -82,7 +87,9 @@ impl Reading {
     pub fn implying(mut self, name: String, conclusion: Term) -> Option<Axiom> {
         let is_pattern = |term: &Term| {
             let mut is_plain = true;
-            term.visit(&mut |part| is_plain &= !matches!(part.head(), crate::smt::terms::Head::Operator(_)));
+            term.visit(&mut |part| {
+                is_plain &= !matches!(part.head(), crate::smt::terms::Head::Operator(_))
+            });
             is_plain
         };
         self.triggers.retain(|trigger| is_pattern(trigger.term()));
@@ -106,15 +113,28 @@ impl<'s> Run<'s> {
     }
 
     /// Applies a function that belongs to a predicate.
-    pub fn function(&self, word: &str, predicate: usize, arguments: Vec<Term>, result: Sort) -> Term {
+    pub fn function(
+        &self,
+        word: &str,
+        predicate: usize,
+        arguments: Vec<Term>,
+        result: Sort,
+    ) -> Term {
         let mark = if self.setting.structure.is_common[predicate] { "" } else { self.mark };
-        Term::apply(format!("{word}{mark}.{}", self.setting.rules.predicates[predicate].name), arguments, result)
+        Term::apply(
+            format!("{word}{mark}.{}", self.setting.rules.predicates[predicate].name),
+            arguments,
+            result,
+        )
     }
 
     /// Applies `step`, `clock`, `cut` or another function of the whole run.
     pub fn global(&self, word: &str, arguments: impl Into<Vec<Term>>) -> Term {
-        let result =
-            if ["clock", "cut", "next", "during", "only-relation"].contains(&word) { Sort::Int } else { Sort::Bool };
+        let result = if ["clock", "cut", "next", "during", "only-relation"].contains(&word) {
+            Sort::Int
+        } else {
+            Sort::Bool
+        };
         let mark = if ["node", "moment", "between"].contains(&word) { "" } else { self.mark };
         Term::apply(format!("{word}{mark}"), arguments.into(), result)
     }
@@ -142,7 +162,9 @@ impl<'s> Run<'s> {
     /// Returns the formula that the snapshot at a position shows a local fact.
     pub fn shows(&self, atom: &Atom, position: &Term) -> Term {
         let Setting { rules, structure, is_fair, .. } = self.setting;
-        let in_step = |word| self.holds(atom, &self.global(word, [atom.arguments[0].clone(), position.clone()]));
+        let in_step = |word| {
+            self.holds(atom, &self.global(word, [atom.arguments[0].clone(), position.clone()]))
+        };
         self.observed.borrow_mut().insert(atom.predicate);
         match structure.read_at(rules, atom.predicate, is_fair) {
             ReadAt::During => in_step("during"),
@@ -154,22 +176,29 @@ impl<'s> Run<'s> {
         }
     }
 
-    /// Returns the axioms about the snapshot at [`now`]. Formulas with [`Self::shows`] must exist by now.
+    /// Returns the axioms about the snapshot at [`now`]. Formulas with [`Self::shows`] must exist
+    /// by now.
     fn of_snapshot(&self, cone: &BTreeSet<usize>) -> Vec<Axiom> {
         let Setting { rules, structure, is_fair, .. } = self.setting;
         let observed = self.observed.take();
         let mut axioms = Vec::new();
         for &predicate in cone {
             let own = &rules.predicates[predicate];
-            let mut laws =
-                Vec::from_iter((self.setting.is_cut_off && own.arrival.is_some()).then_some("later-steps-are-idle"));
-            if observed.contains(&predicate) && structure.read_at(rules, predicate, is_fair) == ReadAt::Either {
+            let mut laws = Vec::from_iter(
+                (self.setting.is_cut_off && own.arrival.is_some())
+                    .then_some("later-steps-are-idle"),
+            );
+            if observed.contains(&predicate)
+                && structure.read_at(rules, predicate, is_fair) == ReadAt::Either
+            {
                 laws.push(if structure.grows[predicate] {
                     "growing-facts-are-shown"
                 } else {
                     "lasting-facts-are-shown"
                 });
-                laws.extend((!structure.shows_joins(rules, predicate)).then_some("shown-facts-hold"));
+                laws.extend(
+                    (!structure.shows_joins(rules, predicate)).then_some("shown-facts-hold"),
+                );
             }
             let about = About { run: self, predicate, cancellation: 0, sets: None };
             axioms.extend(self.schemas(&laws, &about, &format!(".{}", own.name)));
@@ -179,12 +208,13 @@ impl<'s> Run<'s> {
 
     /// Returns the formula that a node takes a step.
     pub fn is_step(&self, node: &Term, step: &Term) -> Term {
-        let (is_node, is_counted) = (self.global("node", [node.clone()]), Term::integer(1).at_most(step.clone()));
+        let (is_node, is_counted) =
+            (self.global("node", [node.clone()]), Term::integer(1).at_most(step.clone()));
         Term::all([self.global("step", [node.clone(), step.clone()]), is_node, is_counted])
     }
 
-    /// Adds literals that are read at a time. `moment` is the position for global atoms in a local body. `cost` says how much
-    /// it costs to look at the causes of an atom.
+    /// Adds literals that are read at a time. `moment` is the position for global atoms in a local
+    /// body. `cost` says how much it costs to look at the causes of an atom.
     pub fn read(
         &self,
         literals: &[Literal],
@@ -201,8 +231,12 @@ impl<'s> Run<'s> {
         };
         for literal in literals {
             let (formula, trigger) = match literal {
-                Literal::Positive(atom) => (formula(atom).asked(cost(atom.predicate)), Some(formula(atom))),
-                Literal::Negative(atom) => (formula(atom).asked(cost(atom.predicate) + NEGATED).negated(), None),
+                Literal::Positive(atom) => {
+                    (formula(atom).asked(cost(atom.predicate)), Some(formula(atom)))
+                }
+                Literal::Negative(atom) => {
+                    (formula(atom).asked(cost(atom.predicate) + NEGATED).negated(), None)
+                }
                 Literal::Test(formula) => (formula.clone(), None),
                 Literal::Match(formula, pattern) => (formula.clone(), Some(pattern.clone())),
             };
@@ -218,15 +252,21 @@ impl<'s> Run<'s> {
         reading
     }
 
-    /// Returns the body of a clause at the time `Time_`, and the time of its head. With `is_cause`, it says more about the step.
+    /// Returns the body of a clause at the time `Time_`, and the time of its head. With `is_cause`,
+    /// it says more about the step.
     fn body(&self, clause: &Clause, is_cause: bool) -> (Reading, Term) {
         let (Setting { rules, structure, .. }, head) = (self.setting, clause.head.predicate);
-        let (time, moment, mut reading) = (integer("Time_"), integer("Moment_"), Reading::default());
+        let (time, moment, mut reading) =
+            (integer("Time_"), integer("Moment_"), Reading::default());
         let is_history = rules.predicates[head].time == Time::Global && clause.place.is_some();
         let context = if is_history { Time::Local } else { rules.predicates[head].time };
         match (context, &clause.place) {
-            (Time::Local, Some(place)) if is_cause => reading.formulas.push(self.is_step(place, &time)),
-            (Time::Local, Some(place)) => reading.require(self.global("step", [place.clone(), time.clone()])),
+            (Time::Local, Some(place)) if is_cause => {
+                reading.formulas.push(self.is_step(place, &time))
+            }
+            (Time::Local, Some(place)) => {
+                reading.require(self.global("step", [place.clone(), time.clone()]))
+            }
             (Time::Static, Some(place)) => reading.require(self.global("node", [place.clone()])),
             (Time::Global, _) => reading.require(self.global("moment", [time.clone()])),
             (_, None) => {}
@@ -234,15 +274,21 @@ impl<'s> Run<'s> {
         let is_global = |literal: &Literal| {
             literal.atom().is_some_and(|atom| rules.predicates[atom.predicate].time == Time::Global)
         };
-        if let Some(place) =
-            clause.place.clone().filter(|_| context == Time::Local && (is_history || clause.body.iter().any(is_global)))
+        if let Some(place) = clause
+            .place
+            .clone()
+            .filter(|_| context == Time::Local && (is_history || clause.body.iter().any(is_global)))
         {
             reading.require(self.global("moment", [moment.clone()]));
-            reading.formulas.push(moment.clone().plus(1).equals(self.global("clock", [place, time.clone()])));
+            reading
+                .formulas
+                .push(moment.clone().plus(1).equals(self.global("clock", [place, time.clone()])));
         }
-        reading
-            .formulas
-            .extend(clause.step.map(|step| time.clone().equals(Term::integer(step.try_into().unwrap_or(i64::MAX)))));
+        reading.formulas.extend(
+            clause.step.map(|step| {
+                time.clone().equals(Term::integer(step.try_into().unwrap_or(i64::MAX)))
+            }),
+        );
         let cost = |read: usize| {
             let is_earlier = clause.kind != RuleKind::Deductive || is_history;
             let numbers = if is_earlier { &structure.component } else { &structure.within_step };
@@ -261,14 +307,24 @@ impl<'s> Run<'s> {
         )
     }
 
-    /// Returns the formula that a clause derives a row. `images` fixes some of its terms, such as its time.
-    fn derives(&self, clause: &Clause, row: &[Term], at: Option<&Term>, sender: Option<&Term>) -> Term {
+    /// Returns the formula that a clause derives a row. `images` fixes some of its terms, such as
+    /// its time.
+    fn derives(
+        &self,
+        clause: &Clause,
+        row: &[Term],
+        at: Option<&Term>,
+        sender: Option<&Term>,
+    ) -> Term {
         let ((Reading { mut formulas, .. }, head_time), mut images) =
             (self.body(clause, true), Vec::<(Term, Term)>::new());
-        let mut pairs: Vec<(Term, Term)> = clause.place.clone().zip(sender.cloned()).into_iter().collect();
+        let mut pairs: Vec<(Term, Term)> =
+            clause.place.clone().zip(sender.cloned()).into_iter().collect();
         pairs.extend(clause.head.arguments.iter().cloned().zip(row.iter().cloned()));
         match at {
-            Some(at) if !head_time.is_variable() => pairs.push((head_time.parts()[0].clone(), at.clone().plus(-1))),
+            Some(at) if !head_time.is_variable() => {
+                pairs.push((head_time.parts()[0].clone(), at.clone().plus(-1)))
+            }
             at => pairs.extend(at.map(|at| (head_time, at.clone()))),
         }
         let mut equations = Vec::new();
@@ -285,24 +341,33 @@ impl<'s> Run<'s> {
             .for_each(|term| term.add_variables(&mut variables));
         variables.retain(|variable| images.iter().all(|(known, _)| known != variable));
         formulas.iter_mut().for_each(|formula| *formula = formula.replacing(&images));
-        formulas.splice(0..0, equations.into_iter().map(|(term, value)| term.replacing(&images).equals(value)));
+        formulas.splice(
+            0..0,
+            equations.into_iter().map(|(term, value)| term.replacing(&images).equals(value)),
+        );
         Term::all(formulas).for_some(variables)
     }
 
     /// Returns the axiom that the head of a clause holds, or is sent, if its body does.
     fn forward(&self, number: usize, clause: &Clause) -> Option<Axiom> {
-        let (Setting { rules, structure, is_fair, .. }, head) = (self.setting, clause.head.predicate);
+        let (Setting { rules, structure, is_fair, .. }, head) =
+            (self.setting, clause.head.predicate);
         let (reading, time) = self.body(clause, false);
         let conclusion = match (clause.kind, &clause.place) {
-            (RuleKind::Async, Some(sender)) if is_fair && self.is_delivered(head) => {
-                self.function("sends", head, [&clause.head.arguments[..], &[sender.clone(), time]].concat(), Sort::Bool)
-            }
+            (RuleKind::Async, Some(sender)) if is_fair && self.is_delivered(head) => self.function(
+                "sends",
+                head,
+                [&clause.head.arguments[..], &[sender.clone(), time]].concat(),
+                Sort::Bool,
+            ),
             (RuleKind::Async, _) => return None,
             _ if rules.predicates[head].role == Role::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
         let is_dear = |literal: &Literal| match literal {
-            Literal::Positive(atom) => structure.within_step[atom.predicate] == structure.within_step[head],
+            Literal::Positive(atom) => {
+                structure.within_step[atom.predicate] == structure.within_step[head]
+            }
             literal => matches!(literal, Literal::Negative(_)),
         };
         let name = format!("rule{}.{}.{number}", self.mark, rules.predicates[head].name);
@@ -314,38 +379,62 @@ impl<'s> Run<'s> {
         Some(axiom.because(Source::Runs, origins(std::iter::once(clause))))
     }
 
-    /// Returns the number of the assumption that a run takes only one input of a predicate, if there is one.
+    /// Returns the number of the assumption that a run takes only one input of a predicate, if
+    /// there is one.
     fn input_limit(&self, predicate: usize) -> Option<usize> {
         let mut assumptions = self.setting.rules.assumptions.iter();
-        assumptions.position(|(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate))
+        assumptions.position(
+            |(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate),
+        )
     }
 
     fn is_delivered(&self, predicate: usize) -> bool {
         let own = &self.setting.rules.predicates[predicate];
-        matches!(own.arrival, Some(Arrival::Message | Arrival::Timer)) && own.cancellations.is_empty()
+        matches!(own.arrival, Some(Arrival::Message | Arrival::Timer))
+            && own.cancellations.is_empty()
     }
 
     fn schemas(&self, names: &[&str], scope: &About<'_, '_>, suffix: &str) -> Vec<Axiom> {
-        names.iter().map(|name| self.setting.theory.axiom(name, &format!("{}{suffix}", self.mark), scope)).collect()
+        names
+            .iter()
+            .map(|name| self.setting.theory.axiom(name, &format!("{}{suffix}", self.mark), scope))
+            .collect()
     }
 
     /// Returns the names of the schemas that are true of a predicate without an aggregate.
     fn laws(&self, predicate: usize) -> Vec<&'static str> {
         let Setting { rules, structure, is_fair, duplicates, .. } = self.setting;
         let (own, mut laws) = (&rules.predicates[predicate], Vec::new());
-        let mut add = |applies: bool, names: &[&'static str]| laws.extend(names.iter().filter(|_| applies));
-        let (is_carried, is_finite) = (structure.is_carried[predicate], is_fair && structure.is_finite[predicate]);
+        let mut add =
+            |applies: bool, names: &[&'static str]| laws.extend(names.iter().filter(|_| applies));
+        let (is_carried, is_finite) =
+            (structure.is_carried[predicate], is_fair && structure.is_finite[predicate]);
         add(own.is_kept, &["kept-facts-began"]);
         add(!own.is_kept, &["facts-have-causes"]);
-        add(is_carried, &["carried-facts-began", "stretches-are-unbroken", "carried-facts-last", "carried-facts-end"]);
+        add(
+            is_carried,
+            &[
+                "carried-facts-began",
+                "stretches-are-unbroken",
+                "carried-facts-last",
+                "carried-facts-end",
+            ],
+        );
         add(is_carried && !own.is_projection, &["stretches-have-causes"]);
         add(own.is_kept, &["kept-facts-have-a-first-step", "kept-facts-hold-from-then"]);
         add(!own.is_kept && structure.grows[predicate], &["facts-stay"]);
-        add(is_finite && structure.grows[predicate] && own.time == Time::Local, &["growing-relations-settle"]);
-        add(rules.clauses_of(predicate).any(|clause| clause.kind == RuleKind::Inductive), &["steps-have-predecessors"]);
+        add(
+            is_finite && structure.grows[predicate] && own.time == Time::Local,
+            &["growing-relations-settle"],
+        );
+        add(
+            rules.clauses_of(predicate).any(|clause| clause.kind == RuleKind::Inductive),
+            &["steps-have-predecessors"],
+        );
         add(is_fair && own.ends, &["events-end"]);
         add(own.arrival.is_some(), &["arrivals-hold"]);
-        let has_offers = rules.predicates.iter().any(|other| matches!(other.arrival, Some(Arrival::Offer)));
+        let has_offers =
+            rules.predicates.iter().any(|other| matches!(other.arrival, Some(Arrival::Offer)));
         match own.arrival {
             Some(Arrival::Offer) => {
                 add(true, &["inputs-were-offered"]);
@@ -381,15 +470,20 @@ impl<'s> Run<'s> {
                 vec!["groups-have-values", "the-best-is-a-member", "the-best-is-a-bound"]
             }
             _ => {
-                let mut laws = vec!["results-come-from-groups", "causes-matter", "groups-are-not-empty"];
+                let mut laws =
+                    vec!["results-come-from-groups", "causes-matter", "groups-are-not-empty"];
                 laws.extend(["members-are-in-groups", "groups-have-only-members"]);
-                laws.extend((summary == Summary::Collection && is_static).then_some("unions-are-sets"));
+                laws.extend(
+                    (summary == Summary::Collection && is_static).then_some("unions-are-sets"),
+                );
                 laws.extend(if is_static {
                     ["groups-have-values", "static-groups-are-fixed"]
                 } else {
                     ["groups-have-results", "other-groups-vary"]
                 });
-                laws.extend((self.setting.is_fair && !is_static).then_some("late-groups-have-results"));
+                laws.extend(
+                    (self.setting.is_fair && !is_static).then_some("late-groups-have-results"),
+                );
                 laws
             }
         }
@@ -397,18 +491,25 @@ impl<'s> Run<'s> {
 
     fn of_predicate(&self, predicate: usize) -> Vec<Axiom> {
         let Setting { rules, structure, .. } = self.setting;
-        let (own, about) = (&rules.predicates[predicate], About { run: self, predicate, cancellation: 0, sets: None });
+        let (own, about) = (
+            &rules.predicates[predicate],
+            About { run: self, predicate, cancellation: 0, sets: None },
+        );
         let (suffix, comment) = (format!(".{}", own.name), origins(rules.clauses_of(predicate)));
         let mut axioms = match own.role {
             Role::BuiltIn(_) => Vec::new(),
-            Role::Aggregate(summary, _) => self.schemas(&self.aggregate_laws(predicate, summary), &about, &suffix),
+            Role::Aggregate(summary, _) => {
+                self.schemas(&self.aggregate_laws(predicate, summary), &about, &suffix)
+            }
             _ => self.schemas(&self.laws(predicate), &about, &suffix),
         };
         for axiom in &mut axioms {
             if axiom.name.starts_with("facts-have-causes") && structure.is_carried[predicate] {
                 // The start of its stretch usually says more than the step before.
                 axiom.cost = if own.is_projection { 2 } else { 10 };
-            } else if axiom.name.starts_with("copies-arrive-once") && own.arrival == Some(Arrival::Message) {
+            } else if axiom.name.starts_with("copies-arrive-once")
+                && own.arrival == Some(Arrival::Message)
+            {
                 axiom.source = Source::NoDuplicates;
             } else if axiom.name.starts_with("one-input-in-all")
                 && let Some(number) = self.input_limit(predicate)
@@ -425,7 +526,10 @@ impl<'s> Run<'s> {
             ));
         }
         axioms.extend(
-            rules.clauses_of(predicate).enumerate().filter_map(|(number, clause)| self.forward(number, clause)),
+            rules
+                .clauses_of(predicate)
+                .enumerate()
+                .filter_map(|(number, clause)| self.forward(number, clause)),
         );
         axioms
     }
@@ -437,7 +541,10 @@ impl<'s> Run<'s> {
             Statement::Serial(_) => {
                 let arrives = |&&at: &&usize| {
                     !rules.predicates[at].is_part
-                        && matches!(rules.predicates[at].arrival, Some(Arrival::Message | Arrival::Timer))
+                        && matches!(
+                            rules.predicates[at].arrival,
+                            Some(Arrival::Message | Arrival::Timer)
+                        )
                 };
                 let law = |&at: &usize| {
                     self.schemas(
@@ -448,32 +555,52 @@ impl<'s> Run<'s> {
                 };
                 cone.iter().filter(arrives).flat_map(law).collect()
             }
-            // These are part of the vocabulary, of the transition system, and of the laws of a predicate.
+            // These are part of the vocabulary, of the transition system, and of the laws of a
+            // predicate.
             Statement::Shared(_) | Statement::Fifo | Statement::OneInput(_) => Vec::new(),
             _ if !self.mark.is_empty() => Vec::new(),
-            Statement::Never(body) => self.read_ever(body).implying(name, Term::truth(false)).into_iter().collect(),
+            Statement::Never(body) => {
+                self.read_ever(body).implying(name, Term::truth(false)).into_iter().collect()
+            }
             Statement::Some(body) => vec![Axiom::fact(name, self.read_ever(body).matched())],
             Statement::Once(predicate) => {
                 self.schemas(&["events-happen-once"], &about(*predicate), &format!(".{number}"))
             }
             Statement::Ring(predicate) => {
                 // `between` is about the first ring.
-                let is_first = !rules.assumptions[..number].iter().any(|other| matches!(other.1, Statement::Ring(_)));
-                self.schemas(&RING[..if is_first { RING.len() } else { 3 }], &about(*predicate), &format!(".{number}"))
+                let is_first = !rules.assumptions[..number]
+                    .iter()
+                    .any(|other| matches!(other.1, Statement::Ring(_)));
+                self.schemas(
+                    &RING[..if is_first { RING.len() } else { 3 }],
+                    &about(*predicate),
+                    &format!(".{number}"),
+                )
             }
             Statement::Key(predicate, columns) => {
-                let (one, mut other, mut reading) =
-                    (rules.general(*predicate, "X_"), rules.general(*predicate, "Y_"), Reading::default());
-                columns.iter().for_each(|&column| other.arguments[column] = one.arguments[column].clone());
-                [&one, &other].iter().for_each(|atom| reading.require(self.holds(atom, &integer("Time_"))));
-                reading.implying(name, Term::equal_rows(&one.arguments, &other.arguments)).into_iter().collect()
+                let (one, mut other, mut reading) = (
+                    rules.general(*predicate, "X_"),
+                    rules.general(*predicate, "Y_"),
+                    Reading::default(),
+                );
+                columns
+                    .iter()
+                    .for_each(|&column| other.arguments[column] = one.arguments[column].clone());
+                [&one, &other]
+                    .iter()
+                    .for_each(|atom| reading.require(self.holds(atom, &integer("Time_"))));
+                reading
+                    .implying(name, Term::equal_rows(&one.arguments, &other.arguments))
+                    .into_iter()
+                    .collect()
             }
         };
         axioms.iter_mut().for_each(|axiom| axiom.source = Source::Assumption(number));
         axioms
     }
 
-    /// Returns the axioms about some predicates, which include all that they read. Formulas with [`Self::ever`] must exist by now.
+    /// Returns the axioms about some predicates, which include all that they read. Formulas with
+    /// [`Self::ever`] must exist by now.
     pub fn axioms(&self, cone: &BTreeSet<usize>) -> Vec<Axiom> {
         let Setting { rules, structure, is_fair, .. } = self.setting;
         let mut laws = vec![
@@ -484,29 +611,50 @@ impl<'s> Run<'s> {
             "cuts-are-past",
             "cuts-are-latest",
         ];
-        let of_predicates: Vec<Axiom> = cone.iter().flat_map(|&predicate| self.of_predicate(predicate)).collect();
+        let of_predicates: Vec<Axiom> =
+            cone.iter().flat_map(|&predicate| self.of_predicate(predicate)).collect();
         let reads_snapshot = !self.observed.borrow().is_empty();
-        laws.extend(["cuts-have-successors", "events-have-a-step"].iter().filter(|_| reads_snapshot));
-        let has_history =
-            cone.iter().any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept);
+        laws.extend(
+            ["cuts-have-successors", "events-have-a-step"].iter().filter(|_| reads_snapshot),
+        );
+        let has_history = cone
+            .iter()
+            .any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept);
         laws.extend(["steps-take-turns", "steps-follow-moments"].iter().filter(|_| has_history));
         laws.extend(
-            ["first-steps"].iter().filter(|_| is_fair || rules.clauses.iter().any(|clause| clause.step.is_some())),
+            ["first-steps"]
+                .iter()
+                .filter(|_| is_fair || rules.clauses.iter().any(|clause| clause.step.is_some())),
         );
-        laws.extend(self.mark.is_empty().then_some("moments-exist").into_iter().chain(is_fair.then_some("late-steps")));
-        let mut axioms =
-            self.schemas(&laws, &About { run: self, predicate: rules.node, cancellation: 0, sets: None }, "");
-        axioms.extend((0..rules.assumptions.len()).flat_map(|number| self.of_assumption(number, cone)));
+        laws.extend(
+            self.mark
+                .is_empty()
+                .then_some("moments-exist")
+                .into_iter()
+                .chain(is_fair.then_some("late-steps")),
+        );
+        let mut axioms = self.schemas(
+            &laws,
+            &About { run: self, predicate: rules.node, cancellation: 0, sets: None },
+            "",
+        );
+        axioms.extend(
+            (0..rules.assumptions.len()).flat_map(|number| self.of_assumption(number, cone)),
+        );
         axioms.extend(of_predicates);
         if reads_snapshot {
             axioms.extend(self.of_snapshot(cone));
         }
         for predicate in self.remembered.take() {
-            let (own, about) =
-                (&rules.predicates[predicate], About { run: self, predicate, cancellation: 0, sets: None });
-            let mut laws = vec!["facts-hold-at-some-time", "facts-have-a-first-cause", "first-is-first"];
+            let (own, about) = (
+                &rules.predicates[predicate],
+                About { run: self, predicate, cancellation: 0, sets: None },
+            );
+            let mut laws =
+                vec!["facts-hold-at-some-time", "facts-have-a-first-cause", "first-is-first"];
             laws.extend(
-                (is_fair && structure.is_finite[predicate] && own.time == Time::Local).then_some("facts-begin-early"),
+                (is_fair && structure.is_finite[predicate] && own.time == Time::Local)
+                    .then_some("facts-begin-early"),
             );
             laws.truncate(if own.has_first_step() { laws.len() } else { 1 });
             let comment = origins(rules.clauses_of(predicate));
@@ -530,9 +678,11 @@ const RING: [&str; 7] = [
     "rings-are-total",
 ];
 
-/// Returns a comment that says where clauses come from. The certificate replaces each mark by a file and a line.
+/// Returns a comment that says where clauses come from. The certificate replaces each mark by a
+/// file and a line.
 fn origins<'c>(clauses: impl Iterator<Item = &'c Clause>) -> String {
-    let spans: BTreeSet<_> = clauses.filter_map(|clause| clause.span).map(|span| (span.file.0, span.start)).collect();
+    let spans: BTreeSet<_> =
+        clauses.filter_map(|clause| clause.span).map(|span| (span.file.0, span.start)).collect();
     spans.iter().map(|(file, start)| format!("@{file}:{start}")).collect::<Vec<_>>().join(" ")
 }
 

@@ -1,4 +1,5 @@
-//! Copies the Z3 library to where cargo looks for it when it runs tests and examples in the documentation.
+//! Copies the Z3 library to where cargo looks for it when it runs tests and examples in the
+//! documentation.
 #![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
 
 use std::io;
@@ -7,8 +8,9 @@ use std::path::Path;
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     println!("cargo::rerun-if-env-changed=Z3_LIBRARY_PATH_OVERRIDE");
-    let folder =
-        std::env::var("Z3_LIBRARY_PATH_OVERRIDE").ok().filter(|_| std::env::var_os("CARGO_FEATURE_Z3").is_some());
+    let folder = std::env::var("Z3_LIBRARY_PATH_OVERRIDE")
+        .ok()
+        .filter(|_| std::env::var_os("CARGO_FEATURE_Z3").is_some());
     // Without this variable, the library of the system is used.
     let Some(folder) = folder else { return };
     println!("cargo::rerun-if-changed={folder}");
@@ -22,7 +24,9 @@ fn main() {
 fn copy_libraries(from: &Path, to: &Path) -> io::Result<()> {
     for entry in std::fs::read_dir(from)? {
         let path = entry?.path();
-        if let Some(name) = path.file_name().filter(|name| name.to_string_lossy().starts_with("libz3")) {
+        if let Some(name) =
+            path.file_name().filter(|name| name.to_string_lossy().starts_with("libz3"))
+        {
             std::fs::copy(&path, to.join(name))?;
         }
     }

@@ -1,13 +1,16 @@
 //! Writes the certificate of a proof, and checks that a certificate is about a program.
 //!
-//! A certificate is a list of queries in SMT-LIB. That a solver refutes them says nothing by itself, since the queries could
-//! assert anything. So each claim begins with a [`Mark`] that says what it is, and [`read`] derives its axioms again from the
-//! program. A query may only declare and define what this gives, name terms, and assert instances of these axioms.
+//! A certificate is a list of queries in SMT-LIB. That a solver refutes them says nothing by
+//! itself, since the queries could assert anything. So each claim begins with a [`Mark`] that says
+//! what it is, and [`read`] derives its axioms again from the program. A query may only declare and
+//! define what this gives, name terms, and assert instances of these axioms.
 //!
-//! **Soundness.** If such a query has no model, its claim follows from the claims that it uses. A claim may be used in full,
-//! or as an induction hypothesis for the earlier positions of a run. If all cycles of uses consist of hypotheses, then the
-//! components of this graph can be proved one after the other, each by induction ([`crate::axioms::safety`], [`crate::axioms::confluence`]).
-//! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to prove what it chooses.
+//! **Soundness.** If such a query has no model, its claim follows from the claims that it uses. A
+//! claim may be used in full, or as an induction hypothesis for the earlier positions of a run. If
+//! all cycles of uses consist of hypotheses, then the components of this graph can be proved one
+//! after the other, each by induction ([`crate::axioms::safety`], [`crate::axioms::confluence`]).
+//! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to
+//! prove what it chooses.
 
 use crate::claims::{Claim, Evidence, Extent, Lemma, Prover};
 use crate::commutativity::is_role;
@@ -34,7 +37,8 @@ const MAX_CLAIMS: usize = 1 << 16;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Mark {
-    /// The start of an attempt, which numbers its claims anew. One that asks for confluence has further predicates.
+    /// The start of an attempt, which numbers its claims anew. One that asks for confluence has
+    /// further predicates.
     Attempt {
         confluence: bool,
     },
@@ -75,31 +79,45 @@ enum Method {
 impl Prover<'_> {
     /// Returns the certificate for some proved claims, which must include all that they use.
     pub fn certificate(&self, claims: &BTreeSet<usize>) -> String {
-        let line = |mark: Mark| serde_json::to_string(&mark).expect("internal error: a mark is no JSON");
-        let mut text = format!("\n{MARK}{}\n", line(Mark::Attempt { confluence: self.task.outcome }));
+        let line =
+            |mark: Mark| serde_json::to_string(&mark).expect("internal error: a mark is no JSON");
+        let mut text =
+            format!("\n{MARK}{}\n", line(Mark::Attempt { confluence: self.task.outcome }));
         for &number in claims {
             let entry = &self.entries[number];
             let states = match (&entry.claim, &entry.guess, entry.stronger) {
                 (_, Some(guess), _) => Origin::Guess(guess.clone()),
                 (_, _, Some((goal, is_exact, index))) => Origin::Stronger(goal, is_exact, index),
-                (Claim::Never(Lemma { spreads: Some((at, role)), .. }), ..) => Origin::Spreads(*at, *role),
+                (Claim::Never(Lemma { spreads: Some((at, role)), .. }), ..) => {
+                    Origin::Spreads(*at, *role)
+                }
                 (Claim::Never(_) | Claim::Snapshots(..), ..) => Origin::Property,
                 (Claim::Ever(at), ..) => Origin::Ever(*at),
                 (Claim::Late(at), ..) => Origin::Late(*at),
                 (Claim::Stays(at), ..) => Origin::Stays(*at),
                 (Claim::Complete(at), ..) => Origin::Complete(*at),
             };
-            let (by, body) = match entry.evidence.as_ref().expect("internal error: a claim without a proof") {
-                Evidence::Query(refutation) => (Method::Query, format!("{}(reset)\n", refutation.script())),
-                Evidence::Argument(why, needs) => (Method::Argument(needs.clone()), format!("; No query: {why}.\n")),
-                Evidence::Steps(outline, queries) => {
-                    let mut body = String::new();
-                    for (title, refutation) in queries {
-                        let _ = writeln!(body, "; ---- {}\n{}(reset)", one_line(title), refutation.script());
+            let (by, body) =
+                match entry.evidence.as_ref().expect("internal error: a claim without a proof") {
+                    Evidence::Query(refutation) => {
+                        (Method::Query, format!("{}(reset)\n", refutation.script()))
                     }
-                    (Method::Steps(outline.clone()), body)
-                }
-            };
+                    Evidence::Argument(why, needs) => {
+                        (Method::Argument(needs.clone()), format!("; No query: {why}.\n"))
+                    }
+                    Evidence::Steps(outline, queries) => {
+                        let mut body = String::new();
+                        for (title, refutation) in queries {
+                            let _ = writeln!(
+                                body,
+                                "; ---- {}\n{}(reset)",
+                                one_line(title),
+                                refutation.script()
+                            );
+                        }
+                        (Method::Steps(outline.clone()), body)
+                    }
+                };
             let _ = writeln!(text, "\n; ==== Claim {number}: {}", one_line(&self.describe(number)));
             let _ = write!(text, "{MARK}{}\n{body}", line(Mark::Claim { number, states, by }));
         }
@@ -132,7 +150,8 @@ impl Flaw {
 pub struct Query {
     /// Its first line in the certificate, counted from 1.
     pub line: usize,
-    /// Its declarations, definitions and assertions in SMT-LIB, without any other commands or comments.
+    /// Its declarations, definitions and assertions in SMT-LIB, without any other commands or
+    /// comments.
     pub script: String,
     /// The number of assertions.
     pub assertions: usize,
@@ -159,10 +178,12 @@ type Commands<'t> = Vec<(usize, &'t str)>;
 /// A mark with its line, and the queries that follow it.
 type Section<'t> = (usize, Mark, Vec<Commands<'t>>);
 
-/// Checks a certificate against the program of a task, whose goals are ignored. This calls no solver.
+/// Checks a certificate against the program of a task, whose goals are ignored. This calls no
+/// solver.
 ///
 /// # Errors
-/// Returns the first flaw. If the budget ends, that is a flaw too, so callers should check it first.
+/// Returns the first flaw. If the budget ends, that is a flaw too, so callers should check it
+/// first.
 pub fn read(task: Task<'_>, text: &str, budget: &Budget) -> Result<Contents, Flaw> {
     let theory = Theory::read(task.theory);
     let mut contents = Contents::default();
@@ -173,7 +194,8 @@ pub fn read(task: Task<'_>, text: &str, budget: &Budget) -> Result<Contents, Fla
         if !queries.is_empty() || !is_provable(task) {
             return Err(Flaw::at(*line, "this attempt does not fit the program"));
         }
-        let prover = Prover::new(Task { outcome: *confluence, ..task }, &theory, Limits::FIRST, budget);
+        let prover =
+            Prover::new(Task { outcome: *confluence, ..task }, &theory, Limits::FIRST, budget);
         Checker { prover, contents: &mut contents, uses: Vec::new() }.check(&attempt[1..])?;
     }
     Ok(contents)
@@ -185,23 +207,29 @@ fn sections(text: &str) -> Result<Vec<Section<'_>>, Flaw> {
     for (number, line) in (1..).zip(text.lines()) {
         match (line.strip_prefix(MARK), sections.last_mut()) {
             (Some(json), _) if commands.is_empty() => {
-                let mark = serde_json::from_str(json).map_err(|_| Flaw::at(number, "this line describes no claim"))?;
+                let mark = serde_json::from_str(json)
+                    .map_err(|_| Flaw::at(number, "this line describes no claim"))?;
                 sections.push((number, mark, Vec::new()));
             }
             (None, _) if line.is_empty() || line.starts_with(';') => {}
-            (None, Some((.., queries))) if line == "(reset)" => queries.push(std::mem::take(&mut commands)),
+            (None, Some((.., queries))) if line == "(reset)" => {
+                queries.push(std::mem::take(&mut commands))
+            }
             (None, Some(_)) => commands.push((number, line)),
             _ => return Err(Flaw::at(number, "this line is not part of a claim")),
         }
     }
-    commands.first().map_or(Ok(sections), |&(line, _)| Err(Flaw::at(line, "this query does not end with `(reset)`")))
+    commands.first().map_or(Ok(sections), |&(line, _)| {
+        Err(Flaw::at(line, "this query does not end with `(reset)`"))
+    })
 }
 
 /// Checks the claims of one attempt.
 struct Checker<'c> {
     prover: Prover<'c>,
     contents: &'c mut Contents,
-    /// A claim, one that it uses, whether it uses only the induction hypothesis, and the line at which it does.
+    /// A claim, one that it uses, whether it uses only the induction hypothesis, and the line at
+    /// which it does.
     uses: Vec<(usize, usize, bool, usize)>,
 }
 
@@ -222,30 +250,43 @@ impl Checker<'_> {
             let needed = self.needed_queries(*number, by, &claims, *line)?;
             if needed.len() != queries.len() {
                 let (needed, found) = (needed.len(), queries.len());
-                return Err(Flaw::at(*line, format!("claim {number} has {found} queries instead of {needed}")));
+                return Err(Flaw::at(
+                    *line,
+                    format!("claim {number} has {found} queries instead of {needed}"),
+                ));
             }
             for (axioms, commands) in needed.iter().zip(queries) {
                 self.check_query(*number, axioms, commands, *line)?;
             }
         }
-        let graph: DiGraphMap<usize, ()> = self.uses.iter().map(|&(claim, used, ..)| (claim, used)).collect();
+        let graph: DiGraphMap<usize, ()> =
+            self.uses.iter().map(|&(claim, used, ..)| (claim, used)).collect();
         let mut in_full = self.uses.iter().filter(|(_, _, is_hypothesis, _)| !is_hypothesis);
-        if let Some(&(claim, .., line)) = in_full.find(|one| has_path_connecting(&graph, one.1, one.0, None)) {
+        if let Some(&(claim, .., line)) =
+            in_full.find(|one| has_path_connecting(&graph, one.1, one.0, None))
+        {
             return Err(Flaw::at(line, format!("claim {claim} depends on itself")));
         }
         self.assume(&claims);
         let Checker { prover, contents, .. } = self;
-        contents.properties.extend(claims.iter().filter_map(|&claim| prover.entries[claim].property));
-        contents.outcome |= prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent();
-        contents.assumptions.extend(prover.rules.assumptions.iter().map(|(assumption, _)| assumption.clone()));
-        if prover.task.outcome || claims.iter().any(|&claim| prover.entries[claim].claim.is_fair()) {
+        contents
+            .properties
+            .extend(claims.iter().filter_map(|&claim| prover.entries[claim].property));
+        contents.outcome |=
+            prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent();
+        contents
+            .assumptions
+            .extend(prover.rules.assumptions.iter().map(|(assumption, _)| assumption.clone()));
+        if prover.task.outcome || claims.iter().any(|&claim| prover.entries[claim].claim.is_fair())
+        {
             contents.assumptions.extend(prover.finite_inputs());
         }
         Ok(())
     }
 
-    /// Gives the prover a claim under its number. The first `stated` claims are the properties. Returns `None` if the prover
-    /// would never make such a claim, because the queries for it might not mean what they should.
+    /// Gives the prover a claim under its number. The first `stated` claims are the properties.
+    /// Returns `None` if the prover would never make such a claim, because the queries for it might
+    /// not mean what they should.
     fn declare(&mut self, number: usize, origin: &Origin, stated: usize) -> Option<()> {
         let prover = &mut self.prover;
         let predicate = |at: usize| prover.rules.predicates.get(at);
@@ -268,7 +309,8 @@ impl Checker<'_> {
         };
 
         while prover.entries.len() <= number {
-            // The numbers that the certificate skips get a claim that nothing can use, because it is never assumed.
+            // The numbers that the certificate skips get a claim that nothing can use, because it
+            // is never assumed.
             prover.add(Claim::Never(Lemma::new(&prover.rules, Vec::new())));
         }
         prover.entries[number].claim = claim;
@@ -278,11 +320,13 @@ impl Checker<'_> {
     /// Makes the prover believe these claims, and no others.
     fn assume(&mut self, claims: &[usize]) {
         for (number, entry) in self.prover.entries.iter_mut().enumerate() {
-            entry.evidence = claims.contains(&number).then(|| Evidence::Argument("assumed", Vec::new()));
+            entry.evidence =
+                claims.contains(&number).then(|| Evidence::Argument("assumed", Vec::new()));
         }
     }
 
-    /// Returns the axioms of each query that a claim needs. An argument needs none, and is computed again here.
+    /// Returns the axioms of each query that a claim needs. An argument needs none, and is computed
+    /// again here.
     fn needed_queries(
         &mut self,
         claim: usize,
@@ -290,7 +334,10 @@ impl Checker<'_> {
         claims: &[usize],
         line: usize,
     ) -> Result<Vec<Vec<Axiom>>, Flaw> {
-        self.prover.budget.check().map_err(|bound| Flaw::at(line, format!("the limit `{bound}` was reached")))?;
+        self.prover
+            .budget
+            .check()
+            .map_err(|bound| Flaw::at(line, format!("the limit `{bound}` was reached")))?;
         let flaw = |what: &str| Flaw::at(line, format!("claim {claim} {what}"));
         if let Method::Argument(needs) | Method::Steps(Outline { needs, .. }) = by {
             if let Some(missing) = needs.iter().find(|need| !claims.contains(need)) {
@@ -300,10 +347,13 @@ impl Checker<'_> {
             self.assume(needs);
         }
         match by {
-            Method::Steps(outline) => {
-                self.prover.outlined_queries(claim, outline).ok_or_else(|| flaw("cannot have this proof"))
-            }
-            _ if self.prover.entries[claim].claim.is_fair() && !covers_fair_runs(self.prover.task.program) => {
+            Method::Steps(outline) => self
+                .prover
+                .outlined_queries(claim, outline)
+                .ok_or_else(|| flaw("cannot have this proof")),
+            _ if self.prover.entries[claim].claim.is_fair()
+                && !covers_fair_runs(self.prover.task.program) =>
+            {
                 Err(flaw("needs fair runs without faults"))
             }
             Method::Query => {
@@ -311,8 +361,13 @@ impl Checker<'_> {
                 Ok(vec![self.prover.query(claim, claims, Extent::All)])
             }
             Method::Argument(_) => {
-                let argument = self.prover.argue_again(claim).ok_or_else(|| flaw("does not follow without a query"))?;
-                self.contents.unchecked.push(format!("{}: {argument}", self.prover.describe(claim)));
+                let argument = self
+                    .prover
+                    .argue_again(claim)
+                    .ok_or_else(|| flaw("does not follow without a query"))?;
+                self.contents
+                    .unchecked
+                    .push(format!("{}: {argument}", self.prover.describe(claim)));
                 Ok(Vec::new())
             }
         }
@@ -327,12 +382,18 @@ impl Checker<'_> {
     ) -> Result<(), Flaw> {
         let derived = definitions(axioms.iter(), |_| ());
         let allowed: BTreeSet<&str> = derived.lines().collect();
-        let sources: BTreeMap<&str, Source> = axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();
-        let mut query =
-            Query { line: commands.first().map_or(line, |first| first.0), script: String::new(), assertions: 0 };
-        for &(line, command) in commands.iter().filter(|one| !["(set-logic QF_UFLIA)", "(check-sat)"].contains(&one.1))
+        let sources: BTreeMap<&str, Source> =
+            axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();
+        let mut query = Query {
+            line: commands.first().map_or(line, |first| first.0),
+            script: String::new(),
+            assertions: 0,
+        };
+        for &(line, command) in
+            commands.iter().filter(|one| !["(set-logic QF_UFLIA)", "(check-sat)"].contains(&one.1))
         {
-            let words: Vec<&str> = command.split(['(', ' ', ')']).filter(|word| !word.is_empty()).take(2).collect();
+            let words: Vec<&str> =
+                command.split(['(', ' ', ')']).filter(|word| !word.is_empty()).take(2).collect();
             match words[..] {
                 _ if allowed.contains(command) => {}
                 ["define-fun", name] if is_abbreviation(name, command) && is_simple(command) => {}
@@ -343,9 +404,17 @@ impl Checker<'_> {
                     }
                 }
                 ["assert", ..] => {
-                    return Err(Flaw::at(line, "this asserts something other than an instance of an axiom"));
+                    return Err(Flaw::at(
+                        line,
+                        "this asserts something other than an instance of an axiom",
+                    ));
                 }
-                [_, name] => return Err(Flaw::at(line, format!("the program does not define `{name}` like this"))),
+                [_, name] => {
+                    return Err(Flaw::at(
+                        line,
+                        format!("the program does not define `{name}` like this"),
+                    ));
+                }
                 _ => return Err(Flaw::at(line, "a query cannot have this line")),
             }
             let _ = writeln!(query.script, "{command}");
@@ -355,13 +424,14 @@ impl Checker<'_> {
     }
 }
 
-/// Whether a definition gives a term a name that no axiom has. With parameters, a few lines could stand for a huge term.
+/// Whether a definition gives a term a name that no axiom has. With parameters, a few lines could
+/// stand for a huge term.
 fn is_abbreviation(name: &str, command: &str) -> bool {
     name.starts_with('$') && command.starts_with(&format!("(define-fun {name} () "))
 }
 
-/// Whether a line is a single shallow command without strings, quoted symbols, attributes or comments, any of which could
-/// hide a second command or a definition.
+/// Whether a line is a single shallow command without strings, quoted symbols, attributes or
+/// comments, any of which could hide a second command or a definition.
 fn is_simple(command: &str) -> bool {
     const MAX_DEPTH: usize = 4;
     let mut depth = 0;
@@ -369,7 +439,9 @@ fn is_simple(command: &str) -> bool {
         match character {
             '(' if depth < MAX_DEPTH && (depth > 0 || at == 0) => depth += 1,
             ')' if depth > 0 => depth -= 1,
-            _ if depth > 0 && (character.is_ascii_alphanumeric() || " ~!@$%^*_-+=<>.?/".contains(character)) => {}
+            _ if depth > 0
+                && (character.is_ascii_alphanumeric()
+                    || " ~!@$%^*_-+=<>.?/".contains(character)) => {}
             _ => return false,
         }
     }

@@ -1,12 +1,15 @@
-//! Proves convergence and confluence from updates that commute (after Shapiro et al. 2011, §2, and Gomes et al. 2017, §4).
+//! Proves convergence and confluence from updates that commute (after Shapiro et al. 2011, §2, and
+//! Gomes et al. 2017, §4).
 //!
-//! The *updates* are some predicates whose facts arrive, and the *slice* is the carried state on which the question depends if
-//! nothing else does. F(s, B) is the slice after a step from s in which exactly the updates B arrive. A result may be latched a
-//! step or two late, so states are compared after that many idle steps: s ≈ z means that N(s) = N(z), where N takes these steps.
+//! The *updates* are some predicates whose facts arrive, and the *slice* is the carried state on
+//! which the question depends if nothing else does. F(s, B) is the slice after a step from s in
+//! which exactly the updates B arrive. A result may be latched a step or two late, so states are
+//! compared after that many idle steps: s ≈ z means that N(s) = N(z), where N takes these steps.
 //!
-//! This file shows that the slice is a function of the updates that a node applies, and [`ways`] shows who applies which. Below,
-//! a and b are updates of the run, and s is any *reordered* state: one that satisfies *idle*, and those parts of the invariant
-//! that every update preserves. Real states are among them.
+//! This file shows that the slice is a function of the updates that a node applies, and [`ways`]
+//! shows who applies which. Below, a and b are updates of the run, and s is any *reordered* state:
+//! one that satisfies *idle*, and those parts of the invariant that every update preserves. Real
+//! states are among them.
 //!
 //! | Name | Obligation |
 //! |---|---|
@@ -21,18 +24,23 @@
 //! | *view* | A late step that leaves the slice unchanged has the same facts as the idle step of F. |
 //! | *snapshot* | If a step applies what it sends: so has a late idle step from N(s), even if it changes the slice. |
 //!
-//! **Lemma.** From some step on, the slice of a node is N(fold(H)), where fold applies the set H of all its updates in any order.
-//! This state *absorbs* each update in H, and all steps and snapshots show the facts of the idle step from it.
+//! **Lemma.** From some step on, the slice of a node is N(fold(H)), where fold applies the set H of
+//! all its updates in any order. This state *absorbs* each update in H, and all steps and snapshots
+//! show the facts of the idle step from it.
 //!
-//! *Proof.* Batches are finite, so *echo*, *peel* and *idle* turn each step into a sequence of single updates. *Swap* reorders
-//! the sequence, and *again* removes repetitions. By *finite*, H stops growing, after which *rest* and *view* apply. A snapshot also
-//! reads idle steps that the run need not take. They apply nothing and so satisfy *view*, unless they can start an operation. ∎
+//! *Proof.* Batches are finite, so *echo*, *peel* and *idle* turn each step into a sequence of
+//! single updates. *Swap* reorders the sequence, and *again* removes repetitions. By *finite*, H
+//! stops growing, after which *rest* and *view* apply. A snapshot also reads idle steps that the
+//! run need not take. They apply nothing and so satisfy *view*, unless they can start an operation.
+//! ∎
 //!
-//! **Counted updates.** A counter fails *again*. But if finitely many copies are sent and each is applied once, the lemma holds
-//! for the multiset of copies. Under `fifo`, two nodes moreover apply the copies of one sender in the same order. Their sequences
-//! are then linear extensions of one partial order, so *swap* is needed only for copies from different senders, or from one step.
+//! **Counted updates.** A counter fails *again*. But if finitely many copies are sent and each is
+//! applied once, the lemma holds for the multiset of copies. Under `fifo`, two nodes moreover apply
+//! the copies of one sender in the same order. Their sequences are then linear extensions of one
+//! partial order, so *swap* is needed only for copies from different senders, or from one step.
 //!
-//! The choice of updates and slice needs no argument, because *echo* and *view* compare F with the real steps.
+//! The choice of updates and slice needs no argument, because *echo* and *view* compare F with the
+//! real steps.
 
 mod dissemination;
 mod slices;
@@ -69,11 +77,13 @@ struct Attempt<'a, 'i, 'p> {
 }
 
 impl Prover<'_> {
-    /// Tries to prove `finally`, `finally never` or the claim `Late` by this rule. Each obligation may spend `allowance` on guesses.
+    /// Tries to prove `finally`, `finally never` or the claim `Late` by this rule. Each obligation
+    /// may spend `allowance` on guesses.
     pub fn prove_commuting(&mut self, claim: usize, allowance: u64) {
-        let Some(mut induction) = (self.entries[claim].may_commute && !self.is_proved(claim) && !self.is_spent())
-            .then(|| self.induction(Some(claim)))
-            .flatten()
+        let Some(mut induction) =
+            (self.entries[claim].may_commute && !self.is_proved(claim) && !self.is_spent())
+                .then(|| self.induction(Some(claim)))
+                .flatten()
         else {
             return;
         };
@@ -89,7 +99,11 @@ impl Prover<'_> {
             }
             // The last plan must get some work too.
             induction.prover.limits.work =
-                if plans[index + 1..].iter().any(|plan| plan.way == Way::Growth) { limit - reserve } else { limit };
+                if plans[index + 1..].iter().any(|plan| plan.way == Way::Growth) {
+                    limit - reserve
+                } else {
+                    limit
+                };
             induction.restart(index);
             induction.allowance = if plan.way == plans[0].way { allowance } else { allowance / 3 };
             if let Some(reason) = induction.follow_plan(claim) {
@@ -97,7 +111,8 @@ impl Prover<'_> {
                 self.entries[claim].reason = Some(reason);
                 return;
             }
-            // Of the plans for the most promising way, the one that came furthest says best what is missing.
+            // Of the plans for the most promising way, the one that came furthest says best what is
+            // missing.
             let story = induction.story.take();
             if best.1.is_none() || plan.way == plans[0].way && induction.progress > best.0 {
                 best = (induction.progress, story);
@@ -110,16 +125,23 @@ impl Prover<'_> {
 }
 
 impl Induction<'_, '_> {
-    /// Requires all obligations of the plan in the outline. If they hold, returns why the claim does, in words.
+    /// Requires all obligations of the plan in the outline. If they hold, returns why the claim
+    /// does, in words.
     pub fn follow_plan(&mut self, claim: usize) -> Option<String> {
         let plan = slices::plans(self, claim).into_iter().nth(self.outline.plan)?;
         let system = self.system.clone();
         self.progress = 0;
         let aspects = &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Happened];
-        self.aspects = if plan.way == Way::Gossip || plan.is_unfiltered { aspects } else { &aspects[1..] };
+        self.aspects =
+            if plan.way == Way::Gossip || plan.is_unfiltered { aspects } else { &aspects[1..] };
         let peer = Term::apply("peer", Vec::new(), system.actor.sort());
-        let mut attempt =
-            Attempt { induction: self, system: &system, plan: &plan, here: system.encoding.at(&system.actor), peer };
+        let mut attempt = Attempt {
+            induction: self,
+            system: &system,
+            plan: &plan,
+            here: system.encoding.at(&system.actor),
+            peer,
+        };
         attempt.induction.updates = plan.updates.iter().map(|&at| attempt.updated(at)).collect();
         match plan.way {
             Way::Operations => attempt.by_operations(),
@@ -136,7 +158,8 @@ impl Attempt<'_, '_, '_> {
         is_planted(self.induction.prover.limits.without, name)
     }
 
-    /// Tries obligations that may fail without harm, so they are not worth any guesses and leave no trace if they do.
+    /// Tries obligations that may fail without harm, so they are not worth any guesses and leave no
+    /// trace if they do.
     fn probe(&mut self, obligations: impl FnOnce(&mut Self) -> Option<()>) -> bool {
         let allowance = std::mem::take(&mut self.induction.allowance);
         let (story, dropped) = (self.induction.story.take(), self.induction.dropped.clone());
@@ -160,10 +183,13 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that a query has no model.
     fn refute(&mut self, name: &str, title: &str, query: Obligation) -> Option<()> {
-        (self.skips(name) || self.induction.require(Obligation { title: title.to_string(), ..query })).then_some(())
+        (self.skips(name)
+            || self.induction.require(Obligation { title: title.to_string(), ..query }))
+        .then_some(())
     }
 
-    /// Requires that two states of the actor agree on some predicates. Each has the words for a fact that only it has.
+    /// Requires that two states of the actor agree on some predicates. Each has the words for a
+    /// fact that only it has.
     fn same(
         &mut self,
         name: &str,
@@ -173,9 +199,16 @@ impl Attempt<'_, '_, '_> {
         predicates: &BTreeSet<usize>,
     ) -> Option<()> {
         // Many small queries are much faster than one for all differences.
-        for (side, &at) in [0, 1].into_iter().flat_map(|side| predicates.iter().map(move |at| (side, at))) {
+        for (side, &at) in
+            [0, 1].into_iter().flat_map(|side| predicates.iter().map(move |at| (side, at)))
+        {
             let mut query = query.clone();
-            let only = query.encoding.without(&self.here, &sides[side].1, &sides[1 - side].1, &[at].into());
+            let only = query.encoding.without(
+                &self.here,
+                &sides[side].1,
+                &sides[1 - side].1,
+                &[at].into(),
+            );
             query.encoding.given.push(query.encoding.has(only.get(&at), &query.encoding.row(at)));
             query.labels.push((sides[side].0, only));
             self.refute(name, title, query)?;
@@ -191,14 +224,15 @@ impl Attempt<'_, '_, '_> {
         mut query: Obligation,
         sides: [(&'static str, State); 2],
     ) -> Option<()> {
-        let sides = sides.map(|(words, state)| (words, self.settle(&mut query.encoding, &self.here, state)));
+        let sides = sides
+            .map(|(words, state)| (words, self.settle(&mut query.encoding, &self.here, state)));
         self.same(name, title, query, sides, &self.plan.slice)
     }
 
     /// Assumes that two states have the same slice for each match of a guard.
     fn assume_same(&self, encoding: &mut Encoding, guard: &Atom, one: &State, other: &State) {
-        let only =
-            [(one, other), (other, one)].map(|(one, other)| encoding.without(guard, one, other, &self.plan.slice));
+        let only = [(one, other), (other, one)]
+            .map(|(one, other)| encoding.without(guard, one, other, &self.plan.slice));
         let differs = encoding.any(&only);
         encoding.forbid(Source::Goal, vec![differs]);
     }
@@ -209,7 +243,13 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the state after one step of F for each batch.
-    fn apply(&self, encoding: &mut Encoding, guard: &Atom, state: &State, batches: &[&State]) -> State {
+    fn apply(
+        &self,
+        encoding: &mut Encoding,
+        guard: &Atom,
+        state: &State,
+        batches: &[&State],
+    ) -> State {
         batches.iter().fold(self.sliced(state.clone()), |state, batch| {
             encoding.step(guard, &state, batch, &self.plan.cone).carried
         })
@@ -222,7 +262,8 @@ impl Attempt<'_, '_, '_> {
 
     fn is_replica(&self, node: &Term) -> Vec<Literal> {
         let encoding = &self.system.encoding;
-        let has_role = self.plan.role.map(|role| encoding.has(Some(&role), std::slice::from_ref(node)));
+        let has_role =
+            self.plan.role.map(|role| encoding.has(Some(&role), std::slice::from_ref(node)));
         [encoding.is_node(node)].into_iter().chain(has_role).collect()
     }
 
@@ -240,7 +281,9 @@ impl Attempt<'_, '_, '_> {
 
     /// Says that the actor and the peer are two replicas.
     fn assume_pair(&self, encoding: &mut Encoding) {
-        encoding.given.extend([self.is_replica(&self.system.actor), self.is_replica(&self.peer)].concat());
+        encoding
+            .given
+            .extend([self.is_replica(&self.system.actor), self.is_replica(&self.peer)].concat());
         encoding.given.push(!equal(&self.peer, &self.system.actor));
     }
 
@@ -271,7 +314,10 @@ impl Attempt<'_, '_, '_> {
         }
         for (at, happened) in self.system.state(Aspect::Happened, BEFORE) {
             let row = encoding.row(at);
-            encoding.forbid(Source::Goal, vec![encoding.has(Some(&at), &row), !encoding.has(Some(&happened), &row)]);
+            encoding.forbid(
+                Source::Goal,
+                vec![encoding.has(Some(&at), &row), !encoding.has(Some(&happened), &row)],
+            );
         }
     }
 
@@ -288,15 +334,19 @@ impl Attempt<'_, '_, '_> {
     /// Adds a reordered state to a query.
     fn add_reordered(&self, query: &mut Obligation) -> State {
         let encoding = &mut query.encoding;
-        let any = |&at: &usize| Some((at, encoding.subset(at, &encoding.row_at(at, &self.system.actor), Vec::new())?));
+        let any = |&at: &usize| {
+            Some((at, encoding.subset(at, &encoding.row_at(at, &self.system.actor), Vec::new())?))
+        };
         let state = self.plan.slice.iter().filter_map(any).collect();
         self.assume_idle(encoding, &state);
         query.reordered.insert(state).clone()
     }
 
-    /// Returns a query about a reordered state. Its reachable state is a later one, in which the updates have been sent.
+    /// Returns a query about a reordered state. Its reachable state is a later one, in which the
+    /// updates have been sent.
     fn reordered(&self) -> (Obligation, State) {
-        let mut query = Obligation { aspects: &[Aspect::Sent], labels: Vec::new(), ..self.in_scope() };
+        let mut query =
+            Obligation { aspects: &[Aspect::Sent], labels: Vec::new(), ..self.in_scope() };
         let state = self.add_reordered(&mut query);
         (query, state)
     }
@@ -306,14 +356,18 @@ impl Attempt<'_, '_, '_> {
         let mut row = query.encoding.row_at(at, &self.system.actor);
         row[1..].iter_mut().for_each(|column| *column = query.encoding.constant(column.sort()));
         let batch = State::from_iter(
-            query.encoding.union(at, &row, [vec![Literal::Positive(self.here.clone())]]).map(|copy| (at, copy)),
+            query
+                .encoding
+                .union(at, &row, [vec![Literal::Positive(self.here.clone())]])
+                .map(|copy| (at, copy)),
         );
         query.encoding.given.push(query.encoding.has(batch.get(&at), &row));
         query.labels.push((words, batch.clone()));
         (batch, row)
     }
 
-    /// Returns a batch with one update of the run, and the stamp if it is a message. An operation may be sent to any replica.
+    /// Returns a batch with one update of the run, and the stamp if it is a message. An operation
+    /// may be sent to any replica.
     fn update(&self, query: &mut Obligation, at: usize, words: &'static str) -> (State, Vec<Term>) {
         let (batch, mut row) = self.single(query, at, words);
         let encoding = &mut query.encoding;
@@ -321,8 +375,10 @@ impl Attempt<'_, '_, '_> {
             row[0] = encoding.constant(row[0].sort());
             encoding.given.extend(self.is_replica(&row[0]));
         }
-        let stamp: Vec<Term> =
-            self.system.stamped(at, "X")[row.len()..].iter().map(|column| encoding.constant(column.sort())).collect();
+        let stamp: Vec<Term> = self.system.stamped(at, "X")[row.len()..]
+            .iter()
+            .map(|column| encoding.constant(column.sort()))
+            .collect();
         encoding.given.push(encoding.has(self.system.past.get(&at), &[&row[..], &stamp].concat()));
         (batch, stamp)
     }
@@ -332,7 +388,10 @@ impl Attempt<'_, '_, '_> {
         let (mut query, state) = self.reordered();
         let (batch, _) = self.update(&mut query, at, "update");
         let after = self.apply(&mut query.encoding, &self.here, &state, &[&batch]);
-        (Obligation { title: format!("no update of {} leads to", self.names([at])), ..query }, after)
+        (
+            Obligation { title: format!("no update of {} leads to", self.names([at])), ..query },
+            after,
+        )
     }
 
     /// Returns the names of the relations behind some predicates, without generated ones.
@@ -340,9 +399,12 @@ impl Attempt<'_, '_, '_> {
         let program = self.induction.prover.task.program;
         let relations: BTreeSet<_> = predicates
             .into_iter()
-            .filter_map(|at| crate::counterexample::relation(program, &self.system.encoding.program, at))
+            .filter_map(|at| {
+                crate::counterexample::relation(program, &self.system.encoding.program, at)
+            })
             .collect();
-        let names: Vec<String> = relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).collect();
+        let names: Vec<String> =
+            relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).collect();
         if names.is_empty() { "the state".to_string() } else { names.join(", ") }
     }
 
@@ -374,14 +436,22 @@ impl Attempt<'_, '_, '_> {
         }
     }
 
-    /// Returns a query about a real step to which the lemma applies, and the updates that this step applies.
+    /// Returns a query about a real step to which the lemma applies, and the updates that this step
+    /// applies.
     fn applied(&self, own: Own) -> (Obligation, State) {
         let mut query = self.real_step(self.plan.way == Way::Gossip);
         let applied = |&at: &usize| {
             let row = query.encoding.row_at(at, &self.system.actor);
             let received = self.system.batch.get(&at);
             let bodies = [vec![query.encoding.has(received, &row)], self.applies_own(at, own)];
-            Some((at, if own == Own::None { *received? } else { query.encoding.union(at, &row, bodies)? }))
+            Some((
+                at,
+                if own == Own::None {
+                    *received?
+                } else {
+                    query.encoding.union(at, &row, bodies)?
+                },
+            ))
         };
         let batch = self.plan.updates.iter().filter_map(applied).collect();
         (query, batch)
@@ -389,7 +459,8 @@ impl Attempt<'_, '_, '_> {
 
     fn echo(&mut self, own: Own) -> Option<()> {
         let (mut query, batch) = self.applied(own);
-        let expected = self.apply(&mut query.encoding, &self.here, &self.system.kept(BEFORE), &[&batch]);
+        let expected =
+            self.apply(&mut query.encoding, &self.here, &self.system.kept(BEFORE), &[&batch]);
         query.labels.push(("it sends", self.system.step.sent.clone()));
         let title = if own == Own::None {
             "only updates change the state"
@@ -400,7 +471,10 @@ impl Attempt<'_, '_, '_> {
             "echo",
             title,
             query,
-            [("only the step gives", self.system.step.carried.clone()), ("only its updates give", expected)],
+            [
+                ("only the step gives", self.system.step.carried.clone()),
+                ("only its updates give", expected),
+            ],
         )?;
         self.induction.progress += 1;
         Some(())
@@ -417,17 +491,31 @@ impl Attempt<'_, '_, '_> {
             for (&other, copy) in &applied {
                 let row = encoding.row_at(other, &self.system.actor);
                 let is_one = encoding.has(one.get(&other), &row);
-                let some = encoding.subset(other, &row, vec![encoding.has(Some(copy), &row), !is_one.clone()])?;
+                let some = encoding.subset(
+                    other,
+                    &row,
+                    vec![encoding.has(Some(copy), &row), !is_one.clone()],
+                )?;
                 rest.insert(other, some);
-                all.insert(other, encoding.union(other, &row, [vec![encoding.has(Some(&some), &row)], vec![is_one]])?);
+                all.insert(
+                    other,
+                    encoding.union(
+                        other,
+                        &row,
+                        [vec![encoding.has(Some(&some), &row)], vec![is_one]],
+                    )?,
+                );
             }
             // An empty rest is covered by *idle*.
             let has_rest = encoding.any(std::slice::from_ref(&rest));
             encoding.given.extend([has_rest, encoding.has(applied.get(&at), &row)]);
-            let together = ("only one step gives", self.apply(encoding, &self.here, &state, &[&all]));
-            let apart = ("only two steps give", self.apply(encoding, &self.here, &state, &[&one, &rest]));
+            let together =
+                ("only one step gives", self.apply(encoding, &self.here, &state, &[&all]));
+            let apart =
+                ("only two steps give", self.apply(encoding, &self.here, &state, &[&one, &rest]));
             query.labels.push(("other updates", rest));
-            let title = format!("{} has the same effect in a batch as on its own", self.names([at]));
+            let title =
+                format!("{} has the same effect in a batch as on its own", self.names([at]));
             self.similar("peel", &title, query, [together, apart])?;
         }
         Some(())
@@ -439,39 +527,66 @@ impl Attempt<'_, '_, '_> {
             let (mut query, state) = self.reordered();
             let (batch, _) = self.update(&mut query, at, "update");
             let settled = self.settle(&mut query.encoding, &self.here, state.clone());
-            let sides = [("only applying it now gives", state), ("only applying it later gives", settled)];
             let sides =
-                sides.map(|(words, state)| (words, self.apply(&mut query.encoding, &self.here, &state, &[&batch])));
+                [("only applying it now gives", state), ("only applying it later gives", settled)];
+            let sides = sides.map(|(words, state)| {
+                (words, self.apply(&mut query.encoding, &self.here, &state, &[&batch]))
+            });
             self.similar("lag", title, query, sides)?;
         }
         let mut query = self.real_step(true);
         let after = self.sliced(self.system.step.carried.clone());
-        let [settled, later] =
-            [self.system.kept(BEFORE), after.clone()].map(|state| self.settle(&mut query.encoding, &self.here, state));
+        let [settled, later] = [self.system.kept(BEFORE), after.clone()]
+            .map(|state| self.settle(&mut query.encoding, &self.here, state));
         self.assume_same(&mut query.encoding, &self.here, &settled, &later);
-        let idle = self.apply(&mut query.encoding, &self.here, &self.system.kept(BEFORE), &[&State::new()]);
+        let idle = self.apply(
+            &mut query.encoding,
+            &self.here,
+            &self.system.kept(BEFORE),
+            &[&State::new()],
+        );
         let sides = [("only the step gives", after), ("only an idle step gives", idle)];
-        self.same("rest", "a redundant update has no transient effect either", query, sides, &self.plan.slice)
+        self.same(
+            "rest",
+            "a redundant update has no transient effect either",
+            query,
+            sides,
+            &self.plan.slice,
+        )
     }
 
     /// With `is_ordered`, two updates from different steps of one sender need not commute.
     fn swap(&mut self, is_ordered: bool) -> Option<()> {
         let updates = &self.plan.updates;
-        for (first, second) in
-            updates.iter().flat_map(|&first| updates.range(first..).map(move |&second| (first, second)))
+        for (first, second) in updates
+            .iter()
+            .flat_map(|&first| updates.range(first..).map(move |&second| (first, second)))
         {
             let (mut query, state) = self.reordered();
             let (one, stamp) = self.update(&mut query, first, "update 1");
             let (other, other_stamp) = self.update(&mut query, second, "update 2");
-            if let ([from, at], [other_from, other_at], true) = (&stamp[..], &other_stamp[..], is_ordered) {
+            if let ([from, at], [other_from, other_at], true) =
+                (&stamp[..], &other_stamp[..], is_ordered)
+            {
                 query.encoding.given.push(Literal::Test(
-                    from.clone().equals(other_from.clone()).implies(at.clone().equals(other_at.clone())),
+                    from.clone()
+                        .equals(other_from.clone())
+                        .implies(at.clone().equals(other_at.clone())),
                 ));
             }
-            let sides = [("only order 1, 2 gives", [&one, &other]), ("only order 2, 1 gives", [&other, &one])];
-            let sides =
-                sides.map(|(words, batches)| (words, self.apply(&mut query.encoding, &self.here, &state, &batches)));
-            self.similar("swap", &format!("any two updates of {} commute", self.names([first, second])), query, sides)?;
+            let sides = [
+                ("only order 1, 2 gives", [&one, &other]),
+                ("only order 2, 1 gives", [&other, &one]),
+            ];
+            let sides = sides.map(|(words, batches)| {
+                (words, self.apply(&mut query.encoding, &self.here, &state, &batches))
+            });
+            self.similar(
+                "swap",
+                &format!("any two updates of {} commute", self.names([first, second])),
+                query,
+                sides,
+            )?;
         }
         Some(())
     }
@@ -505,11 +620,18 @@ impl Attempt<'_, '_, '_> {
             if is_idle { &idle.carried } else { &self.system.step.carried },
         );
         for (at, copy) in self.system.batch.iter().filter(|_| is_idle) {
-            let arrives = encoding.has(encoding.program.predicates[*at].arrival.and(Some(copy)), &encoding.row(*at));
+            let arrives = encoding
+                .has(encoding.program.predicates[*at].arrival.and(Some(copy)), &encoding.row(*at));
             encoding.forbid(Source::Goal, vec![arrives]);
         }
-        let sides = [("only the step has", self.system.step.facts.clone()), ("only the state gives", idle.facts)];
-        let title = format!("in the end, {} depends on the stored state alone", self.names(predicates.clone()));
+        let sides = [
+            ("only the step has", self.system.step.facts.clone()),
+            ("only the state gives", idle.facts),
+        ];
+        let title = format!(
+            "in the end, {} depends on the stored state alone",
+            self.names(predicates.clone())
+        );
         self.same(if is_idle { "snapshot" } else { "view" }, &title, query, sides, predicates)
     }
 

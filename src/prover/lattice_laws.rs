@@ -1,17 +1,20 @@
-//! Proves with Z3 that joins which a program declares are associative, commutative and idempotent for all values.
+//! Proves with Z3 that joins which a program declares are associative, commutative and idempotent
+//! for all values.
 //!
-//! The resolver checks these laws on small values. That finds mistakes, but is no proof, so theorems do not use such types.
-//! If Z3 finds no counterexample among all values, they do.
+//! The resolver checks these laws on small values. That finds mistakes, but is no proof, so
+//! theorems do not use such types. If Z3 finds no counterexample among all values, they do.
 //!
-//! **Encoding.** A value is a tuple of fields. A field that merges as a `set` is an array of truth values. All other fields
-//! are real numbers. That is sufficient because clauses without arithmetic only compare such fields: each finite total
-//! order is a part of the real numbers. Constants are numbered in their order. Arrays may be infinite sets, and real
-//! numbers are dense, so there are more values here than in programs. This can only prevent a proof.
+//! **Encoding.** A value is a tuple of fields. A field that merges as a `set` is an array of truth
+//! values. All other fields are real numbers. That is sufficient because clauses without arithmetic
+//! only compare such fields: each finite total order is a part of the real numbers. Constants are
+//! numbered in their order. Arrays may be infinite sets, and real numbers are dense, so there are
+//! more values here than in programs. This can only prevent a proof.
 //!
 //! `bottom` stands for `{}`, which `|` ignores although it has a place in the order.
 //!
-//! Clauses that compute numbers, and fields with other types, are not supported. Then there is no proof. Neither is there one
-//! if a clause puts a field into a set, because theorems assume that a join creates no values that could nest forever.
+//! Clauses that compute numbers, and fields with other types, are not supported. Then there is no
+//! proof. Neither is there one if a clause puts a field into a set, because theorems assume that a
+//! join creates no values that could nest forever.
 
 use crate::smt::script::{Answer, WORK, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -26,18 +29,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::{Mutex, PoisonError};
 
-/// Tries to prove the laws of all declared joins that a program uses. Removes the warnings about those that are proved.
+/// Tries to prove the laws of all declared joins that a program uses. Removes the warnings about
+/// those that are proved.
 pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
     for own in lattices.flat_map(Lattice::declared_joins).map(|own| &own.meaning) {
         let Some(clauses) = clauses(&*own.join) else { continue };
-        if own.proved.get().is_none() && script(own, clauses).is_some_and(|script| is_refuted(&script)) {
+        if own.proved.get().is_none()
+            && script(own, clauses).is_some_and(|script| is_refuted(&script))
+        {
             let _ = own.proved.set(());
         }
         if own.proved.get().is_some() {
             let spans: BTreeSet<_> = clauses.iter().map(|clause| clause.head.span).collect();
-            let is_about = |finding: &Diagnostic| finding.primary.as_ref().is_some_and(|at| spans.contains(&at.span));
-            diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY || !is_about(finding));
+            let is_about = |finding: &Diagnostic| {
+                finding.primary.as_ref().is_some_and(|at| spans.contains(&at.span))
+            };
+            diagnostics
+                .retain(|finding| finding.code != codes::SMALL_VALUES_ONLY || !is_about(finding));
         }
     }
 }
@@ -46,14 +55,15 @@ fn clauses(join: &dyn Call) -> Option<&[Rule]> {
     (join as &dyn Any).downcast_ref::<Clauses>()?.0.get().map(Vec::as_slice)
 }
 
-/// Returns whether Z3 shows that a script has no model. A program is read again for each of its instances, so the answers
-/// are remembered.
+/// Returns whether Z3 shows that a script has no model. A program is read again for each of its
+/// instances, so the answers are remembered.
 fn is_refuted((text, assertions): &(String, usize)) -> bool {
     static KNOWN: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
     if let Some(&known) = KNOWN.lock().unwrap_or_else(PoisonError::into_inner).get(text) {
         return known;
     }
-    let refuted = satisfiable(text, *assertions, WORK / 10, &Budget::default()) == Answer::Unsatisfiable;
+    let refuted =
+        satisfiable(text, *assertions, WORK / 10, &Budget::default()) == Answer::Unsatisfiable;
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(text.clone(), refuted);
     refuted
 }
@@ -68,10 +78,16 @@ enum Symbolic {
 
 const SET: &str = "(Array Real Bool)";
 
-/// Returns a script that has a model if the join breaks a law, with the number of its assertions. Returns `None` if the
-/// clauses are not supported.
+/// Returns a script that has a model if the join breaks a law, with the number of its assertions.
+/// Returns `None` if the clauses are not supported.
 fn script(own: &OwnLattice, clauses: &[Rule]) -> Option<(String, usize)> {
-    let mut writer = Writer { clauses, constants: constants(clauses)?, text: String::new(), fresh: 0, assertions: 0 };
+    let mut writer = Writer {
+        clauses,
+        constants: constants(clauses)?,
+        text: String::new(),
+        fresh: 0,
+        assertions: 0,
+    };
     writer.text.push_str("(declare-const bottom Real)\n");
     let [a, b, c] = [writer.any(own)?, writer.any(own)?, writer.any(own)?];
     let (twice, _) = writer.join(&a, &a)?;
@@ -136,8 +152,8 @@ impl Writer<'_> {
         Some(Symbolic::Tuple(own.fields.iter().map(field).collect::<Option<Vec<_>>>()?))
     }
 
-    /// Returns the join of two values, and the condition that some clause applies. The result has names of its own, so that
-    /// repeated joins stay short.
+    /// Returns the join of two values, and the condition that some clause applies. The result has
+    /// names of its own, so that repeated joins stay short.
     fn join(&mut self, a: &Symbolic, b: &Symbolic) -> Option<(Symbolic, String)> {
         let mut applicable = Vec::new();
         let mut results = Vec::new();
@@ -160,9 +176,9 @@ impl Writer<'_> {
         match value {
             Symbolic::Plain(_) => Some(Symbolic::Plain(self.declare("Real"))),
             Symbolic::Set(_) => Some(Symbolic::Set(self.declare(SET))),
-            Symbolic::Tuple(fields) => {
-                Some(Symbolic::Tuple(fields.iter().map(|field| self.like(field)).collect::<Option<Vec<_>>>()?))
-            }
+            Symbolic::Tuple(fields) => Some(Symbolic::Tuple(
+                fields.iter().map(|field| self.like(field)).collect::<Option<Vec<_>>>()?,
+            )),
         }
     }
 
@@ -173,7 +189,9 @@ impl Writer<'_> {
         for (term, value) in clause.positive.first()?.terms.iter().zip(values) {
             match term {
                 Term::Anonymous => {}
-                Term::Constant(constant) => conditions.push(equal(&self.constant(*constant)?, value)?),
+                Term::Constant(constant) => {
+                    conditions.push(equal(&self.constant(*constant)?, value)?)
+                }
                 Term::Variable(variable) => match &known[variable.0 as usize] {
                     Some(other) => conditions.push(equal(other, value)?),
                     None => known[variable.0 as usize] = Some(value.clone()),
@@ -210,7 +228,9 @@ impl Writer<'_> {
             (Pattern::Any, _) => {}
             (Pattern::Bind(variable), _) => known[variable.0 as usize] = Some(value.clone()),
             (Pattern::Equal(expr), _) => conditions.push(equal(&self.value(expr, known)?, value)?),
-            (Pattern::Tuple(patterns), Symbolic::Tuple(fields)) if patterns.len() == fields.len() => {
+            (Pattern::Tuple(patterns), Symbolic::Tuple(fields))
+                if patterns.len() == fields.len() =>
+            {
                 for (pattern, field) in patterns.iter().zip(fields) {
                     self.matches(pattern, field, known, conditions)?;
                 }
@@ -252,22 +272,42 @@ impl Writer<'_> {
                 Function::Max | Function::Min | Function::Join(Lattice::Max | Lattice::Min),
                 [Symbolic::Plain(a), Symbolic::Plain(b)],
             ) => {
-                let order = if matches!(function, Function::Max | Function::Join(Lattice::Max)) { ">=" } else { "<=" };
+                let order = if matches!(function, Function::Max | Function::Join(Lattice::Max)) {
+                    ">="
+                } else {
+                    "<="
+                };
                 let best = format!("(ite ({order} {a} {b}) {a} {b})");
                 let join = format!("(ite (= {a} bottom) {b} (ite (= {b} bottom) {a} {best}))");
-                Some(Symbolic::Plain(if matches!(function, Function::Join(_)) { join } else { best }))
+                Some(Symbolic::Plain(if matches!(function, Function::Join(_)) {
+                    join
+                } else {
+                    best
+                }))
             }
-            (Function::Join(Lattice::Set), [Symbolic::Set(a), Symbolic::Set(b)]) => Some(Symbolic::Set(union(a, b))),
+            (Function::Join(Lattice::Set), [Symbolic::Set(a), Symbolic::Set(b)]) => {
+                Some(Symbolic::Set(union(a, b)))
+            }
             _ => None,
         }
     }
 
-    fn compare(&self, comparator: Comparator, left: &Expr, right: &Expr, known: &[Option<Symbolic>]) -> Option<String> {
+    fn compare(
+        &self,
+        comparator: Comparator,
+        left: &Expr,
+        right: &Expr,
+        known: &[Option<Symbolic>],
+    ) -> Option<String> {
         // The resolver writes `A >= B` for sets as a function, which is 1 if A contains B.
-        if let (Comparator::Eq, Expr::Apply(Function::Above(Lattice::Set), parts), Expr::Constant(Value::Int(1))) =
-            (comparator, left, right)
+        if let (
+            Comparator::Eq,
+            Expr::Apply(Function::Above(Lattice::Set), parts),
+            Expr::Constant(Value::Int(1)),
+        ) = (comparator, left, right)
         {
-            let [Symbolic::Set(a), Symbolic::Set(b)] = [self.value(&parts[0], known)?, self.value(&parts[1], known)?]
+            let [Symbolic::Set(a), Symbolic::Set(b)] =
+                [self.value(&parts[0], known)?, self.value(&parts[1], known)?]
             else {
                 return None;
             };
@@ -298,7 +338,9 @@ fn union(a: &str, b: &str) -> String {
 /// Returns the condition that two values are equal, or `None` if they are of different kinds.
 fn equal(a: &Symbolic, b: &Symbolic) -> Option<String> {
     match (a, b) {
-        (Symbolic::Plain(a), Symbolic::Plain(b)) | (Symbolic::Set(a), Symbolic::Set(b)) => Some(format!("(= {a} {b})")),
+        (Symbolic::Plain(a), Symbolic::Plain(b)) | (Symbolic::Set(a), Symbolic::Set(b)) => {
+            Some(format!("(= {a} {b})"))
+        }
         (Symbolic::Tuple(a), Symbolic::Tuple(b)) if a.len() == b.len() => {
             let fields = a.iter().zip(b).map(|(a, b)| equal(a, b)).collect::<Option<Vec<_>>>()?;
             Some(format!("(and true {})", fields.join(" ")))

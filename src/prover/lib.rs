@@ -1,8 +1,9 @@
 //! Proves properties and confluence for every network and every input that the assumptions allow.
 //!
-//! **Method.** Axioms state what is true of a whole run: each fact has a cause, each true body has its head, and each message
-//! was sent earlier (`theories/runs.smt2`). Each real run is a model of them. So if they contradict a violation, no run has
-//! one ([`crate::smt::instantiation`]). Leaving out axioms is always sound, and only a refutation counts.
+//! **Method.** Axioms state what is true of a whole run: each fact has a cause, each true body has
+//! its head, and each message was sent earlier (`theories/runs.smt2`). Each real run is a model of
+//! them. So if they contradict a violation, no run has one ([`crate::smt::instantiation`]). Leaving
+//! out axioms is always sound, and only a refutation counts.
 //!
 //! | File | Part |
 //! |---|---|
@@ -21,10 +22,11 @@
 //! | [`certificate`] | the queries of a proof, and the check that they are about a program |
 //! | [`audit`] | the check of a finished proof against real runs |
 //!
-//! **Faults.** The axioms for `never` do not say that messages arrive or that nodes go on. So such a proof covers lost
-//! messages and crashes. It covers duplications unless it uses the one axiom against them, and restarts if the program
-//! has them. The axioms about fair runs allow no faults, whereas `commute` says which ones it covers. `drift` and `timely` only
-//! remove runs, and are not used. `fifo` is used by `system` and `commute` alone.
+//! **Faults.** The axioms for `never` do not say that messages arrive or that nodes go on. So such
+//! a proof covers lost messages and crashes. It covers duplications unless it uses the one axiom
+//! against them, and restarts if the program has them. The axioms about fair runs allow no faults,
+//! whereas `commute` says which ones it covers. `drift` and `timely` only remove runs, and are not
+//! used. `fifo` is used by `system` and `commute` alone.
 
 pub mod audit;
 mod axioms;
@@ -91,11 +93,13 @@ pub struct Limits {
     pub query: u64,
     /// Whether to guess lemmas and invariants.
     pub guesses: bool,
-    /// Whether to leave out claims that simulated runs refute. Tests turn this off, so that the solver sees false claims.
+    /// Whether to leave out claims that simulated runs refute. Tests turn this off, so that the
+    /// solver sees false claims.
     pub simulates: bool,
     /// Whether to find out exactly what each proof rests on, and to write its certificate.
     pub certifies: bool,
-    /// An obligation of commuting updates that a test leaves out, to show that it is needed. Release builds ignore this.
+    /// An obligation of commuting updates that a test leaves out, to show that it is needed.
+    /// Release builds ignore this.
     pub without: Option<&'static str>,
 }
 
@@ -158,7 +162,10 @@ impl Findings {
     /// Returns whether confluence is the only goal, and is proved without any assumption.
     pub fn is_unconditional(&self) -> bool {
         self.properties.is_empty()
-            && self.of(None).and_then(Finding::proof).is_some_and(|proof| proof.assumptions.is_empty())
+            && self
+                .of(None)
+                .and_then(Finding::proof)
+                .is_some_and(|proof| proof.assumptions.is_empty())
     }
 
     /// Removes the proofs, and keeps what was found out about the other goals.
@@ -171,23 +178,27 @@ impl Findings {
 
     /// Returns the result for a property, or with `None` for confluence.
     pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
-        property.map_or(self.outcome.as_ref(), |index| Some(&self.properties.iter().find(|found| found.0 == index)?.1))
+        property.map_or(self.outcome.as_ref(), |index| {
+            Some(&self.properties.iter().find(|found| found.0 == index)?.1)
+        })
     }
 }
 
 /// The result of an attempt.
 #[derive(Debug, Clone, Default)]
 pub struct Findings {
-    /// The result for each property of the task, with its index. After a timeout or an interrupt, some may be missing.
+    /// The result for each property of the task, with its index. After a timeout or an interrupt,
+    /// some may be missing.
     pub properties: Vec<(usize, Finding)>,
-    /// The result for each of [`dedalus::program::Premises::hints`]. The story of a false one says that it is reached.
+    /// The result for each of [`dedalus::program::Premises::hints`]. The story of a false one says
+    /// that it is reached.
     pub hints: Vec<Finding>,
     /// The result for confluence, if the task asks for it.
     pub outcome: Option<Finding>,
     /// Without a proof of confluence: the first relation on which runs may differ.
     pub differing: Option<RelationId>,
-    /// The scripts in SMT-LIB that show all proved goals, with [`Limits::certifies`]. In their comments, `@2:17` stands for
-    /// the rule at offset 17 of file 2.
+    /// The scripts in SMT-LIB that show all proved goals, with [`Limits::certifies`]. In their
+    /// comments, `@2:17` stands for the rule at offset 17 of file 2.
     pub certificate: String,
     /// The number of queries.
     pub queries: u64,
@@ -195,12 +206,14 @@ pub struct Findings {
     pub work: u64,
 }
 
-/// Returns whether the axioms describe the runs of a program, and its assumptions are known to have a model.
+/// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
+/// a model.
 fn is_provable(task: Task<'_>) -> bool {
     obstacle::of_program(task).is_none()
 }
 
-/// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime error.
+/// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime
+/// error.
 pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     let program = task.program;
     if !IS_AVAILABLE || !is_provable(task) {
@@ -210,13 +223,18 @@ pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, limits, budget);
         let hints = (0..prover.entries.len()).filter(|&claim| prover.entries[claim].hint.is_some());
-        let goals: Vec<usize> =
-            task.properties.iter().filter_map(|&index| prover.claim_of(index)).chain(hints).collect();
+        let goals: Vec<usize> = task
+            .properties
+            .iter()
+            .filter_map(|&index| prover.claim_of(index))
+            .chain(hints)
+            .collect();
         prover.prove_safety(&goals);
         let outcome = task.outcome && covers_fair_runs(program);
         let mut agreement = prover.prove_fair(&goals, outcome);
-        let is_open =
-            |prover: &Prover<'_>| goals.iter().any(|&goal| !prover.is_proved(goal) && !prover.converges_in_place(goal));
+        let is_open = |prover: &Prover<'_>| {
+            goals.iter().any(|&goal| !prover.is_proved(goal) && !prover.converges_in_place(goal))
+        };
         if limits.guesses && (is_open(&prover) || matches!(agreement, Some(Err(_)))) {
             prover.guess(&goals, matches!(agreement, Some(Err(_))));
             agreement = prover.prove_fair(&goals, outcome);
@@ -225,17 +243,22 @@ pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
     })
 }
 
-/// Explains a refutation of confluence or convergence by a state and some updates that do not commute. It is returned only if a
-/// simulated run reaches it, because the first obligation to fail need not be the reason.
+/// Explains a refutation of confluence or convergence by a state and some updates that do not
+/// commute. It is returned only if a simulated run reaches it, because the first obligation to fail
+/// need not be the reason.
 pub fn explain(task: Task<'_>, budget: &Budget) -> Option<Story> {
-    (IS_AVAILABLE && (task.outcome || !task.properties.is_empty()) && is_provable(task)).then_some(())?;
+    (IS_AVAILABLE && (task.outcome || !task.properties.is_empty()) && is_provable(task))
+        .then_some(())?;
     afresh(|| {
         let theory = Theory::read(task.theory);
-        let mut prover = Prover::new(task, &theory, Limits { work: 3_000_000, ..Limits::FIRST }, budget);
-        let mut claims: Vec<usize> = task.properties.iter().filter_map(|&index| prover.claim_of(index)).collect();
+        let mut prover =
+            Prover::new(task, &theory, Limits { work: 3_000_000, ..Limits::FIRST }, budget);
+        let mut claims: Vec<usize> =
+            task.properties.iter().filter_map(|&index| prover.claim_of(index)).collect();
         claims.extend(task.outcome.then(|| prover.output_claims()).into_iter().flatten());
-        let claim =
-            claims.into_iter().find(|&claim| prover.entries[claim].claim.is_fair() && prover.is_in_place(claim))?;
+        let claim = claims
+            .into_iter()
+            .find(|&claim| prover.entries[claim].claim.is_fair() && prover.is_in_place(claim))?;
         prover.prove_commuting(claim, Limits::FIRST.query);
         prover.entries[claim].story.take().filter(|story| story.is_reached == Some(true))
     })

@@ -1,11 +1,14 @@
-//! What keeps the prover from handling a goal or a rule. All of it is known before the solver starts.
+//! What keeps the prover from handling a goal or a rule. All of it is known before the solver
+//! starts.
 
 use crate::smt::ground::IS_AVAILABLE;
 use crate::translate::rules::Structure;
 use crate::translate::translate;
 use crate::{Task, covers_fair_runs};
 use analysis::infinite::Extent;
-use dedalus::program::{Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind};
+use dedalus::program::{
+    Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind,
+};
 use dedalus::source::Span;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
@@ -25,10 +28,12 @@ pub enum Obstacle {
     NoInstance,
     /// This rule has a meaning only in synchronous rounds.
     Synchronous(Span),
-    /// This recursive rule may derive infinitely many facts within one step or snapshot. The axioms say that each group has a
-    /// size and a maximum, so they would rule out such a step, and whatever a query says about it would hold vacuously.
+    /// This recursive rule may derive infinitely many facts within one step or snapshot. The axioms
+    /// say that each group has a size and a maximum, so they would rule out such a step, and
+    /// whatever a query says about it would hold vacuously.
     EndlessRecursion(Span),
-    /// The goal is confluence, and the [axioms about fair runs](covers_fair_runs) do not describe the program.
+    /// The goal is confluence, and the [axioms about fair runs](covers_fair_runs) do not describe
+    /// the program.
     ConfluenceWithoutFairness,
     /// The goal is a liveness property that reads history, which only those axioms describe.
     HistoryWithoutFairness,
@@ -58,8 +63,8 @@ pub enum Unsupported {
 
 /// An item that the translation leaves out.
 ///
-/// This is sound, because the axioms then allow more runs: the head of a rule or a fact may have any facts at any time, and
-/// an assumption excludes nothing.
+/// This is sound, because the axioms then allow more runs: the head of a rule or a fact may have
+/// any facts at any time, and an assumption excludes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Untranslated {
     /// The position of the item.
@@ -81,7 +86,10 @@ pub fn obstacle(task: Task<'_>, property: Option<usize>) -> Option<Obstacle> {
 /// Returns why the axioms say nothing reliable about a program, whatever the goal is.
 pub(crate) fn of_program(task: Task<'_>) -> Option<Obstacle> {
     let program = task.program;
-    #[expect(clippy::disallowed_fields, reason = "only the instance shows that the assumptions have a model")]
+    #[expect(
+        clippy::disallowed_fields,
+        reason = "only the instance shows that the assumptions have a model"
+    )]
     let lacks_instance = program.nodes.is_empty() && !program.premises.assumptions.is_empty();
 
     if program.rules.len() + program.observers.len() + program.premises.facts.len() > MAX_CLAUSES {
@@ -118,16 +126,21 @@ fn of_goal(program: &Program, property: Option<usize>) -> Option<Obstacle> {
 }
 
 fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
-    if let Some(counter) = analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep) {
+    if let Some(counter) =
+        analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep)
+    {
         return Some(program.rules[counter.rule.0 as usize].span);
     }
 
-    // The analysis of counters does not read observers, so any new value in their recursions is suspect.
+    // The analysis of counters does not read observers, so any new value in their recursions is
+    // suspect.
     let mut observers = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
-    let edges = observers.clone().flat_map(|rule| rule.reads().map(|read| (rule.head.relation, read)));
+    let edges =
+        observers.clone().flat_map(|rule| rule.reads().map(|read| (rule.head.relation, read)));
     let graph = DiGraphMap::<RelationId, ()>::from_edges(edges);
-    let is_recursive =
-        |rule: &Rule| rule.reads().any(|read| has_path_connecting(&graph, read, rule.head.relation, None));
+    let is_recursive = |rule: &Rule| {
+        rule.reads().any(|read| has_path_connecting(&graph, read, rule.head.relation, None))
+    };
     observers.find(|rule| computes_values(rule) && is_recursive(rule)).map(|rule| rule.span)
 }
 
@@ -143,21 +156,27 @@ fn computes_values(rule: &Rule) -> bool {
     rule.head.terms.iter().any(in_head) || rule.conditions.iter().any(in_body)
 }
 
-/// Returns the items that the translation leaves out although the goals of a task may depend on them, in source order.
+/// Returns the items that the translation leaves out although the goals of a task may depend on
+/// them, in source order.
 pub fn untranslated(task: Task<'_>) -> Vec<Untranslated> {
     let program = task.program;
     let rules = translate(program);
 
-    let mut wanted: Vec<RelationId> = task.properties.iter().map(|&index| program.properties[index].relation).collect();
+    let mut wanted: Vec<RelationId> =
+        task.properties.iter().map(|&index| program.properties[index].relation).collect();
     if task.outcome {
         wanted.extend(&program.outputs);
     }
     let lemmas = rules.lemmas.iter().filter(|(lemma, _)| wanted.contains(lemma));
-    let read_by_lemmas = lemmas.flat_map(|(_, body)| body).filter_map(|literal| Some(literal.atom()?.predicate));
-    let cone = Structure::of(&rules).cone(wanted.iter().map(|relation| relation.0 as usize).chain(read_by_lemmas));
+    let read_by_lemmas =
+        lemmas.flat_map(|(_, body)| body).filter_map(|literal| Some(literal.atom()?.predicate));
+    let cone = Structure::of(&rules)
+        .cone(wanted.iter().map(|relation| relation.0 as usize).chain(read_by_lemmas));
 
     let mut items = rules.untranslated.clone();
-    items.retain(|item| item.relation.is_none_or(|relation| cone.contains(&rules.written(relation.0 as usize))));
+    items.retain(|item| {
+        item.relation.is_none_or(|relation| cone.contains(&rules.written(relation.0 as usize)))
+    });
     items.sort();
     items.dedup_by_key(|item| item.span);
     items

@@ -1,48 +1,56 @@
-//! Splits the possible values of symbolic inputs into cases, so that one instance of each case is enough.
+//! Splits the possible values of symbolic inputs into cases, so that one instance of each case is
+//! enough.
 //!
-//! A program with symbolic inputs (unknown constants) has one instance for each *valuation*, which gives each unknown a
-//! value. Most of these instances have the same runs. A run depends on values only through the questions that local
-//! steps ask. These are which of two values is less, whether two values or facts are equal, and what arithmetic
-//! returns.
+//! A program with symbolic inputs (unknown constants) has one instance for each *valuation*, which
+//! gives each unknown a value. Most of these instances have the same runs. A run depends on values
+//! only through the questions that local steps ask. These are which of two values is less, whether
+//! two values or facts are equal, and what arithmetic returns.
 //!
-//! **Method.** Rules are evaluated over terms instead of values. If the conditions of the current case answer a
-//! question, the evaluation goes on ([`oracle`]). Otherwise the case is split in two. A case without open questions is
-//! *settled*. The evaluation covers at least what runs do, in one of two ways:
+//! **Method.** Rules are evaluated over terms instead of values. If the conditions of the current
+//! case answer a question, the evaluation goes on ([`oracle`]). Otherwise the case is split in two.
+//! A case without open questions is *settled*. The evaluation covers at least what runs do, in one
+//! of two ways:
 //!
 //! - [`possible`] applies all rules to all facts at once, and ignores steps.
 //! - [`reach`] takes the steps of all runs. It is used if the first way does not end.
 //!
-//! **Claim.** Any two valuations of a settled case have the same runs, except for the values in the facts. So it is
-//! enough to explore one instance of the case.
+//! **Claim.** Any two valuations of a settled case have the same runs, except for the values in the
+//! facts. So it is enough to explore one instance of the case.
 //!
-//! *Proof.* A *row* consists of a relation, a node and a list of terms. Let R be the set of rows that the evaluation
-//! has found. Let u and v be two valuations of the case. Let h map the fact that a row becomes under u to the fact that
-//! it becomes under v. Two rows of the same relation and node either have the same terms, or the evaluation asked
-//! whether they are equal. So h is a function, and it is injective.
+//! *Proof.* A *row* consists of a relation, a node and a list of terms. Let R be the set of rows
+//! that the evaluation has found. Let u and v be two valuations of the case. Let h map the fact
+//! that a row becomes under u to the fact that it becomes under v. Two rows of the same relation
+//! and node either have the same terms, or the evaluation asked whether they are equal. So h is a
+//! function, and it is injective.
 //!
-//! Take a run under u, and replace each fact by its image under h. The result is a run under v, and all facts of both
-//! runs are rows of R. This follows by induction on the transitions:
+//! Take a run under u, and replace each fact by its image under h. The result is a run under v, and
+//! all facts of both runs are rows of R. This follows by induction on the transitions:
 //!
 //! 1. The initial facts are rows.
-//! 2. Consider a local step whose input consists of rows. A binding of a rule's positive atoms joins rows. The
-//!    evaluation applied the rules to all of R, or to exactly this step. So it asked about all joins, conditions,
-//!    matches of negated atoms, divisions by zero and overflows, with these terms. Therefore the binding satisfies the
-//!    body under u iff it does so under v, and the derived fact is a row of R.
-//! 3. An aggregate ranges over the same rows. The evaluation asked which of their tuples are distinct, and for `min`
-//!    and `max` also how they are ordered. So the value is the same term, and for `count` the same number.
+//! 2. Consider a local step whose input consists of rows. A binding of a rule's positive atoms
+//!    joins rows. The evaluation applied the rules to all of R, or to exactly this step. So it
+//!    asked about all joins, conditions, matches of negated atoms, divisions by zero and overflows,
+//!    with these terms. Therefore the binding satisfies the body under u iff it does so under v,
+//!    and the derived fact is a row of R.
+//! 3. An aggregate ranges over the same rows. The evaluation asked which of their tuples are
+//!    distinct, and for `min` and `max` also how they are ordered. So the value is the same term,
+//!    and for `count` the same number.
 //! 4. The evaluation compared the destination with each node. So messages go to the same nodes.
-//! 5. Therefore the facts of the step, the carried facts and the sent messages correspond to each other.
+//! 5. Therefore the facts of the step, the carried facts and the sent messages correspond to each
+//!    other.
 //!
-//! So a run is fair iff its image is. A fact is permanently true iff its image is. A `never` relation holds at some
-//! time in both runs or in neither. Snapshots correspond too, because the idle steps that define them are steps of other runs. ∎
+//! So a run is fair iff its image is. A fact is permanently true iff its image is. A `never`
+//! relation holds at some time in both runs or in neither. Snapshots correspond too, because the
+//! idle steps that define them are steps of other runs. ∎
 //!
-//! **Rules that are ignored.** A rule matters only if an output, a declared property, a declared race or a possible
-//! runtime error depends on it. Bindings whose expressions have no value are also ignored. There, a rule fails with a
-//! runtime error, or an integer exceeds 64 bits. This is the same in all instances of the case, so the instance that is
-//! explored shows it.
+//! **Rules that are ignored.** A rule matters only if an output, a declared property, a declared
+//! race or a possible runtime error depends on it. Bindings whose expressions have no value are
+//! also ignored. There, a rule fails with a runtime error, or an integer exceeds 64 bits. This is
+//! the same in all instances of the case, so the instance that is explored shows it.
 //!
-//! **Cost.** Each question that some step may ask splits a case, even if both parts have the same outcome. Three
-//! writers with unknown stamps and values have 23 cases, although their values can be ordered in 9,617 ways.
+//! **Cost.** Each question that some step may ask splits a case, even if both parts have the same
+//! outcome. Three writers with unknown stamps and values have 23 cases, although their values can
+//! be ordered in 9,617 ways.
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,

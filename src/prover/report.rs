@@ -46,15 +46,25 @@ impl Prover<'_> {
     pub fn describe(&self, claim: usize) -> String {
         let (entry, program) = (&self.entries[claim], self.task.program);
         let name = |at: usize| &self.rules.predicates[at].name;
-        match (entry.property, entry.guess.as_ref().or(entry.hint.map(|at| &self.rules.hints[at])), &entry.claim) {
+        match (
+            entry.property,
+            entry.guess.as_ref().or(entry.hint.map(|at| &self.rules.hints[at])),
+            &entry.claim,
+        ) {
             (Some(index), ..) => program.show_property(&program.properties[index]),
             (_, Some(cube), _) => {
                 format!("never {}", cubes::show(cube, program, &self.rules))
             }
-            (_, _, Claim::Ever(at)) => format!("all runs have the same facts of `{}` at some time", name(*at)),
-            (_, _, Claim::Late(at)) => format!("all runs have the same facts of `{}` in late steps", name(*at)),
+            (_, _, Claim::Ever(at)) => {
+                format!("all runs have the same facts of `{}` at some time", name(*at))
+            }
+            (_, _, Claim::Late(at)) => {
+                format!("all runs have the same facts of `{}` in late steps", name(*at))
+            }
             (_, _, Claim::Stays(at)) => format!("each fact of `{}` holds in late steps", name(*at)),
-            (_, _, Claim::Complete(at)) => format!("a group of `{}` is complete once it has a member", name(*at)),
+            (_, _, Claim::Complete(at)) => {
+                format!("a group of `{}` is complete once it has a member", name(*at))
+            }
             (_, _, Claim::Never(Lemma { spreads: Some((at, _)), .. })) => {
                 format!("each fact of `{}` reaches all replicas", name(*at))
             }
@@ -64,15 +74,19 @@ impl Prover<'_> {
         }
     }
 
-    /// Returns some claims and all that their proofs use, and the sources of the axioms in these proofs.
+    /// Returns some claims and all that their proofs use, and the sources of the axioms in these
+    /// proofs.
     fn support(&mut self, claims: &[usize]) -> (BTreeSet<usize>, BTreeSet<Source>) {
         let (mut open, mut used, mut sources) = (claims.to_vec(), BTreeSet::new(), BTreeSet::new());
         while let Some(claim) = open.pop() {
             match &mut self.entries[claim].evidence {
                 _ if !used.insert(claim) => {}
                 Some(Evidence::Query(refutation)) => {
-                    self.work +=
-                        if self.limits.certifies { refutation.trim(self.limits.query, self.budget) } else { 0 };
+                    self.work += if self.limits.certifies {
+                        refutation.trim(self.limits.query, self.budget)
+                    } else {
+                        0
+                    };
                     open.extend(Self::claims_in(refutation));
                     sources.extend(refutation.sources());
                 }
@@ -89,20 +103,24 @@ impl Prover<'_> {
 
     fn proof(&mut self, claims: &[usize], is_fair: bool) -> (Proof, BTreeSet<usize>) {
         let ((used, sources), program) = (self.support(claims), self.task.program);
-        let outputs = program
-            .outputs
-            .iter()
-            .map(|output| output.0 as usize)
-            .filter(|_| is_fair && claims.iter().all(|&one| self.entries[one].property.is_none()));
-        let cone =
-            self.structure.cone(used.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).chain(outputs));
+        let outputs =
+            program.outputs.iter().map(|output| output.0 as usize).filter(|_| {
+                is_fair && claims.iter().all(|&one| self.entries[one].property.is_none())
+            });
+        let cone = self.structure.cone(
+            used.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).chain(outputs),
+        );
         let mut proof = Proof::default();
         let mut read = cone.clone();
         for (number, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
             if sources.contains(&Source::Assumption(number)) {
                 proof.assumptions.insert(assumption.clone());
                 if let Statement::Never(body) = statement {
-                    read.extend(self.structure.cone(body.iter().filter_map(|literal| Some(literal.atom()?.predicate))));
+                    read.extend(
+                        self.structure.cone(
+                            body.iter().filter_map(|literal| Some(literal.atom()?.predicate)),
+                        ),
+                    );
                 }
             }
         }
@@ -121,12 +139,18 @@ impl Prover<'_> {
                     .cubes
                     .values()
                     .filter(|cube| !known.contains(cube) && cubes::is_writable(cube, &self.rules));
-                proof
-                    .invariants
-                    .extend(guessed.map(|cube| format!("never {}", cubes::show(cube, program, &self.rules))));
+                proof.invariants.extend(
+                    guessed
+                        .map(|cube| format!("never {}", cubes::show(cube, program, &self.rules))),
+                );
                 proof.assumptions.extend(outline.is_ordered.then_some(Assumption::Fifo));
-                let tables = outline.cubes.values().flat_map(|cube| cube.atoms()).map(|((_, at), _)| *at);
-                read.extend(self.rules.needed(tables.chain(entry.claim.predicates()), &BTreeSet::new(), true));
+                let tables =
+                    outline.cubes.values().flat_map(|cube| cube.atoms()).map(|((_, at), _)| *at);
+                read.extend(self.rules.needed(
+                    tables.chain(entry.claim.predicates()),
+                    &BTreeSet::new(),
+                    true,
+                ));
             }
             if let Claim::Ever(at) | Claim::Late(at) = entry.claim {
                 proof.agreed.extend(self.rules.predicates[at].relation);
@@ -143,37 +167,51 @@ impl Prover<'_> {
         }
         proof.agreed.sort_by_key(|id| (self.structure.component[id.0 as usize], *id));
         proof.agreed.dedup();
-        let reads_crashes = program.environment.crashed.is_some_and(|id| cone.contains(&(id.0 as usize)));
-        // A lemma with `notin` is about whole runs, and a run with faults is only the beginning of one.
+        let reads_crashes =
+            program.environment.crashed.is_some_and(|id| cone.contains(&(id.0 as usize)));
+        // A lemma with `notin` is about whole runs, and a run with faults is only the beginning of
+        // one.
         let has_faults = !is_fair
             && claims.iter().all(|&claim| {
-                self.entries[claim].property.is_none_or(|index| !program.properties[index].kind.is_eventual())
+                self.entries[claim]
+                    .property
+                    .is_none_or(|index| !program.properties[index].kind.is_eventual())
             });
         let has = |fault| (is_fair || has_faults) && program.has(fault);
         proof.coverage = Coverage {
-            omissions: has(Feature::Omissions) || has_faults && !proof.assumptions.contains(&Assumption::Fifo),
+            omissions: has(Feature::Omissions)
+                || has_faults && !proof.assumptions.contains(&Assumption::Fifo),
             crashes: has_faults && (!reads_crashes || program.has(Feature::Crashes)),
-            duplications: has(Feature::Duplications) || has_faults && !sources.contains(&Source::NoDuplicates),
+            duplications: has(Feature::Duplications)
+                || has_faults && !sources.contains(&Source::NoDuplicates),
             restarts: has(Feature::Restarts),
         };
         (proof, used)
     }
 
-    /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit stop at some time.
+    /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
+    /// stop at some time.
     pub fn finite_inputs(&self) -> impl Iterator<Item = Assumption> {
         let inputs = self.task.program.environment.inputs.iter().enumerate();
-        inputs.filter(|(_, rule)| rule.limit.is_some()).map(|(index, _)| Assumption::FiniteInputs(index))
+        inputs
+            .filter(|(_, rule)| rule.limit.is_some())
+            .map(|(index, _)| Assumption::FiniteInputs(index))
     }
 
     fn open(&self, claim: Option<usize>) -> Finding {
         let instead = |claim: usize| {
-            self.entries[claim].instead.iter().copied().find(|&lemma| !self.is_proved(lemma)).unwrap_or(claim)
+            self.entries[claim]
+                .instead
+                .iter()
+                .copied()
+                .find(|&lemma| !self.is_proved(lemma))
+                .unwrap_or(claim)
         };
         let picture = claim.map(instead).and_then(|claim| self.entries[claim].picture.as_ref());
         let story = claim.and_then(|claim| self.entries[claim].story.clone());
-        Finding::Open(
-            story.or_else(|| picture.map(|picture| counterexample::of_run(self.task.program, &self.rules, picture))),
-        )
+        Finding::Open(story.or_else(|| {
+            picture.map(|picture| counterexample::of_run(self.task.program, &self.rules, picture))
+        }))
     }
 
     pub fn findings(mut self, agreement: Option<Agreement>) -> Findings {
@@ -191,7 +229,11 @@ impl Prover<'_> {
             has_open_goal |= !self.is_proved(claim);
             findings.properties.push((
                 index,
-                if self.is_proved(claim) { proved(&mut self, &[claim], is_fair) } else { self.open(Some(claim)) },
+                if self.is_proved(claim) {
+                    proved(&mut self, &[claim], is_fair)
+                } else {
+                    self.open(Some(claim))
+                },
             ));
         }
         findings.outcome = match agreement {
@@ -204,11 +246,13 @@ impl Prover<'_> {
             None => None,
         };
         // An attempt that leaves a goal open is followed by one with guesses.
-        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || !has_open_goal) {
+        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || !has_open_goal)
+        {
             findings.hints = self.judge_hints();
         }
         if self.budget.check().is_err() {
-            // Where a limit finds the prover says nothing about what it lacks, unless the solver had a real counterexample.
+            // Where a limit finds the prover says nothing about what it lacks, unless the solver
+            // had a real counterexample.
             let is_settled = |finding: &Finding| match finding {
                 Finding::Proved(_) => true,
                 Finding::Open(Some(story)) => story.obligation.is_some() && !story.lines.is_empty(),
@@ -217,7 +261,9 @@ impl Prover<'_> {
             findings.properties.retain(|(_, finding)| is_settled(finding));
             findings.outcome.take_if(|finding| !is_settled(finding));
         }
-        if self.limits.certifies && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some()) {
+        if self.limits.certifies
+            && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some())
+        {
             findings.certificate = self.certificate(&all);
         }
         Findings { queries: self.queries, work: self.work, ..findings }

@@ -1,15 +1,19 @@
 //! Turns a program into [`Rules`]. Each run of the program is a run of these.
 //!
 //! - An aggregate gets a predicate for the members of its groups, and one for the result.
-//! - A relation that merges is an aggregate of its *parts*: all values, or elements of sets, that are merged into it. A message
-//!   has the join of its parts. That is the run in which all these parts arrive in one step. A rule that only copies a
-//!   merged value copies its parts instead, which have the same join. So a state that travels as a whole is a growing set of parts.
-//! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with `@next` negate it, unless their
-//!   relation is durable, and the facts of the first step hold again.
-//! - A `may` rule keeps those literals that are the same in the idle step and in the step that takes the input.
+//! - A relation that merges is an aggregate of its *parts*: all values, or elements of sets, that
+//!   are merged into it. A message has the join of its parts. That is the run in which all these
+//!   parts arrive in one step. A rule that only copies a merged value copies its parts instead,
+//!   which have the same join. So a state that travels as a whole is a growing set of parts.
+//! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with
+//!   `@next` negate it, unless their relation is durable, and the facts of the first step hold
+//!   again.
+//! - A `may` rule keeps those literals that are the same in the idle step and in the step that
+//!   takes the input.
 //!
-//! **Nothing is dropped.** The axioms say that a relation has no other facts than its clauses derive, so a forgotten rule would be
-//! a false axiom. Each item of the program therefore gets a [`Treatment`], or fails with a reason and makes its relation arbitrary.
+//! **Nothing is dropped.** The axioms say that a relation has no other facts than its clauses
+//! derive, so a forgotten rule would be a false axiom. Each item of the program therefore gets a
+//! [`Treatment`], or fails with a reason and makes its relation arbitrary.
 
 mod body;
 mod operations;
@@ -19,12 +23,16 @@ pub(crate) mod sorts;
 
 use crate::obstacle::{Unsupported, Untranslated};
 use crate::smt::terms::{Sort, Term};
-use crate::translate::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time, escaped};
+use crate::translate::rules::{
+    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time, escaped,
+};
 use crate::translate::sorts::{Classes, NODES};
 use body::Body;
 pub use body::fact_as_rule;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, Kind, Premises, Program, RelationId, Rule, RuleKind, Visibility, When};
+use dedalus::program::{
+    Feature, Kind, Premises, Program, RelationId, Rule, RuleKind, Visibility, When,
+};
 use dedalus::source::Span;
 pub use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
@@ -44,7 +52,8 @@ pub fn translate(program: &Program) -> Rules {
     };
     translator.declare();
 
-    // The pattern has no `..`, so that a new kind of premise does not compile until it is translated.
+    // The pattern has no `..`, so that a new kind of premise does not compile until it is
+    // translated.
     let Premises {
         initial,
         facts,
@@ -92,13 +101,15 @@ enum Treatment {
     Clauses,
     /// By the schemas about kept facts, because it keeps all facts of its relation forever.
     Persistence,
-    /// As a claim about whole runs, which [`Translator::premises`] adds. No rule reads the head of a lemma.
+    /// As a claim about whole runs, which [`Translator::premises`] adds. No rule reads the head of
+    /// a lemma.
     Lemma,
     /// By the schemas about rings, because it defines `between`.
     Ring,
 }
 
-/// A relation, the number of the variable in each column that is left out, the time, and whether an observer reads it.
+/// A relation, the number of the variable in each column that is left out, the time, and whether an
+/// observer reads it.
 type Projection = (usize, Vec<Option<u32>>, Time, bool);
 
 struct Translator<'p> {
@@ -110,14 +121,23 @@ struct Translator<'p> {
     parts: BTreeMap<usize, (usize, bool)>,
     /// The predicates that leave out columns.
     projections: BTreeMap<Projection, usize>,
-    /// The opaque functions with their arities, and the classes of their arguments and of their result.
+    /// The opaque functions with their arities, and the classes of their arguments and of their
+    /// result.
     functions: Vec<((dedalus::function::Function, usize), Vec<usize>)>,
-    /// If nodes can restart: the predicates for the step before a restart, and for the step after it.
+    /// If nodes can restart: the predicates for the step before a restart, and for the step after
+    /// it.
     restarts: Option<[usize; 2]>,
 }
 
 impl Translator<'_> {
-    fn add(&mut self, name: &str, time: Time, is_located: bool, role: Role, classes: Vec<usize>) -> usize {
+    fn add(
+        &mut self,
+        name: &str,
+        time: Time,
+        is_located: bool,
+        role: Role,
+        classes: Vec<usize>,
+    ) -> usize {
         let sorts = classes.iter().copied().map(Classes::pending).collect();
         self.rules.add(name, time, is_located, role, (classes, sorts))
     }
@@ -131,8 +151,10 @@ impl Translator<'_> {
         let (program, is_static) = (self.program, self.program.static_relations());
         for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
             let has_node = !program.environment.unlocated.contains(&id);
-            let location = if has_node && !relation.observer { NODES } else { self.classes.fresh() };
-            let mut classes: Vec<usize> = (0..relation.arity).map(|_| self.classes.fresh()).collect();
+            let location =
+                if has_node && !relation.observer { NODES } else { self.classes.fresh() };
+            let mut classes: Vec<usize> =
+                (0..relation.arity).map(|_| self.classes.fresh()).collect();
             classes.splice(0..0, has_node.then_some(location));
             let time = match (relation.observer, is_static[id.0 as usize]) {
                 (true, _) => Time::Global,
@@ -140,17 +162,22 @@ impl Translator<'_> {
                 (false, false) => Time::Local,
             };
             let role = match relation.kind {
-                _ if Some(id) == program.environment.crashed && program.has(Feature::Crashes) => Role::Arbitrary,
+                _ if Some(id) == program.environment.crashed && program.has(Feature::Crashes) => {
+                    Role::Arbitrary
+                }
                 _ if program.is_built_in(id) || relation.observer => Role::Derived,
                 Kind::Idb => Role::Derived,
                 Kind::Static | Kind::Event => Role::Input,
             };
-            let number = self.add(&escaped(&relation.name), time, !relation.observer, role, classes);
+            let number =
+                self.add(&escaped(&relation.name), time, !relation.observer, role, classes);
             let predicate = &mut self.rules.predicates[number];
             predicate.relation = (!program.helpers.contains(&id)).then_some(id);
             predicate.is_kept = program.is_history(id);
             predicate.is_event = program.is_event(id);
-            predicate.ends = role == Role::Input && time == Time::Local && !program.premises.lasting.contains(&id);
+            predicate.ends = role == Role::Input
+                && time == Time::Local
+                && !program.premises.lasting.contains(&id);
         }
         self.rules.node = self.add("node", Time::Static, false, Role::BuiltIn("node"), vec![NODES]);
         self.rules.step = self.add("step", Time::Local, true, Role::BuiltIn("step"), vec![NODES]);
@@ -165,17 +192,33 @@ impl Translator<'_> {
         if program.has(Feature::Restarts) {
             let before = self.add("restarts", Time::Local, true, Role::Arbitrary, vec![NODES]);
             let after = program.environment.restarted.map(|id| id.0 as usize);
-            let after = after.unwrap_or_else(|| self.add("restarted", Time::Local, true, Role::Derived, vec![NODES]));
+            let after = after.unwrap_or_else(|| {
+                self.add("restarted", Time::Local, true, Role::Derived, vec![NODES])
+            });
             let (head, read) = (self.rules.general(after, "N_"), self.rules.general(before, "N_"));
             let (place, body) = (Some(head.arguments[0].clone()), vec![Literal::Positive(read)]);
-            self.rules.clauses.push(Clause { head, kind: RuleKind::Inductive, place, step: None, body, span: None });
+            self.rules.clauses.push(Clause {
+                head,
+                kind: RuleKind::Inductive,
+                place,
+                step: None,
+                body,
+                span: None,
+            });
             self.restarts = Some([before, after]);
         }
         for rule in &program.environment.cancellations {
-            let columns: Vec<usize> = std::iter::once(0).chain(rule.columns.iter().map(|column| column + 1)).collect();
-            let [helper, timer] = [rule.helper, rule.timer].map(|id| &self.rules.predicates[id.0 as usize].classes);
-            columns.iter().zip(helper).for_each(|(&column, &class)| self.classes.unite(timer[column], class));
-            self.rules.predicates[rule.timer.0 as usize].cancellations.push((rule.helper.0 as usize, columns));
+            let columns: Vec<usize> =
+                std::iter::once(0).chain(rule.columns.iter().map(|column| column + 1)).collect();
+            let [helper, timer] =
+                [rule.helper, rule.timer].map(|id| &self.rules.predicates[id.0 as usize].classes);
+            columns
+                .iter()
+                .zip(helper)
+                .for_each(|(&column, &class)| self.classes.unite(timer[column], class));
+            self.rules.predicates[rule.timer.0 as usize]
+                .cancellations
+                .push((rule.helper.0 as usize, columns));
         }
     }
 
@@ -188,7 +231,11 @@ impl Translator<'_> {
             Lattice::Min => Summary::Least,
             Lattice::Set => Summary::Collection,
             _ if lattice.is_proved() => Summary::Join(
-                self.program.relations.iter().take_while(|other| other.lattice.as_ref() != Some(lattice)).count(),
+                self.program
+                    .relations
+                    .iter()
+                    .take_while(|other| other.lattice.as_ref() != Some(lattice))
+                    .count(),
             ),
             _ => {
                 let span = self.program.relations[number].span;
@@ -201,11 +248,19 @@ impl Translator<'_> {
             Summary::Join(_) => {}
             _ => self.classes.order(classes[last], false),
         }
-        let part = self.add(&format!("{}.part", whole.name), whole.time, whole.is_located, whole.role, classes);
-        (self.rules.predicates[part].ends, self.rules.predicates[part].is_kept) = (whole.ends, whole.is_kept);
+        let part = self.add(
+            &format!("{}.part", whole.name),
+            whole.time,
+            whole.is_located,
+            whole.role,
+            classes,
+        );
+        (self.rules.predicates[part].ends, self.rules.predicates[part].is_kept) =
+            (whole.ends, whole.is_kept);
         self.rules.predicates[part].is_part = true;
         let predicate = &mut self.rules.predicates[number];
-        (predicate.role, predicate.ends, predicate.is_kept) = (Role::Aggregate(summary, part), false, false);
+        (predicate.role, predicate.ends, predicate.is_kept) =
+            (Role::Aggregate(summary, part), false, false);
         self.parts.insert(number, (part, summary == Summary::Collection));
     }
 
@@ -214,10 +269,13 @@ impl Translator<'_> {
         let relation = rule.head.relation;
         let treatment = match item {
             Item::Observer if self.is_lemma_about_runs(rule) => Ok(Treatment::Lemma),
-            Item::Observer if self.program.premises.between == Some(relation) => Ok(Treatment::Ring),
+            Item::Observer if self.program.premises.between == Some(relation) => {
+                Ok(Treatment::Ring)
+            }
             Item::Observer => self.rule(rule, true),
             Item::Rule => self.rule(rule, false),
-            // Such a fact belongs to a step of a node, whereas the predicate of an observer is about snapshots.
+            // Such a fact belongs to a step of a node, whereas the predicate of an observer is
+            // about snapshots.
             Item::Fact(_) | Item::FactWithBody if self.program.relation(relation).observer => {
                 Err(Unsupported::FactOfObserver)
             }
@@ -244,14 +302,21 @@ impl Translator<'_> {
     }
 
     fn rule(&mut self, rule: &Rule, observes: bool) -> Result<Treatment, Unsupported> {
-        let (program, relation, head) = (self.program, rule.head.relation, self.written(rule.head.relation));
-        let is_lost = !observes && rule.kind == RuleKind::Inductive && !program.is_durable(relation);
+        let (program, relation, head) =
+            (self.program, rule.head.relation, self.written(rule.head.relation));
+        let is_lost =
+            !observes && rule.kind == RuleKind::Inductive && !program.is_durable(relation);
         let restarts = self.restarts.filter(|_| is_lost);
-        if !observes && restarts.is_none() && rule.is_exact_persistence() && rule.location.is_none_or(is_variable) {
+        if !observes
+            && restarts.is_none()
+            && rule.is_exact_persistence()
+            && rule.location.is_none_or(is_variable)
+        {
             return Ok(Treatment::Persistence);
         }
         let mut kind = if observes { RuleKind::Deductive } else { rule.kind };
-        let offer = program.input_rule(relation).map(|index| program.environment.inputs[index].limit);
+        let offer =
+            program.input_rule(relation).map(|index| program.environment.inputs[index].limit);
         if program.cancellation(relation).is_some() {
             kind = RuleKind::Deductive;
         } else if kind == RuleKind::Async
@@ -260,13 +325,18 @@ impl Translator<'_> {
         {
             return Err(Unsupported::MergingTimerOrInput);
         } else if kind == RuleKind::Async {
-            let arrival = if program.is_timer(relation) { Arrival::Timer } else { Arrival::Message };
-            self.rules.predicates[head].arrival = Some(if offer.is_some() { Arrival::Offer } else { arrival });
+            let arrival =
+                if program.is_timer(relation) { Arrival::Timer } else { Arrival::Message };
+            self.rules.predicates[head].arrival =
+                Some(if offer.is_some() { Arrival::Offer } else { arrival });
             self.rules.predicates[head].ends = offer.flatten().is_some();
         }
         let changed = if offer.is_some() { self.changed_by_inputs() } else { BTreeSet::new() };
-        let time =
-            if observes && rule.kind == RuleKind::Inductive { Time::Local } else { self.rules.predicates[head].time };
+        let time = if observes && rule.kind == RuleKind::Inductive {
+            Time::Local
+        } else {
+            self.rules.predicates[head].time
+        };
         let mut body = Body::new(self, rule, time, observes);
         body.read(&changed)?;
         if let (Some([before, _]), Some(place)) = (restarts, body.place.clone()) {
@@ -285,11 +355,15 @@ impl Translator<'_> {
                 && !program.is_built_in(id)
                 && Some(id) != program.premises.between
         };
-        program.properties.iter().any(|one| one.relation == rule.head.relation && one.promise == Some(LEMMA))
+        program
+            .properties
+            .iter()
+            .any(|one| one.relation == rule.head.relation && one.promise == Some(LEMMA))
             && !rule.reads().any(is_observed)
     }
 
-    /// If a rule offers an input, adds a predicate with its whole body. Without one, the input may come at any time.
+    /// If a rule offers an input, adds a predicate with its whole body. Without one, the input may
+    /// come at any time.
     fn add_guard(&mut self, rule: &Rule) {
         let offer = rule.head.relation.0 as usize;
         let own = self.rules.predicates[offer].clone();
@@ -298,9 +372,20 @@ impl Translator<'_> {
         }
         let start = self.rules.clauses.len();
         let mut body = Body::new(self, rule, Time::Local, false);
-        if body.read(&BTreeSet::new()).and_then(|()| body.conclude(RuleKind::Deductive, None)).is_ok() {
-            let enabled = self.add(&format!("{}.enabled", own.name), Time::Local, true, Role::Derived, own.classes);
-            let heads = self.rules.clauses[start..].iter_mut().map(|clause| &mut clause.head.predicate);
+        if body
+            .read(&BTreeSet::new())
+            .and_then(|()| body.conclude(RuleKind::Deductive, None))
+            .is_ok()
+        {
+            let enabled = self.add(
+                &format!("{}.enabled", own.name),
+                Time::Local,
+                true,
+                Role::Derived,
+                own.classes,
+            );
+            let heads =
+                self.rules.clauses[start..].iter_mut().map(|clause| &mut clause.head.predicate);
             heads.filter(|head| **head == offer).for_each(|head| *head = enabled);
             self.rules.predicates[offer].enabled = Some(enabled);
         }
@@ -308,7 +393,8 @@ impl Translator<'_> {
 
     /// Returns the relations whose facts in a step can depend on the input that it takes.
     fn changed_by_inputs(&self) -> BTreeSet<RelationId> {
-        let mut changed: BTreeSet<RelationId> = self.program.environment.inputs.iter().map(|rule| rule.offer).collect();
+        let mut changed: BTreeSet<RelationId> =
+            self.program.environment.inputs.iter().map(|rule| rule.offer).collect();
         loop {
             let reads = |rule: &&Rule| {
                 let mut read = rule
@@ -335,13 +421,24 @@ impl Translator<'_> {
         Ok(Treatment::Clauses)
     }
 
-    /// Repeats the clauses for the first step from the index `start` on, for the step after a restart.
+    /// Repeats the clauses for the first step from the index `start` on, for the step after a
+    /// restart.
     fn boot(&mut self, start: usize, relation: RelationId) {
-        let Some([_, after]) = self.restarts.filter(|_| self.program.boots(relation)) else { return };
-        for mut clause in self.rules.clauses.clone().into_iter().skip(start).filter(|clause| clause.step == Some(1)) {
-            clause
-                .body
-                .push(Literal::Positive(Atom { predicate: after, arguments: clause.place.iter().cloned().collect() }));
+        let Some([_, after]) = self.restarts.filter(|_| self.program.boots(relation)) else {
+            return;
+        };
+        for mut clause in self
+            .rules
+            .clauses
+            .clone()
+            .into_iter()
+            .skip(start)
+            .filter(|clause| clause.step == Some(1))
+        {
+            clause.body.push(Literal::Positive(Atom {
+                predicate: after,
+                arguments: clause.place.iter().cloned().collect(),
+            }));
             self.rules.clauses.push(Clause { step: None, ..clause });
         }
     }
@@ -371,22 +468,33 @@ impl Translator<'_> {
             // Another item of the relation was left out, so the axioms say nothing about it.
             Role::Arbitrary => false,
             Role::Input | Role::Subset | Role::Aggregate(..) | Role::BuiltIn(_) => {
-                unreachable!("internal error: a clause for a predicate whose axioms would ignore it")
+                unreachable!(
+                    "internal error: a clause for a predicate whose axioms would ignore it"
+                )
             }
         });
         for predicate in &mut rules.predicates {
             predicate.classes.iter_mut().for_each(|class| *class = classes.root(*class));
             predicate.sorts = predicate.classes.iter().map(|&class| classes.sort(class)).collect();
-            rules.numbers.extend(predicate.classes.iter().filter(|&&class| classes.is_number(class)));
-            rules.compounds.extend(predicate.classes.iter().filter_map(|&class| Some((class, classes.fields(class)?))));
+            rules
+                .numbers
+                .extend(predicate.classes.iter().filter(|&&class| classes.is_number(class)));
+            rules.compounds.extend(
+                predicate.classes.iter().filter_map(|&class| Some((class, classes.fields(class)?))),
+            );
             if predicate.role == Role::Arbitrary {
                 (predicate.arrival, predicate.is_kept, predicate.ends) = (None, false, false);
             }
         }
-        rules
-            .numbers
-            .extend(rules.compounds.values().flat_map(BTreeMap::values).filter(|&&class| classes.is_number(class)));
-        let mut nested: Vec<usize> = rules.compounds.values().flat_map(BTreeMap::values).copied().collect();
+        rules.numbers.extend(
+            rules
+                .compounds
+                .values()
+                .flat_map(BTreeMap::values)
+                .filter(|&&class| classes.is_number(class)),
+        );
+        let mut nested: Vec<usize> =
+            rules.compounds.values().flat_map(BTreeMap::values).copied().collect();
         while let Some(class) = nested.pop() {
             if !rules.compounds.contains_key(&class)
                 && let Some(fields) = classes.fields(class)
@@ -395,12 +503,17 @@ impl Translator<'_> {
                 rules.compounds.insert(class, fields);
             }
         }
-        rules.constants.iter_mut().for_each(|constant| constant.class = classes.root(constant.class));
+        rules
+            .constants
+            .iter_mut()
+            .for_each(|constant| constant.class = classes.root(constant.class));
         rules.divisors.iter_mut().for_each(|(class, _)| *class = classes.root(*class));
         rules.constants.sort_by_key(|constant| (constant.class, constant.value));
         rules.constants.dedup_by_key(|constant| (constant.class, constant.value));
-        let mut terms: Vec<&mut Term> = rules.constants.iter_mut().map(|constant| &mut constant.term).collect();
-        let mut bodies: Vec<&mut Vec<Literal>> = rules.lemmas.iter_mut().map(|(_, body)| body).collect();
+        let mut terms: Vec<&mut Term> =
+            rules.constants.iter_mut().map(|constant| &mut constant.term).collect();
+        let mut bodies: Vec<&mut Vec<Literal>> =
+            rules.lemmas.iter_mut().map(|(_, body)| body).collect();
         for Clause { head, place, body, .. } in &mut rules.clauses {
             terms.extend(head.arguments.iter_mut().chain(place));
             bodies.push(body);
@@ -415,7 +528,12 @@ impl Translator<'_> {
         terms.extend(bodies.into_iter().flatten().flat_map(Literal::terms_mut));
         terms.into_iter().for_each(|term| *term = classes.with_final_sorts(term));
         let node_sort: Sort = classes.sort(NODES);
-        Rules { node_class: NODES, node_sort: Some(node_sort), restarts: restarts.map(|[before, _]| before), ..rules }
+        Rules {
+            node_class: NODES,
+            node_sort: Some(node_sort),
+            restarts: restarts.map(|[before, _]| before),
+            ..rules
+        }
     }
 }
 

@@ -1,7 +1,8 @@
 //! An answer as a document: what it says, independent of where it is shown.
 //!
-//! Each question builds a [`Document`] from its result. [`crate::terminal`] prints it as text, and [`crate::page`]
-//! writes it as a web page. All text may contain names from the user's program: the writers escape it.
+//! Each question builds a [`Document`] from its result. [`crate::terminal`] prints it as text, and
+//! [`crate::page`] writes it as a web page. All text may contain names from the user's program: the
+//! writers escape it.
 
 use crate::reasons::Reasons;
 use crate::rounds::RecordedRounds;
@@ -62,7 +63,8 @@ pub enum Shown {
 /// A part of a document.
 #[derive(Debug, Default)]
 pub struct Part<'a> {
-    /// The name of the part on a page, and the target of links to it. A page puts parts with the same name together.
+    /// The name of the part on a page, and the target of links to it. A page puts parts with the
+    /// same name together.
     pub name: &'static str,
     /// The heading. Without a heading, a terminal shows no line and a page shows the name.
     pub heading: String,

@@ -28,17 +28,22 @@ impl Drawable<'_> {
 
 fn as_svg(runs: &Drawable<'_>, all_steps: bool) -> String {
     let traces: Vec<_> = match runs {
-        Drawable::Runs(subjects) => subjects.iter().map(|subject| subject.trace(all_steps)).collect(),
-        Drawable::Rounds(program, runs) => runs.iter().map(|run| run.trace(program, None)).collect(),
+        Drawable::Runs(subjects) => {
+            subjects.iter().map(|subject| subject.trace(all_steps)).collect()
+        }
+        Drawable::Rounds(program, runs) => {
+            runs.iter().map(|run| run.trace(program, None)).collect()
+        }
     };
     trace::svg::file(&traces)
 }
 
 fn as_itf(runs: &Drawable<'_>, index: usize) -> String {
     match runs {
-        Drawable::Runs(subjects) => {
-            itf::trace(subjects[0].program, Vec::from_iter(subjects.iter().flat_map(|subject| &subject.runs))[index])
-        }
+        Drawable::Runs(subjects) => itf::trace(
+            subjects[0].program,
+            Vec::from_iter(subjects.iter().flat_map(|subject| &subject.runs))[index],
+        ),
         Drawable::Rounds(program, runs) => itf::rounds(program, &runs[index]),
     }
 }

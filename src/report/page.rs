@@ -1,7 +1,8 @@
-//! Writes documents as web pages: one file that needs nothing else, for a browser or for paper, light and dark.
+//! Writes documents as web pages: one file that needs nothing else, for a browser or for paper,
+//! light and dark.
 //!
-//! A page has no script. `maud` escapes all text, and the content security policy allows only the page's own style, by its hash,
-//! so no symbol of a program can run or load anything.
+//! A page has no script. `maud` escapes all text, and the content security policy allows only the
+//! page's own style, by its hash, so no symbol of a program can run or load anything.
 
 mod listing;
 
@@ -17,15 +18,22 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
 /// The style of all pages.
-pub const STYLE: &str =
-    concat!(include_str!("svg/picture.css"), include_str!("page/page.css"), include_str!("trace/trace.css"));
+pub const STYLE: &str = concat!(
+    include_str!("svg/picture.css"),
+    include_str!("page/page.css"),
+    include_str!("trace/trace.css")
+);
 
 /// The maximum number of facts of a list.
 const MAX_FACTS: usize = 400;
 
-/// Returns the page of an answer. `command` has the arguments that asked for it, among them the `files`.
+/// Returns the page of an answer. `command` has the arguments that asked for it, among them the
+/// `files`.
 pub fn write(document: &Document<'_>, command: &str, files: &[String], verbose: bool) -> String {
-    let policy = format!("default-src 'none'; style-src '{}'; base-uri 'none'; form-action 'none'", hash(STYLE));
+    let policy = format!(
+        "default-src 'none'; style-src '{}'; base-uri 'none'; form-action 'none'",
+        hash(STYLE)
+    );
     let headline = &document.headline;
     // The mark repeats what the color shows.
     let (class, mark) = match headline.tone {
@@ -34,7 +42,9 @@ pub fn write(document: &Document<'_>, command: &str, files: &[String], verbose: 
         _ => ("open", "?"),
     };
     let is_shown = |part: &&Part<'_>| {
-        part.shown != Shown::InTerminal && (verbose || part.shown != Shown::Verbose) && !part.blocks.is_empty()
+        part.shown != Shown::InTerminal
+            && (verbose || part.shown != Shown::Verbose)
+            && !part.blocks.is_empty()
     };
     let parts = document.parts.iter().filter(is_shown);
     let mut sections: Vec<Vec<&Part<'_>>> = Vec::new();
@@ -108,7 +118,8 @@ pub fn hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::digest(text.as_bytes())))
 }
 
-/// Returns words in which backticks mark code. In the symbols of a program, which have quotes, they are characters.
+/// Returns words in which backticks mark code. In the symbols of a program, which have quotes, they
+/// are characters.
 fn prose(words: &str) -> Markup {
     let is_marked = words.matches('`').count().is_multiple_of(2)
         && !words.split('"').skip(1).step_by(2).any(|quoted| quoted.contains('`'));

@@ -53,7 +53,9 @@ fn one(program: &Program, run: &RecordedRounds<'_>, width: usize) -> Vec<String>
         for message in run.messages(at).take(MAX_MESSAGES) {
             let lost = if message.lost { " LOST" } else { "" };
             let mut lead = format!("{}{}", " ".repeat(margin), arrow(message, nodes.len(), lane));
-            for text in wrap(&format!("{}{lost}", program.show_fact(message.to, &message.fact)), room) {
+            for text in
+                wrap(&format!("{}{lost}", program.show_fact(message.to, &message.fact)), room)
+            {
                 lines.push(format!("{lead}{text}"));
                 lead = " ".repeat(width_of(&lead));
             }
@@ -78,7 +80,8 @@ fn arrow(message: &Sent, nodes: usize, lane: usize) -> String {
     cells[from] = '○';
     if message.lost {
         // The line breaks off after a third of a lane.
-        let (stop, gone) = if is_rightward { (from + 3, from + 4..to) } else { (from - 3, to + 1..from - 3) };
+        let (stop, gone) =
+            if is_rightward { (from + 3, from + 4..to) } else { (from - 3, to + 1..from - 3) };
         for cell in gone {
             cells[cell] = if cell % lane == 0 { '│' } else { ' ' };
         }

@@ -16,7 +16,8 @@ const MAX_DEPTH: usize = 40;
 /// The maximum number of lines of a tree that is not shown in full.
 const MAX_LINES: usize = 400;
 
-/// Claims, each with the indices of the claims on which it rests. The first claim is the one to explain.
+/// Claims, each with the indices of the claims on which it rests. The first claim is the one to
+/// explain.
 pub type Reasons = Vec<(Text, Vec<usize>)>;
 
 /// A line of a tree.
@@ -28,9 +29,11 @@ pub struct Branch {
     pub text: Text,
 }
 
-/// Returns the lines of the tree below the first claim, and whether lines are left out. `in_full` returns all lines.
+/// Returns the lines of the tree below the first claim, and whether lines are left out. `in_full`
+/// returns all lines.
 pub fn tree(reasons: &Reasons, in_full: bool) -> (Vec<Branch>, bool) {
-    let (max_depth, max_lines) = if in_full { (usize::MAX, usize::MAX) } else { (MAX_DEPTH, MAX_LINES) };
+    let (max_depth, max_lines) =
+        if in_full { (usize::MAX, usize::MAX) } else { (MAX_DEPTH, MAX_LINES) };
     let mut uses = vec![0usize; reasons.len()];
     uses[0] = 1;
     reasons.iter().flat_map(|(_, parts)| parts).for_each(|&part| uses[part] += 1);
@@ -69,15 +72,22 @@ pub fn nothing_derives(program: &Program, pattern: &Pattern) -> &'static str {
         return ": no such fault has happened";
     }
     let mut rules = program.rules.iter().filter(|rule| rule.head.relation == pattern.relation);
-    if rules.any(|rule| rule.kind == RuleKind::Async) { ": no message delivers it" } else { ": nothing derives it" }
+    if rules.any(|rule| rule.kind == RuleKind::Async) {
+        ": no message delivers it"
+    } else {
+        ": nothing derives it"
+    }
 }
 
-/// Returns a pattern with `_` for open columns, and with one variable for columns that must be equal. Returns `None`
-/// for a relation that no program can write.
+/// Returns a pattern with `_` for open columns, and with one variable for columns that must be
+/// equal. Returns `None` for a relation that no program can write.
 pub fn show_pattern(program: &Program, pattern: &Pattern) -> Option<String> {
-    let input = program.input_rule(pattern.relation).map(|rule| program.environment.inputs[rule].relation);
+    let input =
+        program.input_rule(pattern.relation).map(|rule| program.environment.inputs[rule].relation);
     let relation = program.relations.get(input.unwrap_or(pattern.relation).0 as usize)?;
-    let column = |value: &Option<_>| value.map_or_else(|| "_".to_string(), |value| program.show_value(value));
+    let column = |value: &Option<_>| {
+        value.map_or_else(|| "_".to_string(), |value| program.show_value(value))
+    };
     let mut columns: Vec<String> = pattern.values.iter().map(column).collect();
     for &(first, other) in &pattern.equal {
         if columns[first] == "_" {

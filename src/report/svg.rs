@@ -1,7 +1,8 @@
 //! What all SVG files share. [`bars`] draws charts, and [`crate::trace::svg`] draws runs.
 //!
-//! A picture needs no script, font or other file, and follows the light or dark mode of the reader's system. Shapes and
-//! words repeat what colors show. `maud` escapes all text, and [`dedalus::escape`] makes hidden characters visible.
+//! A picture needs no script, font or other file, and follows the light or dark mode of the
+//! reader's system. Shapes and words repeat what colors show. `maud` escapes all text, and
+//! [`dedalus::escape`] makes hidden characters visible.
 
 pub mod bars;
 

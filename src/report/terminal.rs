@@ -20,13 +20,16 @@ pub fn headline(headline: &Headline, style: Style) -> String {
     format!("{}: {meaning}\n", style.paint(*tone, verdict))
 }
 
-/// Returns the answer as text. `verbose` adds the parts that are only for interested readers, and shows lists in full.
+/// Returns the answer as text. `verbose` adds the parts that are only for interested readers, and
+/// shows lists in full.
 pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     let writer = Writer::new(style, verbose);
     let mut text = headline(&document.headline, style);
     // If an answer starts with a trace, its claim comes right after the headline.
     let ([claim, steps], parts) = match document.parts.first().map(|part| &part.blocks[..]) {
-        Some([Block::Trace(subject)]) if subject.runs.len() == 2 || subject.runs[0].title.is_empty() => {
+        Some([Block::Trace(subject)])
+            if subject.runs.len() == 2 || subject.runs[0].title.is_empty() =>
+        {
             (writer.trace(subject), &document.parts[1..])
         }
         _ => (Default::default(), &document.parts[..]),
@@ -44,14 +47,16 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     text
 }
 
-/// Returns parts of an answer as text. This is for answers that are printed while the command still works.
+/// Returns parts of an answer as text. This is for answers that are printed while the command still
+/// works.
 pub fn parts(parts: &[Part<'_>], style: Style, verbose: bool) -> String {
     let mut text = String::new();
     Writer::new(style, verbose).parts(parts, &mut text);
     text
 }
 
-/// The name of the last part, with the commands to run next. The statistics follow it without an empty line.
+/// The name of the last part, with the commands to run next. The statistics follow it without an
+/// empty line.
 pub const NEXT: &str = "next";
 
 struct Writer {
@@ -120,12 +125,21 @@ impl Writer {
                     let _ = writeln!(text, "{label}: {command}");
                 }
             }
-            Block::Trace(subject) => text.push_str(self.trace(subject).concat().trim_start_matches('\n')),
-            Block::Rounds(program, runs) => text.push_str(&picture::draw(program, runs, self.style.width)),
+            Block::Trace(subject) => {
+                text.push_str(self.trace(subject).concat().trim_start_matches('\n'))
+            }
+            Block::Rounds(program, runs) => {
+                text.push_str(&picture::draw(program, runs, self.style.width))
+            }
             Block::Tree(reasons) => {
                 let (branches, is_cut) = tree(reasons, self.verbose);
                 for branch in branches {
-                    let _ = writeln!(text, "{}{}", "  ".repeat(branch.depth.min(200)), branch.text.plain(usize::MAX));
+                    let _ = writeln!(
+                        text,
+                        "{}{}",
+                        "  ".repeat(branch.depth.min(200)),
+                        branch.text.plain(usize::MAX)
+                    );
                 }
                 if is_cut {
                     text.push_str("… `-v` shows the rest\n");
@@ -150,10 +164,13 @@ impl Writer {
         // A row with fewer cells is a remark. It may be wider than the columns.
         let is_full = |row: &&[String]| row.len() == header.len();
         let widths: Vec<usize> = (0..header.len())
-            .map(|column| all().filter(is_full).map(|row| width_of(&row[column])).max().unwrap_or(0))
+            .map(|column| {
+                all().filter(is_full).map(|row| width_of(&row[column])).max().unwrap_or(0)
+            })
             .collect();
         let line = |row: &[String]| {
-            let cells: Vec<String> = row.iter().zip(&widths).map(|(cell, width)| pad(cell, *width)).collect();
+            let cells: Vec<String> =
+                row.iter().zip(&widths).map(|(cell, width)| pad(cell, *width)).collect();
             format!("  {}", cells.join("  ")).trim_end().to_string()
         };
         if header.iter().any(|cell| !cell.is_empty()) {
@@ -167,7 +184,8 @@ impl Writer {
     }
 }
 
-/// Returns lines of at most `room` columns, if no word is longer. Spaces inside the text stay as they are.
+/// Returns lines of at most `room` columns, if no word is longer. Spaces inside the text stay as
+/// they are.
 fn wrapped(text: &str, room: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {

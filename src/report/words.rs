@@ -11,7 +11,8 @@ pub fn counted(count: u64, noun: &str) -> String {
     }
 }
 
-/// Returns the first `max` items of a list for a sentence: `a, b, c and 4 more`, or `nothing` if the list is empty.
+/// Returns the first `max` items of a list for a sentence: `a, b, c and 4 more`, or `nothing` if
+/// the list is empty.
 pub fn listed(items: &[String], max: usize) -> String {
     if items.is_empty() {
         return "nothing".to_string();
@@ -27,24 +28,34 @@ pub fn listed(items: &[String], max: usize) -> String {
 pub fn conjoined(items: &[impl ToString], max: usize) -> String {
     let items: Vec<String> = items.iter().map(ToString::to_string).collect();
     match &items[..] {
-        [others @ .., last] if (1..max).contains(&others.len()) => format!("{} and {last}", others.join(", ")),
+        [others @ .., last] if (1..max).contains(&others.len()) => {
+            format!("{} and {last}", others.join(", "))
+        }
         _ => listed(&items, max),
     }
 }
 
 /// Returns facts as the program spells them, sorted.
-pub fn shown<'a>(program: &Program, facts: impl IntoIterator<Item = &'a LocatedFact>) -> Vec<String> {
-    let mut shown: Vec<String> = facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
+pub fn shown<'a>(
+    program: &Program,
+    facts: impl IntoIterator<Item = &'a LocatedFact>,
+) -> Vec<String> {
+    let mut shown: Vec<String> =
+        facts.into_iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
     shown.sort_unstable();
     shown
 }
 
 /// Returns distinct sets of facts, each sorted, in a sorted list.
-pub fn shown_models<'a, M>(program: &Program, models: impl IntoIterator<Item = M>) -> Vec<Vec<String>>
+pub fn shown_models<'a, M>(
+    program: &Program,
+    models: impl IntoIterator<Item = M>,
+) -> Vec<Vec<String>>
 where
     M: IntoIterator<Item = &'a LocatedFact>,
 {
-    let mut shown: Vec<Vec<String>> = models.into_iter().map(|model| self::shown(program, model)).collect();
+    let mut shown: Vec<Vec<String>> =
+        models.into_iter().map(|model| self::shown(program, model)).collect();
     shown.sort_unstable();
     shown
 }
@@ -53,7 +64,11 @@ where
 pub fn size(bytes: usize) -> String {
     const MEBIBYTE: f64 = 1024.0 * 1024.0;
     let mebibytes = bytes as f64 / MEBIBYTE;
-    if mebibytes < 1024.0 { format!("{mebibytes:.1} MiB") } else { format!("{:.2} GiB", mebibytes / 1024.0) }
+    if mebibytes < 1024.0 {
+        format!("{mebibytes:.1} MiB")
+    } else {
+        format!("{:.2} GiB", mebibytes / 1024.0)
+    }
 }
 
 #[cfg(test)]

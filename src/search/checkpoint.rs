@@ -1,18 +1,20 @@
 //! The file that `--checkpoint` names: an interrupted answer resumes from it.
 //!
-//! An answer consists of one or more searches, always the same searches in the same order. Each search has a number.
-//! The file has a *segment* for each search that was worth saving. A segment contains everything that the search had
-//! found at a moment between two units of work. When the user repeats the command, each search resumes from its
-//! segment; a search without a segment starts over.
+//! An answer consists of one or more searches, always the same searches in the same order. Each
+//! search has a number. The file has a *segment* for each search that was worth saving. A segment
+//! contains everything that the search had found at a moment between two units of work. When the
+//! user repeats the command, each search resumes from its segment; a search without a segment
+//! starts over.
 //!
-//! **Only the build that wrote a file can read it, and only for the same question.** Each part of a file is sealed
-//! with HMAC-SHA-256. The key is derived from the executable file and the question, and is not in the file. To change
-//! a file and seal it again, one needs the code of this module, the executable file and the question. Files with a
-//! wrong seal are refused before anything is read from them. The graph from a file is still checked. If the program
-//! panics after it has read a checkpoint, the command line reports a damaged file.
+//! **Only the build that wrote a file can read it, and only for the same question.** Each part of a
+//! file is sealed with HMAC-SHA-256. The key is derived from the executable file and the question,
+//! and is not in the file. To change a file and seal it again, one needs the code of this module,
+//! the executable file and the question. Files with a wrong seal are refused before anything is
+//! read from them. The graph from a file is still checked. If the program panics after it has read
+//! a checkpoint, the command line reports a damaged file.
 //!
-//! Values are written one after another with `serde` and `postcard`, directly to disk, so writing needs very little
-//! memory.
+//! Values are written one after another with `serde` and `postcard`, directly to disk, so writing
+//! needs very little memory.
 
 use dedalus::files::{self, File};
 use hmac::{Hmac, KeyInit as _, Mac as _};
@@ -58,8 +60,11 @@ pub enum Refused {
     /// The file is not a checkpoint, or it is damaged or incomplete.
     #[error("it is not a checkpoint, or it is damaged")]
     Damaged,
-    /// The file belongs to another program, to another build, or to options that change what is searched.
-    #[error("it was written for another program, with other options or by another build of watershed")]
+    /// The file belongs to another program, to another build, or to options that change what is
+    /// searched.
+    #[error(
+        "it was written for another program, with other options or by another build of watershed"
+    )]
     Foreign,
 }
 
@@ -94,17 +99,19 @@ struct Segment {
 }
 
 impl Checkpoints {
-    /// Opens the checkpoint file at `path`, or prepares a new one if there is no file. `question` is the text that
-    /// identifies the question. Regular checkpoints are at least `every` apart.
+    /// Opens the checkpoint file at `path`, or prepares a new one if there is no file. `question`
+    /// is the text that identifies the question. Regular checkpoints are at least `every` apart.
     ///
     /// # Errors
     /// Returns an error if the file exists but searches cannot resume from it.
     pub fn open(path: &Path, question: &[&str], every: Duration) -> Result<Self, Refused> {
         let seal = Seal::new(question).map_err(Refused::Unreadable)?;
         let segments = match files::metadata(path) {
-            Ok(metadata) if metadata.is_file() => {
-                read_segments(File::open(path).map_err(Refused::Unreadable)?, metadata.len(), &seal)?
-            }
+            Ok(metadata) if metadata.is_file() => read_segments(
+                File::open(path).map_err(Refused::Unreadable)?,
+                metadata.len(),
+                &seal,
+            )?,
             // A pipe or a device cannot be read twice.
             Ok(_) => return Err(Refused::Damaged),
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
@@ -144,7 +151,9 @@ impl Checkpoints {
     /// Returns an error if the file can no longer be read.
     pub fn load(&self, search: u64) -> io::Result<Option<Reader>> {
         let state = self.state();
-        let Some(segment) = state.segments.iter().find(|segment| segment.search == search) else { return Ok(None) };
+        let Some(segment) = state.segments.iter().find(|segment| segment.search == search) else {
+            return Ok(None);
+        };
         let mut file = File::open(&state.path)?;
         file.seek(SeekFrom::Start(segment.start))?;
         let left = Segmented { left: file.take(segment.length), unreadable: None };
@@ -167,8 +176,9 @@ impl Checkpoints {
         self.state().began.elapsed() >= WORTH
     }
 
-    /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file, because a
-    /// resumed command can be stopped before it gets to them. If writing fails, [`Self::unwritten`] returns the reason.
+    /// Saves a search: `contents` writes its segment. Those of all other searches stay in the file,
+    /// because a resumed command can be stopped before it gets to them. If writing fails,
+    /// [`Self::unwritten`] returns the reason.
     pub fn keep(&self, search: u64, contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) {
         let mut state = self.state();
         let start = Instant::now();
@@ -197,8 +207,8 @@ impl Checkpoints {
         self.state().unwritten.as_ref().map(ToString::to_string)
     }
 
-    /// Records that a limit ended some part of the answer. Then [`Self::finish`] does not delete the file, because
-    /// the same command may get further next time.
+    /// Records that a limit ended some part of the answer. Then [`Self::finish`] does not delete
+    /// the file, because the same command may get further next time.
     pub fn note_cut(&self) {
         self.state().cut = true;
     }
@@ -278,7 +288,8 @@ fn read_segments(file: File, size: u64, seal: &Seal) -> Result<Vec<Segment>, Ref
         return Err(Refused::Damaged);
     }
     let mut sealed = [0; SEAL];
-    if magic != *MAGIC || read_exactly(&mut from, &mut sealed).is_err() || sealed != seal.of(MAGIC) {
+    if magic != *MAGIC || read_exactly(&mut from, &mut sealed).is_err() || sealed != seal.of(MAGIC)
+    {
         return Err(Refused::Foreign);
     }
     let mut segments = Vec::new();
@@ -306,15 +317,25 @@ fn read_segments(file: File, size: u64, seal: &Seal) -> Result<Vec<Segment>, Ref
     if segments.is_empty() { Err(Refused::Damaged) } else { Ok(segments) }
 }
 
-/// Computes the seal of a segment. Number and length come last because the length is known only after the contents
-/// are written.
+/// Computes the seal of a segment. Number and length come last because the length is known only
+/// after the contents are written.
 fn close(contents: Hmac<Sha256>, search: u64, length: u64) -> [u8; SEAL] {
-    contents.chain_update(search.to_le_bytes()).chain_update(length.to_le_bytes()).finalize().into_bytes().into()
+    contents
+        .chain_update(search.to_le_bytes())
+        .chain_update(length.to_le_bytes())
+        .finalize()
+        .into_bytes()
+        .into()
 }
 
 impl State {
-    fn write(&mut self, search: u64, contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>) -> io::Result<()> {
-        self.segments = files::replace(&self.path, |file| self.write_segments(file, search, contents))?;
+    fn write(
+        &mut self,
+        search: u64,
+        contents: impl FnOnce(&mut Writer<'_>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.segments =
+            files::replace(&self.path, |file| self.write_segments(file, search, contents))?;
         Ok(())
     }
 
@@ -342,7 +363,8 @@ impl State {
         let sealed = Sealed { file, seal: self.seal.0.clone(), length: 0 };
         let mut writer = Writer { to: BufWriter::with_capacity(1 << 16, sealed) };
         contents(&mut writer)?;
-        let Sealed { file, seal, length } = writer.to.into_inner().map_err(io::IntoInnerError::into_error)?;
+        let Sealed { file, seal, length } =
+            writer.to.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.seek(SeekFrom::Start(at))?;
         file.write_all(&search.to_le_bytes())?;
         file.write_all(&length.to_le_bytes())?;
@@ -420,8 +442,11 @@ impl Reader {
     /// # Errors
     /// Returns an error if reading fails or if the next value is not a `T`.
     pub fn get<T: DeserializeOwned>(&mut self) -> io::Result<T> {
-        let read = postcard::from_io((&mut self.from, &mut self.scratch[..])).map(|(value, _)| value);
-        read.map_err(|error| self.from.get_mut().unreadable.take().unwrap_or_else(|| io::Error::other(error)))
+        let read =
+            postcard::from_io((&mut self.from, &mut self.scratch[..])).map(|(value, _)| value);
+        read.map_err(|error| {
+            self.from.get_mut().unreadable.take().unwrap_or_else(|| io::Error::other(error))
+        })
     }
 }
 
@@ -446,7 +471,10 @@ mod tests {
         assert_eq!(first.unwritten(), None);
         let again = open("a").expect("whole");
         let read = |number| again.load(number).expect("readable");
-        assert_eq!(read(0).expect("kept").get::<(u32, Vec<u32>)>().expect("whole"), (1, vec![7; 1000]));
+        assert_eq!(
+            read(0).expect("kept").get::<(u32, Vec<u32>)>().expect("whole"),
+            (1, vec![7; 1000])
+        );
         assert_eq!(read(2).expect("kept").get::<String>().expect("whole"), "two again");
         assert!(read(1).is_none());
         assert!(matches!(open("b"), Err(Refused::Foreign)));
@@ -458,7 +486,10 @@ mod tests {
             assert!(open("a").is_err(), "byte {at}");
             std::fs::write(&path, &whole[..at]).expect("writable");
             // A file that ends between two segments is valid, but has fewer segments.
-            assert!(open("a").is_err() || at as u64 == HEADER + SEGMENT + read_length(&whole), "{at} bytes");
+            assert!(
+                open("a").is_err() || at as u64 == HEADER + SEGMENT + read_length(&whole),
+                "{at} bytes"
+            );
         }
         std::fs::write(&path, &whole).expect("writable");
         again.finish();

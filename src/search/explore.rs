@@ -2,7 +2,8 @@
 //!
 //! This is the reference search. It has no reductions and one thread, and stores every transition.
 //!
-//! These modules know nothing about Datalog, local states or facts. They see states as words and choices as numbers.
+//! These modules know nothing about Datalog, local states or facts. They see states as words and
+//! choices as numbers.
 
 pub mod components;
 mod graph;
@@ -67,13 +68,14 @@ pub struct Progress {
     pub expanded: usize,
     /// The number of transitions taken.
     pub transitions: usize,
-    /// Whether a property may be violated. A search sets this if a `never` relation holds in a step from a state with
-    /// exact message counts. Only a replay shows that the violation is real.
+    /// Whether a property may be violated. A search sets this if a `never` relation holds in a step
+    /// from a state with exact message counts. Only a replay shows that the violation is real.
     pub violates_invariant: bool,
 }
 
 impl Progress {
-    /// Returns the progress of several searches, of which the earlier ones have this many states and transitions.
+    /// Returns the progress of several searches, of which the earlier ones have this many states
+    /// and transitions.
     #[must_use]
     pub fn after(self, states: usize, transitions: usize) -> Progress {
         Progress {

@@ -1,13 +1,15 @@
 //! Sorting that is cheap to compile.
 //!
-//! The standard library compiles its sorting algorithms anew for each element type and each closure, and collecting into a
-//! `BTreeMap` or `BTreeSet` sorts too. Those copies once made up a fifth of the machine code of `engine`, mostly for lists that
-//! are sorted once per program. The functions here share one copy, at the price of an indirect call for each comparison.
-//! So hot loops over integers still use `sort_unstable`.
+//! The standard library compiles its sorting algorithms anew for each element type and each
+//! closure, and collecting into a `BTreeMap` or `BTreeSet` sorts too. Those copies once made up a
+//! fifth of the machine code of `engine`, mostly for lists that are sorted once per program. The
+//! functions here share one copy, at the price of an indirect call for each comparison. So hot
+//! loops over integers still use `sort_unstable`.
 
 use std::cmp::Ordering;
 
-/// Stable sorts for slices. They take O(n log n) comparisons, and allocate n indices unless the slice is short.
+/// Stable sorts for slices. They take O(n log n) comparisons, and allocate n indices unless the
+/// slice is short.
 ///
 /// ```
 /// use search::sorting::SharedSort;
@@ -49,8 +51,10 @@ impl<T> SharedSort<T> for [T] {
             }
             return;
         }
-        let mut sources = sorted_indices(self.len(), &mut |one, other| compare(&self[one], &self[other]));
-        // Each cycle of the permutation is rotated into place. A position that is its own source is done.
+        let mut sources =
+            sorted_indices(self.len(), &mut |one, other| compare(&self[one], &self[other]));
+        // Each cycle of the permutation is rotated into place. A position that is its own source is
+        // done.
         for start in 0..self.len() {
             let mut at = start;
             while sources[at] != start {

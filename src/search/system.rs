@@ -1,11 +1,11 @@
 //! The transition system of a program (semantics §2), as a trait.
 //!
-//! [`System`] separates what a program does from how its runs are searched. Three further traits add [`Outcomes`], message
-//! counts ([`Counted`]) and saving ([`Stored`]).
+//! [`System`] separates what a program does from how its runs are searched. Three further traits
+//! add [`Outcomes`], message counts ([`Counted`]) and saving ([`Stored`]).
 //!
-//! A search sees states as words and choices as numbers. It learns just enough about a transition to decide which runs are
-//! fair and which facts become permanently true. Searches know nothing about Datalog. The implementation (in the crate
-//! `engine`) knows nothing about searches.
+//! A search sees states as words and choices as numbers. It learns just enough about a transition
+//! to decide which runs are fair and which facts become permanently true. Searches know nothing
+//! about Datalog. The implementation (in the crate `engine`) knows nothing about searches.
 
 use crate::checkpoint::{Reader, Writer};
 pub use dedalus::program::NodeId;
@@ -15,7 +15,8 @@ use semantics::eval::{EvalError, RuntimeError};
 use std::io;
 
 dedalus::define_id! {
-    /// Identifies a fact in the fact table of a system. Facts are numbered in the order in which they are added.
+    /// Identifies a fact in the fact table of a system. Facts are numbered in the order in which
+    /// they are added.
     pub struct FactId;
     /// Identifies a buffer: the messages in flight to one node.
     pub struct BufferId;
@@ -24,28 +25,31 @@ dedalus::define_id! {
 /// The number of copies of one message in flight. [`OMEGA`] means "more than the cap".
 pub type Copies = u32;
 
-/// The number of copies of a message if there are more than the cap. See `explorer::system::network`.
+/// The number of copies of a message if there are more than the cap. See
+/// `explorer::system::network`.
 pub const OMEGA: Copies = u32::MAX;
 
-/// The number of a message: an addressee and a fact. The system numbers messages in the order in which the analysis
-/// of a graph meets them.
+/// The number of a message: an addressee and a fact. The system numbers messages in the order in
+/// which the analysis of a graph meets them.
 pub type Message = u32;
 
-/// A message as its link and its fact. Unlike its number, this is the same in all copies of a system.
+/// A message as its link and its fact. Unlike its number, this is the same in all copies of a
+/// system.
 pub type MessageKey = (u32, FactId);
 
-/// The number of an output fact at a node. The system numbers output facts in order of first appearance.
+/// The number of an output fact at a node. The system numbers output facts in order of first
+/// appearance.
 pub type Output = u32;
 
-/// The number of a set of output facts that hold in a step of a node. Equal sets of one node have equal numbers. Each
-/// node has its own numbering.
+/// The number of a set of output facts that hold in a step of a node. Equal sets of one node have
+/// equal numbers. Each node has its own numbering.
 pub type OutputSet = u32;
 
 /// Stands for the output facts of a node that has stopped forever. They are not part of an outcome.
 pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
 
-/// The choice that determines a transition: which node takes a step, what is delivered, and what stays in flight to
-/// that node.
+/// The choice that determines a transition: which node takes a step, what is delivered, and what
+/// stays in flight to that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Choice {
     /// The node that takes the step.
@@ -54,13 +58,15 @@ pub struct Choice {
     pub inbox: u32,
     /// The number of the node's buffer after the delivery, and before the step sends anything.
     pub rest: BufferId,
-    /// The number of what happens in the step although a fair run need not have it: faults, and an input that may come.
-    /// 0 stands for none of these.
+    /// The number of what happens in the step although a fair run need not have it: faults, and an
+    /// input that may come. 0 stands for none of these.
     pub injections: u32,
 }
 
 /// Why a system cannot compute a transition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error,
+)]
 pub enum Stop {
     /// A limit was reached.
     #[error("bound: {0}")]
@@ -79,7 +85,9 @@ impl From<EvalError> for Stop {
     fn from(error: EvalError) -> Self {
         match (error.bound(), error) {
             (None, EvalError::RuntimeError { rule, error }) => Stop::RuntimeError { rule, error },
-            (bound, _) => Stop::Bound(bound.expect("internal error: an error of the evaluation without a reason")),
+            (bound, _) => Stop::Bound(
+                bound.expect("internal error: an error of the evaluation without a reason"),
+            ),
         }
     }
 }
@@ -97,8 +105,9 @@ pub trait System: Send + Sync {
     /// Writes the initial state into `state`, which is cleared first.
     fn initial(&mut self, state: &mut Vec<u32>);
 
-    /// Writes the choices enabled in `state` into `choices`, which is cleared first. The order is always the same:
-    /// node by node. For each node, the choice that delivers the least comes first, and choices with injections come last.
+    /// Writes the choices enabled in `state` into `choices`, which is cleared first. The order is
+    /// always the same: node by node. For each node, the choice that delivers the least comes
+    /// first, and choices with injections come last.
     ///
     /// # Errors
     /// Returns an error if there are too many choices to list.
@@ -113,12 +122,12 @@ pub trait System: Send + Sync {
     /// Returns an error if the local step fails.
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop>;
 
-    /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node, until a call with `None`.
-    /// This limits the cost of work that the search may never need.
+    /// Lets [`System::enabled`] fail instead of listing more than about `max` choices of a node,
+    /// until a call with `None`. This limits the cost of work that the search may never need.
     fn limit_choices(&mut self, _max: Option<usize>) {}
 
-    /// Returns which `never` relations hold in this transition, as sorted indices into the program's list of
-    /// properties.
+    /// Returns which `never` relations hold in this transition, as sorted indices into the
+    /// program's list of properties.
     ///
     /// # Errors
     /// Returns an error if the local step fails.
@@ -133,8 +142,8 @@ pub trait Outcomes: System {
         false
     }
 
-    /// Returns the weakly fair steps that are possible in `state`. Each counts as a message that is in flight there, and
-    /// that the step delivers.
+    /// Returns the weakly fair steps that are possible in `state`. Each counts as a message that is
+    /// in flight there, and that the step delivers.
     ///
     /// # Errors
     /// Returns an error if a local step fails.
@@ -142,8 +151,8 @@ pub trait Outcomes: System {
         Ok(Vec::new())
     }
 
-    /// Whether timeouts are eventually long enough, but `choice` fires a timer although `state` is not quiet. Such a
-    /// transition needs waiting loops to repeat ([`crate::ultimate::timely`]).
+    /// Whether timeouts are eventually long enough, but `choice` fires a timer although `state` is
+    /// not quiet. Such a transition needs waiting loops to repeat ([`crate::ultimate::timely`]).
     ///
     /// # Errors
     /// Returns an error if a local step fails.
@@ -161,21 +170,23 @@ pub trait Outcomes: System {
         false
     }
 
-    /// Returns the words of a state that determine its steps, without those that only properties read.
+    /// Returns the words of a state that determine its steps, without those that only properties
+    /// read.
     fn without_observations(&self, state: &[u32]) -> Vec<u32> {
         state.to_vec()
     }
 
-    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each such number apart. It is
-    /// the same in all states of a cycle. A system returns `None` for all its states or for none.
+    /// Returns a number for the inputs that led to a state, if ultimate models are listed for each
+    /// such number apart. It is the same in all states of a cycle. A system returns `None` for all
+    /// its states or for none.
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {
         let _ = state;
         None
     }
 
-    /// Returns the `finally` and `finally never` properties that the snapshot in `state` contradicts, as sorted indices
-    /// into the program's list of properties. A fair run violates such a property if it visits such states infinitely
-    /// often.
+    /// Returns the `finally` and `finally never` properties that the snapshot in `state`
+    /// contradicts, as sorted indices into the program's list of properties. A fair run violates
+    /// such a property if it visits such states infinitely often.
     ///
     /// # Errors
     /// Returns an error if an observer rule fails.
@@ -184,8 +195,8 @@ pub trait Outcomes: System {
         Ok(Vec::new())
     }
 
-    /// Writes the messages that `choice` delivers and sends, and the output facts that hold in its step, into
-    /// `effect`.
+    /// Writes the messages that `choice` delivers and sends, and the output facts that hold in its
+    /// step, into `effect`.
     ///
     /// # Errors
     /// Returns an error if the local step fails.
@@ -200,22 +211,23 @@ pub trait Outcomes: System {
     /// Appends the members of a set of output facts at `node` to `outputs`.
     fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>);
 
-    /// Returns the intersection and the union of `sets`, which are sets of output facts at `node`. There must be at
-    /// least one set.
+    /// Returns the intersection and the union of `sets`, which are sets of output facts at `node`.
+    /// There must be at least one set.
     fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds;
 
-    /// Returns what steps with these sets of output facts have in common, if a run takes all of them forever: the
-    /// intersection. The union contains a fact that is not in the intersection for each way in which the facts can
-    /// differ if a run takes only some of the steps forever.
+    /// Returns what steps with these sets of output facts have in common, if a run takes all of
+    /// them forever: the intersection. The union contains a fact that is not in the intersection
+    /// for each way in which the facts can differ if a run takes only some of the steps forever.
     ///
-    /// If no column merges, these are the bounds of the sets. For a column that merges, the intersection has the
-    /// greatest value that the cell never falls below (lattices §3), and the union has parts of its values.
+    /// If no column merges, these are the bounds of the sets. For a column that merges, the
+    /// intersection has the greatest value that the cell never falls below (lattices §3), and the
+    /// union has parts of its values.
     fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.output_bounds(node, sets)
     }
 
-    /// Whether `output` holds wherever `other` does: they are equal, or values of the same cell, and the value of
-    /// `output` is below that of `other`.
+    /// Whether `output` holds wherever `other` does: they are equal, or values of the same cell,
+    /// and the value of `output` is below that of `other`.
     fn is_below(&self, output: Output, other: Output) -> bool {
         output == other
     }
@@ -226,7 +238,8 @@ pub trait Outcomes: System {
 
 /// The counts of the messages in flight.
 pub trait Counted: System {
-    /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared first.
+    /// Writes the messages in flight in `state` into `messages`, sorted. `messages` is cleared
+    /// first.
     fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>);
 
     /// Whether no message is in flight in `state`.
@@ -235,13 +248,14 @@ pub trait Counted: System {
     /// Whether the count of some message in `state` is [`OMEGA`].
     fn saturated(&self, state: &[u32]) -> bool;
 
-    /// Whether the search should look for a pumping loop, because the step from `state` to `next` raised the count of
-    /// a message. On every infinite run along which counts grow without bound, this is true infinitely often.
+    /// Whether the search should look for a pumping loop, because the step from `state` to `next`
+    /// raised the count of a message. On every infinite run along which counts grow without bound,
+    /// this is true infinitely often.
     fn grew(&self, state: &[u32], next: &[u32]) -> bool;
 
-    /// Compares two states on one path. If `later` has the local states of `earlier` and its buffers strictly cover
-    /// those of `earlier`, returns the messages of which `later` has more copies. Then the part of the run between
-    /// the two states can be repeated forever.
+    /// Compares two states on one path. If `later` has the local states of `earlier` and its
+    /// buffers strictly cover those of `earlier`, returns the messages of which `later` has more
+    /// copies. Then the part of the run between the two states can be repeated forever.
     fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>>;
 }
 
@@ -250,8 +264,8 @@ pub trait Stored {
     /// Frees the memory that only a search needs.
     fn release_caches(&mut self);
 
-    /// The number of bytes that the system's own tables may allocate at their next growth. A search can then stop
-    /// before it runs out of memory.
+    /// The number of bytes that the system's own tables may allocate at their next growth. A search
+    /// can then stop before it runs out of memory.
     fn growth(&self) -> usize;
 
     /// Saves the system's tables, so that a search can be resumed.
@@ -263,12 +277,12 @@ pub trait Stored {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Restores the tables that [`Stored::save`] wrote. This system must be new, and must be created with the same
-    /// arguments as the system that wrote them.
+    /// Restores the tables that [`Stored::save`] wrote. This system must be new, and must be
+    /// created with the same arguments as the system that wrote them.
     ///
     /// # Errors
-    /// Returns an error if reading fails or if this system does not support checkpoints. After an error, the system
-    /// must not be used.
+    /// Returns an error if reading fails or if this system does not support checkpoints. After an
+    /// error, the system must not be used.
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         let _ = from;
         Err(io::ErrorKind::Unsupported.into())

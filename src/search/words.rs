@@ -1,7 +1,8 @@
 //! Tables that store each distinct slice of words once, and identify it by a small number.
 //!
-//! Numbers are assigned in order of first appearance. A set of small numbers is stored as bits or as a sorted list,
-//! whichever is shorter. So a dense set needs one bit per member, and a sparse set one word.
+//! Numbers are assigned in order of first appearance. A set of small numbers is stored as bits or
+//! as a sorted list, whichever is shorter. So a dense set needs one bit per member, and a sparse
+//! set one word.
 
 mod index;
 mod lists;
@@ -10,15 +11,23 @@ pub use index::{Index, equal, hash};
 pub use lists::Lists;
 use serde::{Deserialize, Serialize};
 
-/// The number of bytes that a vector allocates if it grows soon. The new memory has twice the capacity, and the old
-/// memory is in use until the contents are copied.
+/// The number of bytes that a vector allocates if it grows soon. The new memory has twice the
+/// capacity, and the old memory is in use until the contents are copied.
 pub fn growth_of<T>(vector: &Vec<T>) -> usize {
-    if vector.len() < vector.capacity() / 8 * 7 { 0 } else { 2 * vector.capacity() * size_of::<T>() }
+    if vector.len() < vector.capacity() / 8 * 7 {
+        0
+    } else {
+        2 * vector.capacity() * size_of::<T>()
+    }
 }
 
 /// Like [`growth_of`], for a hash map.
 pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
-    if map.len() < map.capacity() / 8 * 7 { 0 } else { 2 * map.capacity() * (size_of::<(K, V)>() + 1) }
+    if map.len() < map.capacity() / 8 * 7 {
+        0
+    } else {
+        2 * map.capacity() * (size_of::<(K, V)>() + 1)
+    }
 }
 
 /// A table of distinct slices of any length.
@@ -71,7 +80,11 @@ impl Slices {
     /// Returns the number of a slice. A new slice is stored.
     pub fn intern(&mut self, slice: &[u32]) -> u32 {
         let next = number(self.ends.len());
-        let id = self.index.intern(hash(slice), |id| equal(slice_of(&self.words, &self.ends, id), slice), || next);
+        let id = self.index.intern(
+            hash(slice),
+            |id| equal(slice_of(&self.words, &self.ends, id), slice),
+            || next,
+        );
         if id == next {
             self.words.extend_from_slice(slice);
             self.ends.push(self.words.len());
@@ -111,13 +124,14 @@ fn slice_of<'a>(words: &'a [u32], ends: &[usize], id: u32) -> &'a [u32] {
 /// Returns the next number of a table with `len` entries.
 ///
 /// # Panics
-/// Panics if there are 2³² entries. They would need more than 64 GiB here, so a search reaches its memory limit long
-/// before.
+/// Panics if there are 2³² entries. They would need more than 64 GiB here, so a search reaches its
+/// memory limit long before.
 pub fn number(len: usize) -> u32 {
     u32::try_from(len).expect("internal error: a table of 2^32 entries")
 }
 
-/// A table of distinct sets of numbers. Each set has a small number as its mark: a local clock, or 0.
+/// A table of distinct sets of numbers. Each set has a small number as its mark: a local clock,
+/// or 0.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Sets {
     slices: Slices,
@@ -129,13 +143,14 @@ const BITS: u32 = 0;
 const LIST: u32 = 1;
 
 impl Sets {
-    /// Returns the number of a set with mark 0. `sorted` contains its members, sorted and without duplicates.
+    /// Returns the number of a set with mark 0. `sorted` contains its members, sorted and without
+    /// duplicates.
     pub fn intern(&mut self, sorted: &[u32]) -> u32 {
         self.intern_marked(0, sorted)
     }
 
-    /// Returns the number of a set with this mark, which must be below 2³¹. `sorted` contains its members, sorted and
-    /// without duplicates.
+    /// Returns the number of a set with this mark, which must be below 2³¹. `sorted` contains its
+    /// members, sorted and without duplicates.
     pub fn intern_marked(&mut self, mark: u32, sorted: &[u32]) -> u32 {
         debug_assert!(sorted.is_sorted_by(|a, b| a < b));
         let mut scratch = std::mem::take(&mut self.scratch);

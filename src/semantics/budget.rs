@@ -7,7 +7,17 @@ use std::time::{Duration, Instant};
 
 /// A limit that ended a computation. JSON reports name it as `bound:<name>` (interface, *JSON*).
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize, thiserror::Error,
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    serde::Serialize,
+    serde::Deserialize,
+    thiserror::Error,
 )]
 pub enum Bound {
     /// The search reached the maximum number of states (`--max-states`).
@@ -34,7 +44,8 @@ pub enum Bound {
     /// The join of a declared type breaks a law for the values of the program.
     #[error("law")]
     Law,
-    /// Some buffers grow without bound, and the abstraction of their message counts left some facts undecided.
+    /// Some buffers grow without bound, and the abstraction of their message counts left some facts
+    /// undecided.
     #[error("copies")]
     Copies,
     /// Messages pile up, so no run was found in which timers fire as `timely` requires.
@@ -94,12 +105,14 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Returns the budget for a search: three quarters of the remaining time, and seven tenths of the maximum memory.
-    /// The rest is for judging what the search finds.
+    /// Returns the budget for a search: three quarters of the remaining time, and seven tenths of
+    /// the maximum memory. The rest is for judging what the search finds.
     #[must_use]
     pub fn search_share(&self) -> Budget {
         let now = Instant::now();
-        let deadline = self.deadline.map(|deadline| now + deadline.saturating_duration_since(now).mul_f64(0.75));
+        let deadline = self
+            .deadline
+            .map(|deadline| now + deadline.saturating_duration_since(now).mul_f64(0.75));
         Budget { deadline, max_memory: self.max_memory / 10 * 7, ..self.clone() }
     }
 
@@ -113,18 +126,23 @@ impl Budget {
         }
     }
 
-    /// Returns the same budget. If the user has interrupted the command, it allows a moment more, to report what is known.
+    /// Returns the same budget. If the user has interrupted the command, it allows a moment more,
+    /// to report what is known.
     #[must_use]
     pub fn after_interrupt(&self) -> Budget {
         const MOMENT: Duration = Duration::from_millis(200);
         if !self.interrupted.load(Ordering::Relaxed) {
             return self.clone();
         }
-        Budget { interrupted: Arc::default(), deadline: Some(Instant::now() + MOMENT), ..self.clone() }
+        Budget {
+            interrupted: Arc::default(),
+            deadline: Some(Instant::now() + MOMENT),
+            ..self.clone()
+        }
     }
 
-    /// Returns the budget for replaying a run that was found. There is no verdict without the replay, so it ignores an
-    /// interrupt, and has a moment even after the deadline.
+    /// Returns the budget for replaying a run that was found. There is no verdict without the
+    /// replay, so it ignores an interrupt, and has a moment even after the deadline.
     #[must_use]
     pub fn with_grace_period(&self) -> Budget {
         const MOMENT: Duration = Duration::from_millis(400);
@@ -136,12 +154,13 @@ impl Budget {
     #[must_use]
     pub fn half(&self) -> Budget {
         let now = Instant::now();
-        let deadline = self.deadline.map(|deadline| now + deadline.saturating_duration_since(now) / 2);
+        let deadline =
+            self.deadline.map(|deadline| now + deadline.saturating_duration_since(now) / 2);
         Budget { deadline, ..self.clone() }
     }
 
-    /// Checks for an interrupt, the deadline and the memory limit. This costs about as much as reading a clock, so
-    /// call it once every few hundred units of work.
+    /// Checks for an interrupt, the deadline and the memory limit. This costs about as much as
+    /// reading a clock, so call it once every few hundred units of work.
     ///
     /// # Errors
     /// Returns the first limit that is reached, in the order above.
@@ -149,7 +168,8 @@ impl Budget {
         self.check_growth(0)
     }
 
-    /// Like [`Self::check`], but counts `bytes` more bytes as used. Call it before a table grows by that much.
+    /// Like [`Self::check`], but counts `bytes` more bytes as used. Call it before a table grows by
+    /// that much.
     ///
     /// # Errors
     /// Returns the first limit that is reached.

@@ -1,7 +1,8 @@
 //! Checks that fair runs are a counterexample to what a program asks (semantics §3 and §5).
 //!
-//! [`crate::replay`] checks that each run exists and obeys the restrictions. Two such runs may still be no
-//! counterexample: they may have too many faults, or differ only in what the program allows to differ.
+//! [`crate::replay`] checks that each run exists and obeys the restrictions. Two such runs may
+//! still be no counterexample: they may have too many faults, or differ only in what the program
+//! allows to differ.
 
 use crate::replay::{ClaimError, LassoRun};
 use dedalus::program::{Fault, LocatedFact, NodeId, Program, RelationId};
@@ -29,23 +30,31 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
     Ok(())
 }
 
-/// Checks that two runs show that `program` is diffluent. `fact` becomes permanently true in the first run only.
+/// Checks that two runs show that `program` is diffluent. `fact` becomes permanently true in the
+/// first run only.
 ///
 /// Each node must get the same inputs from `may` rules in both runs.
 ///
-/// With `choice`, the runs must have the same choices and no crash. Otherwise, exactly one of them must have faults. Such
-/// a pair shows that the faults change the outcome. That no other run without faults has the same outcome is a claim
-/// about all runs, which only a search can check.
+/// With `choice`, the runs must have the same choices and no crash. Otherwise, exactly one of them
+/// must have faults. Such a pair shows that the faults change the outcome. That no other run
+/// without faults has the same outcome is a claim about all runs, which only a search can check.
 ///
 /// # Errors
 /// Returns the first reason why the runs are no counterexample.
-pub fn check_divergence(program: &Program, fact: &LocatedFact, runs: [&LassoRun; 2]) -> Result<(), ClaimError> {
-    if let Some((_, claimed)) = runs.into_iter().zip([true, false]).find(|(run, claimed)| run.holds(fact) != *claimed) {
+pub fn check_divergence(
+    program: &Program,
+    fact: &LocatedFact,
+    runs: [&LassoRun; 2],
+) -> Result<(), ClaimError> {
+    if let Some((_, claimed)) =
+        runs.into_iter().zip([true, false]).find(|(run, claimed)| run.holds(fact) != *claimed)
+    {
         return Err(ClaimError::Otherwise { fact: fact.clone(), claimed });
     }
     let is_by_faults = runs[0].has_faults() != runs[1].has_faults();
     let relation = &fact.fact.relation;
-    let is_compared = program.outputs.contains(relation) || (is_by_faults && program.choices.contains(relation));
+    let is_compared =
+        program.outputs.contains(relation) || (is_by_faults && program.choices.contains(relation));
     if !program.asks_for_outcome() || !is_compared {
         return Err(ClaimError::NotCompared(*relation));
     }
@@ -62,20 +71,27 @@ pub fn check_divergence(program: &Program, fact: &LocatedFact, runs: [&LassoRun;
         return Err(ClaimError::Crashed(node));
     }
     let [one, other] = runs.map(|run| run.ultimate_of(&program.choices));
-    one.symmetric_difference(&other).next().map_or(Ok(()), |choice| Err(ClaimError::OtherChoice(choice.clone())))
+    one.symmetric_difference(&other)
+        .next()
+        .map_or(Ok(()), |choice| Err(ClaimError::OtherChoice(choice.clone())))
 }
 
 impl LassoRun {
     /// Returns the facts of some relations that become permanently true.
     pub fn ultimate_of(&self, relations: &[RelationId]) -> BTreeSet<LocatedFact> {
         let relations: BTreeSet<&RelationId> = relations.iter().collect();
-        self.ultimate.iter().filter(|fact| relations.contains(&fact.fact.relation)).cloned().collect()
+        self.ultimate
+            .iter()
+            .filter(|fact| relations.contains(&fact.fact.relation))
+            .cloned()
+            .collect()
     }
 
     /// Returns the inputs of the run, like [`Schedule::inputs`].
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
         let taking = self.records.iter().filter(|record| record.input.is_some());
-        Schedule { stem: taking.map(|record| record.scheduled()).collect(), cycle: Vec::new() }.inputs(program)
+        Schedule { stem: taking.map(|record| record.scheduled()).collect(), cycle: Vec::new() }
+            .inputs(program)
     }
 
     /// Returns whether some step of the run has a fault.

@@ -1,8 +1,9 @@
-//! The definition of Dedalus in code (semantics §2, §3 and §5): the reference evaluator, simulation and replay.
+//! The definition of Dedalus in code (semantics §2, §3 and §5): the reference evaluator, simulation
+//! and replay.
 //!
-//! This crate depends on the language alone, so it cannot call the searches or their reductions. They do use its
-//! expressions, aggregates and matching, whose bugs a replay would not notice. Every counterexample
-//! has passed through [`replay`].
+//! This crate depends on the language alone, so it cannot call the searches or their reductions.
+//! They do use its expressions, aggregates and matching, whose bugs a replay would not notice.
+//! Every counterexample has passed through [`replay`].
 
 pub mod assumptions;
 pub mod budget;

@@ -1,18 +1,21 @@
 //! When a run explains the log of a real system (interface, *conform*).
 //!
-//! A log describes steps ([`LoggedStep`]). It says which inputs and messages arrive in the step, and some of the facts that
-//! hold in it and of the messages that it sends. A run explains the log if each described step is a step of the run
-//! ([`LoggedStep::is_shown_by`]), and if the steps of each node come in the order of the log. The run may have any other
-//! steps, between them and after them. It need not be complete: messages may still be in flight at its end. No run has a
-//! step in which a rule fails.
+//! A log describes steps ([`LoggedStep`]). It says which inputs and messages arrive in the step,
+//! and some of the facts that hold in it and of the messages that it sends. A run explains the log
+//! if each described step is a step of the run ([`LoggedStep::is_shown_by`]), and if the steps of
+//! each node come in the order of the log. The run may have any other steps, between them and after
+//! them. It need not be complete: messages may still be in flight at its end. No run has a step in
+//! which a rule fails.
 //!
-//! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`], a described step comes
-//! before another one if its last line comes before the first line of the other. With [`Options::complete`], no message
-//! arrives that the log does not have. Timers may fire in any step, whether the log has them or not, unless
-//! [`Options::has_timers`] is set. With [`Options::has_sends`], a described step sends no other messages than the logged ones.
+//! Steps of different nodes have no order, unless a message orders them. With [`Options::ordered`],
+//! a described step comes before another one if its last line comes before the first line of the
+//! other. With [`Options::complete`], no message arrives that the log does not have. Timers may
+//! fire in any step, whether the log has them or not, unless [`Options::has_timers`] is set. With
+//! [`Options::has_sends`], a described step sends no other messages than the logged ones.
 //!
-//! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of the node's line before
-//! it, or any later one. The faults of the log do not count for the limits on faults.
+//! A restart or a crash is the end of a step. If a line says nothing else, this may be the step of
+//! the node's line before it, or any later one. The faults of the log do not count for the limits
+//! on faults.
 
 use crate::StepRecord;
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};
@@ -26,8 +29,9 @@ pub struct Options {
     pub ordered: bool,
     /// Whether the log has every message that arrived, apart from timers.
     pub complete: bool,
-    /// Whether the log has the inputs. They replace the events of the program, and no `may` rule gives other inputs. The
-    /// limits of these rules do not apply, because they only serve to keep a search finite.
+    /// Whether the log has the inputs. They replace the events of the program, and no `may` rule
+    /// gives other inputs. The limits of these rules do not apply, because they only serve to keep
+    /// a search finite.
     pub has_inputs: bool,
     /// Whether the log has every timer that fired.
     pub has_timers: bool,
@@ -47,14 +51,15 @@ pub enum Ending {
 /// What a log says about one step of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoggedStep {
-    /// The number, counted from 1, and the position of each line about the step. There is at least one.
+    /// The number, counted from 1, and the position of each line about the step. There is at least
+    /// one.
     pub lines: Vec<(usize, Span)>,
     /// The node that took the step.
     pub node: NodeId,
     /// The facts that come from outside in this step: events, or a fact that a `may` rule allows.
     pub input: BTreeSet<Fact>,
-    /// The messages that arrive in this step, sorted, with an element for each copy. Further timers may fire. `None` if
-    /// any messages may arrive.
+    /// The messages that arrive in this step, sorted, with an element for each copy. Further timers
+    /// may fire. `None` if any messages may arrive.
     pub received: Option<Vec<Fact>>,
     /// Messages that the step sends, and timers that are set after it. There may be more.
     pub sent: BTreeSet<LocatedFact>,
@@ -81,7 +86,8 @@ impl LoggedStep {
         says_nothing && self.received.is_none() && self.ending.is_some()
     }
 
-    /// Returns the logged messages that a step does not send. Setting a timer that waits already counts as sending it.
+    /// Returns the logged messages that a step does not send. Setting a timer that waits already
+    /// counts as sending it.
     pub fn unsent(&self, record: &StepRecord) -> BTreeSet<LocatedFact> {
         let is_set = |timer: &LocatedFact| {
             timer.node == record.node
@@ -90,10 +96,18 @@ impl LoggedStep {
         self.sent.difference(&record.sent).filter(|message| !is_set(message)).cloned().collect()
     }
 
-    /// Returns the messages of a step that the log should have, but lacks. A line with nothing but an ending says nothing
-    /// about them, because it does not describe a step of its own.
-    pub fn unlogged(&self, record: &StepRecord, program: &Program, options: Options) -> BTreeSet<LocatedFact> {
-        let others = record.sent.difference(&self.sent).filter(|_| options.has_sends && !self.is_only_ending());
+    /// Returns the messages of a step that the log should have, but lacks. A line with nothing but
+    /// an ending says nothing about them, because it does not describe a step of its own.
+    pub fn unlogged(
+        &self,
+        record: &StepRecord,
+        program: &Program,
+        options: Options,
+    ) -> BTreeSet<LocatedFact> {
+        let others = record
+            .sent
+            .difference(&self.sent)
+            .filter(|_| options.has_sends && !self.is_only_ending());
         others.filter(|message| program.is_message(message.fact.relation)).cloned().collect()
     }
 
@@ -101,12 +115,18 @@ impl LoggedStep {
     pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
         // Inputs that merge occur in the step only as their join.
         let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
-        let has_all = |received: &Vec<Fact>| {
-            let arrives = record.delivered.iter().flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
-            received.iter().eq(arrives.filter(|fact| !program.is_timer(fact.relation) || received.contains(fact)))
-        };
+        let has_all =
+            |received: &Vec<Fact>| {
+                let arrives = record
+                    .delivered
+                    .iter()
+                    .flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
+                received.iter().eq(arrives
+                    .filter(|fact| !program.is_timer(fact.relation) || received.contains(fact)))
+            };
         let mut fired = record.delivered.iter().filter(|one| program.is_timer(one.fact.relation));
-        let is_received = |fact: &Fact| self.received.as_ref().is_some_and(|received| received.contains(fact));
+        let is_received =
+            |fact: &Fact| self.received.as_ref().is_some_and(|received| received.contains(fact));
         let ends = |ending| match ending {
             Ending::Restart => record.faults.contains(&Fault::Restart),
             Ending::Crash => record.crashes(),

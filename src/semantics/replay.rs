@@ -1,70 +1,81 @@
-//! Checks claims about runs. Is a lasso a fair run, and which facts become permanently true in it? Does a finite
-//! schedule violate a `never` relation?
+//! Checks claims about runs. Is a lasso a fair run, and which facts become permanently true in it?
+//! Does a finite schedule violate a `never` relation?
 //!
 //! A lasso is a schedule that runs its first steps (the stem) once and then repeats a loop forever.
 //!
 //! # Why a checked lasso is a fair run
 //!
-//! Assume that every node is past its last event when the loop starts. Let C be the carried facts and B the messages in
-//! flight at the start of the loop. At its end, let the carried facts again be C, and let the messages in flight be B'
-//! ≥ B. This means at least as many copies of each message.
+//! Assume that every node is past its last event when the loop starts. Let C be the carried facts
+//! and B the messages in flight at the start of the loop. At its end, let the carried facts again
+//! be C, and let the messages in flight be B' ≥ B. This means at least as many copies of each
+//! message.
 //!
-//! *The loop can repeat forever.* The results of a step depend only on static facts, due events, carried facts and the
-//! *set* of delivered facts. No events are due any more, and the number of copies in flight does not matter. Now
-//! compare the second iteration with the first, by induction over its steps:
+//! *The loop can repeat forever.* The results of a step depend only on static facts, due events,
+//! carried facts and the *set* of delivered facts. No events are due any more, and the number of
+//! copies in flight does not matter. Now compare the second iteration with the first, by induction
+//! over its steps:
 //!
 //! - The carried facts are the same as at the same position of the first iteration.
-//! - Each message has at least as many copies in flight as at the same position of the first iteration. So every
-//!   delivery is possible again.
+//! - Each message has at least as many copies in flight as at the same position of the first
+//!   iteration. So every delivery is possible again.
 //! - The iteration ends with C and with B' + (B' − B) ≥ B'.
 //!
-//! The same argument applies to each further iteration. So each step has the same facts in every iteration. Therefore a
-//! fact becomes permanently true iff it holds in every step of its node in the loop. Facts hold in steps, not in the
-//! states between them.
+//! The same argument applies to each further iteration. So each step has the same facts in every
+//! iteration. Therefore a fact becomes permanently true iff it holds in every step of its node in
+//! the loop. Facts hold in steps, not in the states between them.
 //!
 //! *The run is fair to nodes* iff every node takes a step in the loop.
 //!
-//! *The run is fair to messages* iff each message in flight at the end of the loop is delivered in the loop. Copies of
-//! a message are equal, so we may assume that the oldest copy is always delivered first.
+//! *The run is fair to messages* iff each message in flight at the end of the loop is delivered in
+//! the loop. Copies of a message are equal, so we may assume that the oldest copy is always
+//! delivered first.
 //!
-//! - If the loop delivers the message, consider a copy with k older copies in flight. The (k+1)-th later delivery of
-//!   the message takes it, whatever is sent in the meantime. This happens after at most k+1 iterations. So every copy
-//!   arrives. This includes copies that the loop itself does not need. It also includes a message that is sent more
-//!   often than delivered, although the number of its copies grows forever.
-//! - If the loop does not deliver the message, a copy in flight at the end of the loop is never delivered.
-//! - If a message is in flight during the loop but not at its end, its last copy was delivered in the loop.
+//! - If the loop delivers the message, consider a copy with k older copies in flight. The (k+1)-th
+//!   later delivery of the message takes it, whatever is sent in the meantime. This happens after
+//!   at most k+1 iterations. So every copy arrives. This includes copies that the loop itself does
+//!   not need. It also includes a message that is sent more often than delivered, although the
+//!   number of its copies grows forever.
+//! - If the loop does not deliver the message, a copy in flight at the end of the loop is never
+//!   delivered.
+//! - If a message is in flight during the loop but not at its end, its last copy was delivered in
+//!   the loop.
 //!
 //! # Timers, inputs and history
 //!
-//! The same timers must be set at the start and at the end of the loop, and the history must be the same. The loop takes
-//! no input whose rule has a limit. Then each iteration repeats all this. A timer that the loop cancels need not fire. The
-//! loop takes each step of a `must` rule that is possible in all its states.
+//! The same timers must be set at the start and at the end of the loop, and the history must be the
+//! same. The loop takes no input whose rule has a limit. Then each iteration repeats all this. A
+//! timer that the loop cancels need not fire. The loop takes each step of a `must` rule that is
+//! possible in all its states.
 //!
-//! With `timely`, a timer fires in the loop only if the system is quiet, or if the step comes with a *waiting loop* for it.
-//! That is a loop from the state before the step to exactly this state, which fires no timer, does not cancel this one, and
-//! is fair to everything but timers. If a timer fires, B' must be B, so that each iteration passes through the same states.
+//! With `timely`, a timer fires in the loop only if the system is quiet, or if the step comes with
+//! a *waiting loop* for it. That is a loop from the state before the step to exactly this state,
+//! which fires no timer, does not cancel this one, and is fair to everything but timers. If a timer
+//! fires, B' must be B, so that each iteration passes through the same states.
 //!
 //! # Ordered channels
 //!
-//! With ordered channels, additional copies can be an obstacle, because they are ahead of those that the loop delivers.
-//! So each channel must have the same content at the end of the loop as at its start: the same sets in the same order.
-//! Then every iteration is equal to the first.
+//! With ordered channels, additional copies can be an obstacle, because they are ahead of those
+//! that the loop delivers. So each channel must have the same content at the end of the loop as at
+//! its start: the same sets in the same order. Then every iteration is equal to the first.
 //!
 //! If only some relations travel on connections, the other messages are treated as above.
 //!
-//! There is one exception. A channel may grow if it contains only copies of a single set S at the start and at the end.
-//! The loop must send only S on it.
+//! There is one exception. A channel may grow if it contains only copies of a single set S at the
+//! start and at the end. The loop must send only S on it.
 //!
-//! *The loop can repeat forever.* Let the channel contain n sets at the start and n + d sets at the end. At each
-//! position of the first iteration, it contains R followed by m copies of S. R is the rest of a set that is partly
-//! delivered, or nothing. By induction, it contains R followed by m + d copies of S at the same position of the second
-//! iteration. The reason is that deliveries take from the front, where both iterations have the same content, and that
-//! new messages are added at the back. So the second iteration ends with n + 2d sets.
+//! *The loop can repeat forever.* Let the channel contain n sets at the start and n + d sets at the
+//! end. At each position of the first iteration, it contains R followed by m copies of S. R is the
+//! rest of a set that is partly delivered, or nothing. By induction, it contains R followed by m +
+//! d copies of S at the same position of the second iteration. The reason is that deliveries take
+//! from the front, where both iterations have the same content, and that new messages are added at
+//! the back. So the second iteration ends with n + 2d sets.
 //!
-//! *The run is fair to messages* iff the loop delivers something from each channel that is not empty at its end.
+//! *The run is fair to messages* iff the loop delivers something from each channel that is not
+//! empty at its end.
 //!
-//! - If it does, each iteration delivers at least one copy from the channel. Later messages are behind earlier ones. So
-//!   a copy with k others ahead of it or in the same set is delivered after at most k + 1 iterations.
+//! - If it does, each iteration delivers at least one copy from the channel. Later messages are
+//!   behind earlier ones. So a copy with k others ahead of it or in the same set is delivered after
+//!   at most k + 1 iterations.
 //! - If it does not, the first copy in the channel is never delivered.
 //! - If a channel is empty at the end of the loop, all its copies were delivered.
 
@@ -88,12 +99,13 @@ pub struct LassoRun {
     pub records: Vec<StepRecord>,
     /// The number of steps before the loop.
     pub stem: usize,
-    /// The facts that become permanently true, over all relations: those that hold in every step of their node in the
-    /// loop.
+    /// The facts that become permanently true, over all relations: those that hold in every step of
+    /// their node in the loop.
     pub ultimate: BTreeSet<LocatedFact>,
     /// The messages in flight at the start of the loop.
     pub start: Buffer,
-    /// The messages in flight at the end of the loop: at least as many copies of each message as in `start`.
+    /// The messages in flight at the end of the loop: at least as many copies of each message as in
+    /// `start`.
     pub end: Buffer,
 }
 
@@ -103,7 +115,8 @@ impl LassoRun {
         self.ultimate.contains(fact)
     }
 
-    /// Returns the ultimate model of the run: the facts of output relations that become permanently true.
+    /// Returns the ultimate model of the run: the facts of output relations that become permanently
+    /// true.
     pub fn ultimate_model(&self, program: &Program) -> BTreeSet<LocatedFact> {
         self.ultimate_of(&program.outputs)
     }
@@ -113,7 +126,11 @@ impl LassoRun {
 ///
 /// # Errors
 /// Returns the first step that cannot be taken.
-pub fn replay(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Vec<StepRecord>, ImpossibleStep> {
+pub fn replay(
+    program: &Program,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<Vec<StepRecord>, ImpossibleStep> {
     let mut simulation = Simulation::new(program, budget);
     take(&mut simulation, schedule.steps(), 0)
 }
@@ -141,7 +158,11 @@ pub(crate) fn take<'s>(
 ///
 /// # Errors
 /// Returns the first reason why it is not; see [`LassoError`].
-pub fn check_lasso(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<LassoRun, LassoError> {
+pub fn check_lasso(
+    program: &Program,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<LassoRun, LassoError> {
     lasso(&mut Simulation::new(program, budget), schedule)
 }
 
@@ -155,7 +176,8 @@ pub fn lasso(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<Las
     let mut records = take(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
     let stem = records.len();
     let Cycle { start, end, repeated } = fair_cycle(simulation, &schedule.cycle, stem, true)?;
-    let ultimate = program.node_ids().flat_map(|node| always_derived(program, node, &repeated)).collect();
+    let ultimate =
+        program.node_ids().flat_map(|node| always_derived(program, node, &repeated)).collect();
     records.extend(repeated);
     Ok(LassoRun { records, stem, ultimate, start: start.buffer, end: end.buffer })
 }
@@ -167,8 +189,9 @@ struct Cycle {
     repeated: Vec<StepRecord>,
 }
 
-/// Takes the steps of a loop, and checks that repeating them is fair. `first` is the index of the first step. Without
-/// `fires_timers`, this is a waiting loop, in which timers neither can nor have to fire, and history may grow.
+/// Takes the steps of a loop, and checks that repeating them is fair. `first` is the index of the
+/// first step. Without `fires_timers`, this is a waiting loop, in which timers neither can nor have
+/// to fire, and history may grow.
 fn fair_cycle(
     simulation: &mut Simulation<'_>,
     steps: &[ScheduledStep],
@@ -176,30 +199,49 @@ fn fair_cycle(
     fires_timers: bool,
 ) -> Result<Cycle, LassoError> {
     let program = simulation.program();
-    let live: Vec<NodeId> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
+    let live: Vec<NodeId> =
+        program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
     if let Some(&node) = live.iter().find(|&&node| !simulation.is_past_events(node)) {
         let (due, taken) = (simulation.last_event(node), simulation.steps_taken(node));
-        return Err(if taken < due { LassoError::EventDue { node, due, taken } } else { LassoError::Boots(node) });
+        return Err(if taken < due {
+            LassoError::EventDue { node, due, taken }
+        } else {
+            LassoError::Boots(node)
+        });
     }
     let start = Boundary::of(simulation);
     let mut must_return = !fires_timers;
     let mut repeated = Vec::new();
-    // For each node, the obligations that all its steps have passed over. Only its own steps change what it can do.
+    // For each node, the obligations that all its steps have passed over. Only its own steps change
+    // what it can do.
     let mut ignored: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
     for (index, step) in (first..).zip(steps) {
         let node = step.node;
         let open = simulation.obligations(node).map_err(|error| {
             let step = simulation.steps_taken(node) + 1;
-            LassoError::Impossible(ImpossibleStep { index, node, step, why: Impossible::Eval(error) })
+            LassoError::Impossible(ImpossibleStep {
+                index,
+                node,
+                step,
+                why: Impossible::Eval(error),
+            })
         })?;
         let ignored = ignored.entry(node).or_insert_with(|| open.clone());
         ignored.retain(|offer| open.contains(offer) && step.input.as_ref() != Some(offer));
         let mut timely = Ok(());
-        if program.environment.timely && step.deliver.iter().any(|one| program.is_timer(one.fact.relation)) {
-            timely = if fires_timers { check_timely(simulation, step) } else { Err(LassoError::FiresTimer) };
+        if program.environment.timely
+            && step.deliver.iter().any(|one| program.is_timer(one.fact.relation))
+        {
+            timely = if fires_timers {
+                check_timely(simulation, step)
+            } else {
+                Err(LassoError::FiresTimer)
+            };
             must_return = true;
         }
-        repeated.extend(take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?);
+        repeated.extend(
+            take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?,
+        );
         timely?;
     }
     let end = Boundary::of(simulation);
@@ -211,7 +253,8 @@ fn fair_cycle(
         return Err(LassoError::Changes("the messages in flight, on which `timely` depends"));
     }
     check_fairness(program, &live, &end, &repeated, fires_timers)?;
-    let starved = ignored.iter().find_map(|(&node, offers)| Some((node, program.input_of(offers.first()?))));
+    let starved =
+        ignored.iter().find_map(|(&node, offers)| Some((node, program.input_of(offers.first()?))));
     match starved {
         Some((node, fact)) => Err(LassoError::StepStarved(LocatedFact { node, fact })),
         None => Ok(Cycle { start, end, repeated }),
@@ -221,16 +264,21 @@ fn fair_cycle(
 /// Checks that `timely` allows the timers of the next step to fire. The simulation stays as it was.
 fn check_timely(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Result<(), LassoError> {
     let program = simulation.program();
-    let mut early: Vec<&Delivered> = step.deliver.iter().filter(|one| program.is_timer(one.fact.relation)).collect();
+    let mut early: Vec<&Delivered> =
+        step.deliver.iter().filter(|one| program.is_timer(one.fact.relation)).collect();
     for steps in &step.waiting_loops {
         let before = simulation.moment();
         let checked = fair_cycle(simulation, steps, 0, false);
         simulation.rewind(before);
         let repeated = checked.map_err(LassoError::in_waiting_loop)?.repeated;
-        early.retain(|timer| repeated.iter().any(|one| one.node == step.node && one.cancelled.contains(&timer.fact)));
+        early.retain(|timer| {
+            repeated.iter().any(|one| one.node == step.node && one.cancelled.contains(&timer.fact))
+        });
     }
     match early.first().filter(|_| !simulation.is_quiet()) {
-        Some(timer) => Err(LassoError::Untimely(LocatedFact { node: step.node, fact: timer.fact.clone() })),
+        Some(timer) => {
+            Err(LassoError::Untimely(LocatedFact { node: step.node, fact: timer.fact.clone() }))
+        }
         None => Ok(()),
     }
 }
@@ -280,18 +328,25 @@ fn check_repetition(
     if let Some((_, what)) = changes.into_iter().find(|(differs, _)| *differs) {
         return Err(LassoError::Changes(what));
     }
-    for (message, &copies) in
-        start.buffer.iter().filter(|(message, _)| program.connection(message.fact.relation).is_none())
+    for (message, &copies) in start
+        .buffer
+        .iter()
+        .filter(|(message, _)| program.connection(message.fact.relation).is_none())
     {
         let left = end.buffer.get(message).copied().unwrap_or(0);
         if left < copies {
-            return Err(LassoError::BufferShrinks { message: message.clone(), start: copies, end: left });
+            return Err(LassoError::BufferShrinks {
+                message: message.clone(),
+                start: copies,
+                end: left,
+            });
         }
     }
     repeats_in_order(program, &start.channels, &end.channels, repeated)
 }
 
-/// Checks that a loop is fair to the running nodes and to the messages at its end, and with `fires_timers` to timers.
+/// Checks that a loop is fair to the running nodes and to the messages at its end, and with
+/// `fires_timers` to timers.
 fn check_fairness(
     program: &Program,
     live: &[NodeId],
@@ -304,13 +359,15 @@ fn check_fairness(
         return Err(LassoError::NodeStarved(node));
     }
     if program.delivery.drift.is_some()
-        && let Some(&node) = live.iter().find(|&&node| steps(node).count() != steps(live[0]).count())
+        && let Some(&node) =
+            live.iter().find(|&&node| steps(node).count() != steps(live[0]).count())
     {
         return Err(LassoError::Drifts(live[0], node));
     }
     let draws = |&(from, to, connection): &Channel| {
         let is_on = |fact: &Fact| program.connection(fact.relation) == Some(connection);
-        let is_from = |delivered: &Delivered| delivered.from == Some(from) && is_on(&delivered.fact);
+        let is_from =
+            |delivered: &Delivered| delivered.from == Some(from) && is_on(&delivered.fact);
         steps(to).any(|record| record.delivered.iter().any(is_from))
     };
     if let Some(&(from, to, _)) = end.channels.keys().find(|channel| !draws(channel)) {
@@ -323,10 +380,14 @@ fn check_fairness(
         let must_arrive = fires_timers || !program.is_timer(fact.relation);
         must_arrive && program.connection(fact.relation).is_none() && !steps(*node).any(ends)
     };
-    end.buffer.keys().find(is_starved).map_or(Ok(()), |message| Err(LassoError::MessageStarved(message.clone())))
+    end.buffer
+        .keys()
+        .find(is_starved)
+        .map_or(Ok(()), |message| Err(LassoError::MessageStarved(message.clone())))
 }
 
-/// Checks that a loop over ordered channels can repeat forever. The documentation of this module has the proof.
+/// Checks that a loop over ordered channels can repeat forever. The documentation of this module
+/// has the proof.
 fn repeats_in_order(
     program: &Program,
     before: &Contents,
@@ -341,10 +402,12 @@ fn repeats_in_order(
         };
         let (start, end) = (at(before), at(after));
         let sent = repeated.iter().filter(|record| record.node == from).filter_map(|record| {
-            let set: BTreeSet<Fact> = record.sent.iter().filter(is_on).map(|message| message.fact.clone()).collect();
+            let set: BTreeSet<Fact> =
+                record.sent.iter().filter(is_on).map(|message| message.fact.clone()).collect();
             (!set.is_empty()).then_some(set)
         });
-        let sets: BTreeSet<BTreeSet<Fact>> = start.iter().chain(&end).cloned().chain(sent).collect();
+        let sets: BTreeSet<BTreeSet<Fact>> =
+            start.iter().chain(&end).cloned().chain(sent).collect();
         if start != end && !(sets.len() == 1 && start.len() <= end.len()) {
             return Err(LassoError::ChannelDiffers { from, to });
         }
@@ -352,8 +415,8 @@ fn repeats_in_order(
     Ok(())
 }
 
-/// Returns the facts that hold in every step of a node. For a cell that merges, this is the greatest value that is
-/// below its value in every step, if its type has such values (lattices §3).
+/// Returns the facts that hold in every step of a node. For a cell that merges, this is the
+/// greatest value that is below its value in every step, if its type has such values (lattices §3).
 fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Vec<LocatedFact> {
     let mut steps = records.iter().filter(|record| record.node == node);
     let first = steps.next().map(|record| record.derived.clone()).unwrap_or_default();
@@ -376,7 +439,8 @@ fn still_true(program: &Program, fact: Fact, facts: &BTreeSet<Fact>) -> Option<F
     Some(Fact { relation: fact.relation, values })
 }
 
-/// Checks that a schedule is a fair run, and whether `fact` becomes permanently true in it as `holds` claims.
+/// Checks that a schedule is a fair run, and whether `fact` becomes permanently true in it as
+/// `holds` claims.
 ///
 /// # Errors
 /// Fails if the schedule is not a fair run, or if the claim about the fact is wrong.
@@ -398,5 +462,9 @@ pub fn claim(
     holds: bool,
 ) -> Result<LassoRun, ClaimError> {
     let run = lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
-    if run.holds(fact) == holds { Ok(run) } else { Err(ClaimError::Otherwise { fact: fact.clone(), claimed: holds }) }
+    if run.holds(fact) == holds {
+        Ok(run)
+    } else {
+        Err(ClaimError::Otherwise { fact: fact.clone(), claimed: holds })
+    }
 }

@@ -1,5 +1,5 @@
-//! Simulates a synchronous run with faults, round by round on the reference evaluator. This is the definition of
-//! semantics §5.
+//! Simulates a synchronous run with faults, round by round on the reference evaluator. This is the
+//! definition of semantics §5.
 //!
 //! ```text
 //! I(t)      = static ∪ events(t) ∪ carried(t) ∪ { sent in t − 1 and not lost }
@@ -48,8 +48,8 @@ pub struct Round {
 pub struct Run {
     /// Rounds 1 to EOT.
     pub rounds: Vec<Round>,
-    /// The facts of each node's last step, and what the observer rules derive from them. The first value of each fact
-    /// is its location.
+    /// The facts of each node's last step, and what the observer rules derive from them. The first
+    /// value of each fact is its location.
     pub outcome: BTreeSet<Fact>,
 }
 
@@ -72,8 +72,8 @@ impl RunError {
 }
 
 impl Run {
-    /// Returns the tuples of a relation in the outcome, including their locations. The result is empty if `relation` is
-    /// `None`.
+    /// Returns the tuples of a relation in the outcome, including their locations. The result is
+    /// empty if `relation` is `None`.
     pub fn tuples(&self, relation: Option<RelationId>) -> BTreeSet<Box<[Value]>> {
         let of = self.outcome.iter().filter(|fact| Some(fact.relation) == relation);
         of.map(|fact| fact.values.clone()).collect()
@@ -96,28 +96,36 @@ pub fn run(
     let mut observed: Vec<BTreeSet<Fact>> = Vec::new();
     let mut carried: BTreeSet<Fact> = BTreeSet::new();
     for time in 1..=specification.eot {
-        let stopped = |bound| RunError { round: time, rule: None, error: EvalError::Stopped(bound) };
+        let stopped =
+            |bound| RunError { round: time, rule: None, error: EvalError::Stopped(bound) };
         budget.check().map_err(stopped)?;
         let steps = |node: NodeId| !(stops && faults.crashed(node, time));
         let mut input = given(program, time);
         input.extend(std::mem::take(&mut carried));
         if let Some(before) = rounds.last() {
-            input
-                .extend(before.sent.iter().filter(|sent| !sent.lost).map(|sent| located(program, sent.to, &sent.fact)));
+            input.extend(
+                before
+                    .sent
+                    .iter()
+                    .filter(|sent| !sent.lost)
+                    .map(|sent| located(program, sent.to, &sent.fact)),
+            );
         }
-        let at_node = |fact: &Fact| fact.values.first().and_then(|&location| program.node_of(location));
+        let at_node =
+            |fact: &Fact| fact.values.first().and_then(|&location| program.node_of(location));
         input.retain(|fact| at_node(fact).is_none_or(steps));
         for node in program.node_ids() {
             let of = if steps(node) { global.stepping } else { global.stopped };
-            input.extend([of, global.network].map(|relation| alone(relation, program.node_value(node))));
+            input.extend(
+                [of, global.network].map(|relation| alone(relation, program.node_value(node))),
+            );
         }
         input.extend(named(program, global, time, &rounds, &observed));
         let round = global.round(time);
-        let outcome = Naive::within(round, budget.clone()).step(BIG_NODE, &input).map_err(|error| RunError {
-            round: time,
-            rule: rule_of(error).map(|rule| global.span(rule)),
-            error,
-        })?;
+        let outcome =
+            Naive::within(round, budget.clone()).step(BIG_NODE, &input).map_err(|error| {
+                RunError { round: time, rule: rule_of(error).map(|rule| global.span(rule)), error }
+            })?;
         let mut sent = BTreeSet::new();
         for fact in outcome.next {
             match global.arriving(fact.relation) {
@@ -128,7 +136,12 @@ pub fn run(
                     let node = |column: usize| program.node_of(fact.values[column]);
                     let (Some(from), Some(to)) = (node(0), node(1)) else { continue };
                     let lost = faults.loses(from, to, time);
-                    sent.insert(Sent { from, to, fact: Fact { relation, values: fact.values[2..].into() }, lost });
+                    sent.insert(Sent {
+                        from,
+                        to,
+                        fact: Fact { relation, values: fact.values[2..].into() },
+                        lost,
+                    });
                 }
             }
         }
@@ -137,7 +150,8 @@ pub fn run(
         rounds.push(Round { derived, sent });
         if time == specification.eot || global.observed_rounds.contains(&time) {
             observed.resize(time as usize, BTreeSet::new());
-            observed[time as usize - 1] = observe(program, global, faults, stops, &rounds, &observed, budget)?;
+            observed[time as usize - 1] =
+                observe(program, global, faults, stops, &rounds, &observed, budget)?;
         }
     }
     Ok(Run { rounds, outcome: observed.pop().unwrap_or_default() })
@@ -176,12 +190,15 @@ fn observe(
         }
     }
     input.extend(named(program, global, time, rounds, observed));
-    input.extend(program.nodes.iter().flat_map(|&node| [global.stepping, global.network].map(|of| alone(of, node))));
+    input.extend(
+        program
+            .nodes
+            .iter()
+            .flat_map(|&node| [global.stepping, global.network].map(|of| alone(of, node))),
+    );
     let rules = global.observing(time);
-    let outcome = Naive::within(rules, budget.clone()).step(BIG_NODE, &input).map_err(|error| RunError {
-        round: time,
-        rule: rule_of(error).map(|rule| global.observer_span(rule)),
-        error,
+    let outcome = Naive::within(rules, budget.clone()).step(BIG_NODE, &input).map_err(|error| {
+        RunError { round: time, rule: rule_of(error).map(|rule| global.observer_span(rule)), error }
     })?;
     let mut derived = outcome.derived;
     derived.retain(|fact| (fact.relation.0 as usize) < program.relations.len());
@@ -190,12 +207,17 @@ fn observe(
 
 /// Returns the static facts and the events of a round. Facts of the built-in relation are static.
 pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
-    let due =
-        program.facts.iter().filter(|initial| matches!(initial.when, When::Always) || initial.when == When::Step(time));
-    let mut facts: BTreeSet<Fact> = due.map(|initial| located(program, initial.node, &initial.fact)).collect();
+    let due = program
+        .facts
+        .iter()
+        .filter(|initial| matches!(initial.when, When::Always) || initial.when == When::Step(time));
+    let mut facts: BTreeSet<Fact> =
+        due.map(|initial| located(program, initial.node, &initial.fact)).collect();
     for (relation, _) in (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin) {
         for &at in &program.nodes {
-            facts.extend(program.nodes.iter().map(|&node| Fact { relation, values: [at, node].into() }));
+            facts.extend(
+                program.nodes.iter().map(|&node| Fact { relation, values: [at, node].into() }),
+            );
         }
     }
     facts
@@ -203,7 +225,8 @@ pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
 
 /// Adds the location to a fact, as its first value.
 pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
-    let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
+    let values =
+        std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
     Fact { relation: fact.relation, values }
 }
 
@@ -211,8 +234,8 @@ pub fn alone(relation: RelationId, value: Value) -> Fact {
     Fact { relation, values: [value].into() }
 }
 
-/// Returns the facts of earlier rounds that rules read by round number. For observer relations, these are the facts
-/// observed in that round.
+/// Returns the facts of earlier rounds that rules read by round number. For observer relations,
+/// these are the facts observed in that round.
 pub fn named(
     program: &Program,
     global: &Global,
@@ -224,7 +247,8 @@ pub fn named(
     for (relation, time, copy) in global.copies().filter(|&(_, time, _)| (1..now).contains(&time)) {
         let at = time as usize - 1;
         let observer = program.relation(relation).observer;
-        let held = if observer { observed.get(at) } else { rounds.get(at).map(|round| &round.derived) };
+        let held =
+            if observer { observed.get(at) } else { rounds.get(at).map(|round| &round.derived) };
         let of = held.into_iter().flatten().filter(|fact| fact.relation == relation);
         facts.extend(of.map(|fact| Fact { relation: copy, values: fact.values.clone() }));
     }

@@ -7,8 +7,9 @@
 //! sent      = what the async rules derive from D: one copy per addressee, fact and step
 //! ```
 //!
-//! With ordered channels, each copy in flight is known by its sender and the sender's step ([`crate::channels`]). The
-//! simulation uses no abstraction: local steps and copies are counted exactly.
+//! With ordered channels, each copy in flight is known by its sender and the sender's step
+//! ([`crate::channels`]). The simulation uses no abstraction: local steps and copies are counted
+//! exactly.
 
 mod environment;
 
@@ -22,7 +23,8 @@ use environment::Sent;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The messages in flight and the timers that are set, with the number of copies of each. No number is 0.
+/// The messages in flight and the timers that are set, with the number of copies of each. No number
+/// is 0.
 pub type Buffer = BTreeMap<LocatedFact, u64>;
 
 /// The result of one step.
@@ -32,18 +34,21 @@ pub struct StepRecord {
     pub node: NodeId,
     /// The number of the local step, counted from 1.
     pub step: u64,
-    /// The delivered messages, sorted and without zero counts. With ordered channels, each has its sender.
+    /// The delivered messages, sorted and without zero counts. With ordered channels, each has its
+    /// sender.
     pub delivered: Vec<Delivered>,
     /// All facts that hold in the step (D in semantics §2). This includes the delivered facts.
     pub derived: BTreeSet<Fact>,
-    /// The facts that the node carries to its next step. After a restart, these are the durable ones.
+    /// The facts that the node carries to its next step. After a restart, these are the durable
+    /// ones.
     pub carried: BTreeSet<Fact>,
     /// The offer of a `may` rule that the step took.
     pub input: Option<Fact>,
-    /// The messages that were sent, one copy each. This includes messages that a fault loses or doubles, and the timers
-    /// that are set after the step only because of it.
+    /// The messages that were sent, one copy each. This includes messages that a fault loses or
+    /// doubles, and the timers that are set after the step only because of it.
     pub sent: BTreeSet<LocatedFact>,
-    /// The timers that were set before the step or in it, and that a `delete` rule or a restart cancels.
+    /// The timers that were set before the step or in it, and that a `delete` rule or a restart
+    /// cancels.
     pub cancelled: BTreeSet<Fact>,
     /// The timers that were set before the step, and that do not fire in it.
     pub waiting: BTreeSet<Fact>,
@@ -67,8 +72,8 @@ impl StepRecord {
         }
     }
 
-    /// Returns the number of copies of a sent message that are in flight after the step: usually 1, and 0 if a fault
-    /// loses the message.
+    /// Returns the number of copies of a sent message that are in flight after the step: usually 1,
+    /// and 0 if a fault loses the message.
     pub fn copies(&self, message: &LocatedFact) -> u64 {
         let has = |affects: fn(&Fault, &LocatedFact) -> bool| {
             message.node != self.node && self.faults.iter().any(|fault| affects(fault, message))
@@ -94,8 +99,8 @@ pub enum Impossible {
         /// The number of copies in flight to the node.
         in_flight: u64,
     },
-    /// The step delivers a message before another one that the same sender sent in an earlier step. Only with ordered
-    /// channels.
+    /// The step delivers a message before another one that the same sender sent in an earlier step.
+    /// Only with ordered channels.
     OutOfOrder {
         /// The message that is delivered too early.
         fact: Fact,
@@ -104,8 +109,8 @@ pub enum Impossible {
         /// The sender of both messages.
         from: NodeId,
     },
-    /// The step does not say which sender a message is from. Only with ordered channels, if several senders have copies
-    /// in flight and not all of them are delivered.
+    /// The step does not say which sender a message is from. Only with ordered channels, if several
+    /// senders have copies in flight and not all of them are delivered.
     SeveralSenders {
         /// The message.
         fact: Fact,
@@ -128,13 +133,14 @@ pub enum Impossible {
     },
     /// The evaluation of the local step failed.
     Eval(EvalError),
-    /// The evaluation of the history rules or the observer rules failed after the step. The rule is an index into
-    /// [`Program::observers`].
+    /// The evaluation of the history rules or the observer rules failed after the step. The rule is
+    /// an index into [`Program::observers`].
     Observe(EvalError),
 }
 
 impl Impossible {
-    /// Returns the limit that was reached, if that is the reason and not a mistake in the program or the schedule.
+    /// Returns the limit that was reached, if that is the reason and not a mistake in the program
+    /// or the schedule.
     pub fn bound(&self) -> Option<Bound> {
         match self {
             Impossible::Eval(error) | Impossible::Observe(error) => error.bound(),
@@ -149,7 +155,8 @@ struct NodeState {
     steps: u64,
     carried: BTreeSet<Fact>,
     latest: Option<BTreeSet<Fact>>,
-    /// The state before the latest step, or `None` if there is no such step or the node restarted in it.
+    /// The state before the latest step, or `None` if there is no such step or the node restarted
+    /// in it.
     previous: Option<Arc<NodeState>>,
     /// What snapshots show of the node, once one of them has needed it.
     shown: Option<Arc<BTreeSet<Fact>>>,
@@ -196,7 +203,8 @@ pub struct Simulation<'p> {
     evaluator: Naive<'p>,
     /// What evaluates local steps instead, if the run is not meant as evidence.
     fast: Option<Box<dyn LocalStep>>,
-    /// The outcomes of earlier steps by node and input, if they are saved. They determine the outcome of a local step.
+    /// The outcomes of earlier steps by node and input, if they are saved. They determine the
+    /// outcome of a local step.
     known: Option<BTreeMap<(NodeId, BTreeSet<Fact>), StepResult>>,
     given: Vec<Given>,
     nodes: Vec<NodeState>,
@@ -222,7 +230,8 @@ pub struct Moment {
 }
 
 impl<'p> Simulation<'p> {
-    /// Creates a simulation in the initial state: nothing is in flight or carried, and no step has been taken.
+    /// Creates a simulation in the initial state: nothing is in flight or carried, and no step has
+    /// been taken.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let mut given = vec![Given::default(); program.nodes.len()];
         for initial in &program.facts {
@@ -248,14 +257,19 @@ impl<'p> Simulation<'p> {
         }
     }
 
-    /// Like [`Simulation::new`], but saves the outcome of each local step. This is useful for a program that runs many
-    /// times.
+    /// Like [`Simulation::new`], but saves the outcome of each local step. This is useful for a
+    /// program that runs many times.
     pub fn remembering(program: &'p Program, budget: &Budget) -> Self {
         Simulation { known: Some(BTreeMap::new()), ..Self::new(program, budget) }
     }
 
-    /// Like [`Simulation::new`], but another evaluator takes the local steps. Such a run confirms no counterexample.
-    pub fn with_evaluator(program: &'p Program, budget: &Budget, evaluator: Box<dyn LocalStep>) -> Self {
+    /// Like [`Simulation::new`], but another evaluator takes the local steps. Such a run confirms
+    /// no counterexample.
+    pub fn with_evaluator(
+        program: &'p Program,
+        budget: &Budget,
+        evaluator: Box<dyn LocalStep>,
+    ) -> Self {
         Simulation { fast: Some(evaluator), ..Self::new(program, budget) }
     }
 
@@ -284,7 +298,8 @@ impl<'p> Simulation<'p> {
     /// Takes one step. If a message is listed several times, the numbers of copies are added.
     ///
     /// # Errors
-    /// Fails if a message is not in flight, if its channel does not allow it yet, or if the evaluation fails.
+    /// Fails if a message is not in flight, if its channel does not allow it yet, or if the
+    /// evaluation fails.
     ///
     /// # Panics
     /// Panics if the node is not in the network of the program.
@@ -292,15 +307,24 @@ impl<'p> Simulation<'p> {
         self.take(step, None)
     }
 
-    /// Like [`Self::deliver`], but the caller says what the local step derives. So only the network checks the step.
+    /// Like [`Self::deliver`], but the caller says what the local step derives. So only the network
+    /// checks the step.
     ///
     /// # Errors
     /// Fails if a message is not in flight, or if its channel does not allow it yet.
-    pub fn deliver_with(&mut self, step: &ScheduledStep, outcome: StepResult) -> Result<StepRecord, Impossible> {
+    pub fn deliver_with(
+        &mut self,
+        step: &ScheduledStep,
+        outcome: StepResult,
+    ) -> Result<StepRecord, Impossible> {
         self.take(step, Some(outcome))
     }
 
-    fn take(&mut self, step: &ScheduledStep, given: Option<StepResult>) -> Result<StepRecord, Impossible> {
+    fn take(
+        &mut self,
+        step: &ScheduledStep,
+        given: Option<StepResult>,
+    ) -> Result<StepRecord, Impossible> {
         self.budget.check().map_err(|bound| Impossible::Eval(EvalError::Stopped(bound)))?;
         let (node, program, is_given) = (step.node, self.program, given.is_some());
         self.may_take(step)?;
@@ -311,9 +335,11 @@ impl<'p> Simulation<'p> {
             Order::Any => (Channels::default(), self.possible(step)?),
             Order::Fifo => {
                 // Only some relations may be on a connection.
-                let ordered = |delivered: &&Delivered| program.connection(delivered.fact.relation).is_some();
+                let ordered =
+                    |delivered: &&Delivered| program.connection(delivered.fact.relation).is_some();
                 let (ordered, others): (Vec<_>, Vec<_>) = step.deliver.iter().partition(ordered);
-                let part = |copies: Vec<&Delivered>| ScheduledStep::of(node, copies.into_iter().cloned());
+                let part =
+                    |copies: Vec<&Delivered>| ScheduledStep::of(node, copies.into_iter().cloned());
                 let (rest, mut delivered) = self.channels.take(&part(ordered))?;
                 delivered.extend(self.possible(&part(others))?);
                 delivered.sort();
@@ -322,12 +348,18 @@ impl<'p> Simulation<'p> {
         };
         let evaluate = || {
             let mut input = self.idle_input(node);
-            input.extend(delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned());
+            input.extend(
+                delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned(),
+            );
             self.outcome(node, input).map_err(Impossible::Eval)
         };
         let StepResult { derived, next, sent } = given.map_or_else(evaluate, Ok)?;
         let sent = Sent::new(program, node, sent).map_err(Impossible::Eval)?;
-        let history = if is_given { None } else { self.history_after(step, &derived).map_err(Impossible::Observe)? };
+        let history = if is_given {
+            None
+        } else {
+            self.history_after(step, &derived).map_err(Impossible::Observe)?
+        };
 
         self.channels = rest;
         for Delivered { fact, copies, .. } in &delivered {
@@ -348,14 +380,25 @@ impl<'p> Simulation<'p> {
             derived,
             input: step.input.clone(),
             sent: sent.messages,
-            cancelled: waiting.iter().chain(&sent.timers).filter(|timer| !timers.contains(timer)).cloned().collect(),
+            cancelled: waiting
+                .iter()
+                .chain(&sent.timers)
+                .filter(|timer| !timers.contains(timer))
+                .cloned()
+                .collect(),
             waiting: waiting.iter().cloned().collect(),
-            recorded: history.iter().flat_map(|history| history.difference(self.history())).cloned().collect(),
+            recorded: history
+                .iter()
+                .flat_map(|history| history.difference(self.history()))
+                .cloned()
+                .collect(),
             faults: step.faults.clone(),
             waiting_loops: step.waiting_loops.clone(),
             ..StepRecord::default()
         };
-        record.sent.extend(timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }));
+        record.sent.extend(
+            timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }),
+        );
         if let Some(history) = history {
             self.past.history = history;
         }
@@ -379,13 +422,16 @@ impl<'p> Simulation<'p> {
         input
     }
 
-    /// Sends the messages of a step, and applies its faults. `carried` is what its inductive rules derive.
+    /// Sends the messages of a step, and applies its faults. `carried` is what its inductive rules
+    /// derive.
     fn finish_step(&mut self, record: &StepRecord, mut carried: BTreeSet<Fact>) {
         let (node, program) = (record.node, self.program);
         for timer in &record.cancelled {
             self.buffer.remove(&LocatedFact { node, fact: timer.clone() });
         }
-        for message in record.sent.iter().filter(|message| !self.nodes[message.node.0 as usize].crashed) {
+        for message in
+            record.sent.iter().filter(|message| !self.nodes[message.node.0 as usize].crashed)
+        {
             let copies = record.copies(message);
             if copies > 0 {
                 *self.buffer.entry(message.clone()).or_insert(0) += copies;
@@ -394,7 +440,9 @@ impl<'p> Simulation<'p> {
                 self.channels.send(node, record.step, connection, message, copies);
             }
         }
-        if let Some(rule) = record.input.as_ref().and_then(|offer| program.input_rule(offer.relation)) {
+        if let Some(rule) =
+            record.input.as_ref().and_then(|offer| program.input_rule(offer.relation))
+        {
             self.past.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
         }
         let (restarts, crashed) = (record.faults.contains(&Fault::Restart), record.crashes());
@@ -426,7 +474,10 @@ impl<'p> Simulation<'p> {
         if step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash) {
             return Err(Impossible::FaultBesideCrash);
         }
-        let copies = step.deliver.iter().fold(0u64, |copies, delivered| copies.saturating_add(delivered.copies));
+        let copies = step
+            .deliver
+            .iter()
+            .fold(0u64, |copies, delivered| copies.saturating_add(delivered.copies));
         if copies > 1 && self.program.is_serial(step.node) {
             return Err(Impossible::SeveralMessages);
         }
@@ -440,7 +491,8 @@ impl<'p> Simulation<'p> {
         }
     }
 
-    /// Returns whether no further step of a node has an event, or the facts that hold after a restart.
+    /// Returns whether no further step of a node has an event, or the facts that hold after a
+    /// restart.
     pub fn is_past_events(&self, node: NodeId) -> bool {
         self.steps_taken(node) >= self.last_event(node) && !self.boots(node)
     }
@@ -450,19 +502,25 @@ impl<'p> Simulation<'p> {
         self.nodes[node.0 as usize].crashed
     }
 
-    /// Returns whether the next step of a node has facts because it is the first one after a restart.
+    /// Returns whether the next step of a node has facts because it is the first one after a
+    /// restart.
     pub fn boots(&self, node: NodeId) -> bool {
         self.nodes[node.0 as usize].boots
     }
 
     /// Returns the deliveries of a step, sorted and combined, if all copies are in flight.
     fn possible(&self, step: &ScheduledStep) -> Result<Vec<Delivered>, Impossible> {
-        let without_senders = step.deliver.iter().map(|delivered| Delivered { from: None, ..delivered.clone() });
+        let without_senders =
+            step.deliver.iter().map(|delivered| Delivered { from: None, ..delivered.clone() });
         let wanted = ScheduledStep::of(step.node, without_senders).deliver;
         for &Delivered { ref fact, copies, .. } in &wanted {
             let in_flight = self.in_flight(&LocatedFact { node: step.node, fact: fact.clone() });
             if copies > in_flight {
-                return Err(Impossible::NotInFlight { fact: fact.clone(), wanted: copies, in_flight });
+                return Err(Impossible::NotInFlight {
+                    fact: fact.clone(),
+                    wanted: copies,
+                    in_flight,
+                });
             }
         }
         Ok(wanted)
@@ -503,13 +561,25 @@ impl<'p> Simulation<'p> {
         match self.program.order {
             Order::Any => (self.buffer.iter())
                 .filter(|(message, _)| message.node == node)
-                .map(|(message, &copies)| Delivered { fact: message.fact.clone(), from: None, copies })
+                .map(|(message, &copies)| Delivered {
+                    fact: message.fact.clone(),
+                    from: None,
+                    copies,
+                })
                 .collect(),
             Order::Fifo => {
-                let unordered = |message: &LocatedFact| self.program.connection(message.fact.relation).is_none();
-                let others = self.buffer.iter().filter(|(message, _)| message.node == node && unordered(message));
-                let others =
-                    others.map(|(message, &copies)| Delivered { fact: message.fact.clone(), from: None, copies });
+                let unordered = |message: &LocatedFact| {
+                    self.program.connection(message.fact.relation).is_none()
+                };
+                let others = self
+                    .buffer
+                    .iter()
+                    .filter(|(message, _)| message.node == node && unordered(message));
+                let others = others.map(|(message, &copies)| Delivered {
+                    fact: message.fact.clone(),
+                    from: None,
+                    copies,
+                });
                 self.channels.in_flight_to(node).into_iter().chain(others).collect()
             }
         }
@@ -520,15 +590,17 @@ impl<'p> Simulation<'p> {
         self.channels.contents()
     }
 
-    /// Returns the last local step at which the program gives a fact to a node, or 0 if there is no such step.
+    /// Returns the last local step at which the program gives a fact to a node, or 0 if there is no
+    /// such step.
     pub fn last_event(&self, node: NodeId) -> u64 {
         self.given[node.0 as usize].events.last_key_value().map_or(0, |(&step, _)| step)
     }
 
-    /// Returns the carried facts and the messages in flight if every node is past its last event, and no node restarts.
-    /// From equal states, equal choices lead to equal steps.
+    /// Returns the carried facts and the messages in flight if every node is past its last event,
+    /// and no node restarts. From equal states, equal choices lead to equal steps.
     pub fn settled(&self) -> Option<SettledState> {
-        let over = self.program.node_ids().all(|node| self.has_crashed(node) || self.is_past_events(node));
+        let over =
+            self.program.node_ids().all(|node| self.has_crashed(node) || self.is_past_events(node));
         over.then(|| SettledState {
             carried: self.nodes.iter().map(|state| state.carried.clone()).collect(),
             buffer: self.buffer.clone(),
@@ -537,9 +609,11 @@ impl<'p> Simulation<'p> {
         })
     }
 
-    /// Gives each unordered message with more than `cap` copies in flight the same huge number of copies.
+    /// Gives each unordered message with more than `cap` copies in flight the same huge number of
+    /// copies.
     ///
-    /// This adds runs that do not exist. So the steps after it can show only that something never happens.
+    /// This adds runs that do not exist. So the steps after it can show only that something never
+    /// happens.
     pub fn saturate(&mut self, cap: u64) {
         for (message, copies) in &mut self.buffer {
             if *copies > cap && self.program.connection(message.fact.relation).is_none() {

@@ -1,4 +1,5 @@
-//! What properties see: each node after its latest step, the nodes that have crashed, and the history (semantics §3).
+//! What properties see: each node after its latest step, the nodes that have crashed, and the
+//! history (semantics §3).
 //!
 //! In the facts of a whole snapshot, the first value is the location.
 
@@ -10,8 +11,8 @@ use std::collections::BTreeSet;
 /// The state of a run after a step, as far as properties and history rules read it.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'s> {
-    /// For each node, the facts that it [shows](shown), without their location. `None` if they are undefined, because an idle
-    /// step of the node fails.
+    /// For each node, the facts that it [shows](shown), without their location. `None` if they are
+    /// undefined, because an idle step of the node fails.
     pub latest: Vec<Option<&'s BTreeSet<Fact>>>,
     /// For each node, whether it has crashed.
     pub crashed: Vec<bool>,
@@ -21,19 +22,21 @@ pub struct Snapshot<'s> {
 
 /// Returns the facts of a node that a snapshot shows.
 ///
-/// `during` has the facts of the node's latest step, `before` those that this step would have had if it had been idle, and
-/// `after` those of the next step if it is idle. A snapshot shows `after`, except that `during` decides about events and about
-/// the facts that an arrival made true or false.
+/// `during` has the facts of the node's latest step, `before` those that this step would have had
+/// if it had been idle, and `after` those of the next step if it is idle. A snapshot shows `after`,
+/// except that `during` decides about events and about the facts that an arrival made true or
+/// false.
 pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -> BTreeSet<Fact> {
     let is_shown = |fact: &&Fact| {
-        let has_happened = program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);
+        let has_happened =
+            program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);
         if has_happened { during.contains(fact) } else { after.contains(fact) }
     };
     program.joined(during.union(after).filter(is_shown)).into_iter().collect()
 }
 
-/// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. Some run takes that step, and the
-/// error belongs to this run.
+/// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. Some run
+/// takes that step, and the error belongs to this run.
 ///
 /// # Errors
 /// Fails only at a limit on time or memory, and at an interrupt.
@@ -46,30 +49,40 @@ pub fn defined<T>(result: Result<T, EvalError>) -> Result<Option<T>, EvalError> 
 
 /// Returns a fact of a node with its location as first value.
 pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
-    let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
+    let values =
+        std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
     Fact { relation: fact.relation, values }
 }
 
 /// Returns whether a property is contradicted by a snapshot with these facts ([`Snapshot::facts`]).
 pub fn contradicts(facts: &BTreeSet<Fact>, property: &Property) -> bool {
-    facts.iter().any(|fact| fact.relation == property.relation) == (property.kind != PropertyKind::Finally)
+    facts.iter().any(|fact| fact.relation == property.relation)
+        == (property.kind != PropertyKind::Finally)
 }
 
 impl Snapshot<'_> {
-    /// Returns the facts of the snapshot, with those that observer rules derive. With `running_only`, the steps of
-    /// crashed nodes are left out, as for `finally`.
+    /// Returns the facts of the snapshot, with those that observer rules derive. With
+    /// `running_only`, the steps of crashed nodes are left out, as for `finally`.
     ///
-    /// Returns `None` if properties see nothing, because the facts of a node are undefined or no node is left.
+    /// Returns `None` if properties see nothing, because the facts of a node are undefined or no
+    /// node is left.
     ///
     /// # Errors
-    /// Fails if an observer rule fails. The rule in the error is an index into [`Program::observers`].
-    pub fn facts(&self, evaluator: &mut Naive<'_>, running_only: bool) -> Result<Option<BTreeSet<Fact>>, EvalError> {
+    /// Fails if an observer rule fails. The rule in the error is an index into
+    /// [`Program::observers`].
+    pub fn facts(
+        &self,
+        evaluator: &mut Naive<'_>,
+        running_only: bool,
+    ) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let program = evaluator.program();
         if running_only && !self.crashed.contains(&false) {
             return Ok(None);
         }
         let mut facts = self.global_facts(program);
-        for node in program.node_ids().filter(|node| !(running_only && self.crashed[node.0 as usize])) {
+        for node in
+            program.node_ids().filter(|node| !(running_only && self.crashed[node.0 as usize]))
+        {
             let Some(shown) = self.latest[node.0 as usize] else { return Ok(None) };
             facts.extend(shown.iter().map(|fact| located(program, node, fact)));
         }
@@ -77,15 +90,25 @@ impl Snapshot<'_> {
         Ok(Some(facts))
     }
 
-    /// Returns the history after a step of `node`. `self.latest` must have the facts *during* this step, and `self.history`
-    /// the history before it.
+    /// Returns the history after a step of `node`. `self.latest` must have the facts *during* this
+    /// step, and `self.history` the history before it.
     ///
     /// # Errors
-    /// Fails if a history rule fails. The rule in the error is an index into [`Program::observers`].
-    pub fn history_after(&self, evaluator: &mut Naive<'_>, node: NodeId) -> Result<BTreeSet<Fact>, EvalError> {
+    /// Fails if a history rule fails. The rule in the error is an index into
+    /// [`Program::observers`].
+    pub fn history_after(
+        &self,
+        evaluator: &mut Naive<'_>,
+        node: NodeId,
+    ) -> Result<BTreeSet<Fact>, EvalError> {
         let program = evaluator.program();
         let mut facts = self.global_facts(program);
-        facts.extend(self.latest[node.0 as usize].into_iter().flatten().map(|fact| located(program, node, fact)));
+        facts.extend(
+            self.latest[node.0 as usize]
+                .into_iter()
+                .flatten()
+                .map(|fact| located(program, node, fact)),
+        );
         let mut history = self.history.clone();
         evaluator.add_history(node, &facts, &mut history)?;
         Ok(history)
@@ -93,8 +116,11 @@ impl Snapshot<'_> {
 
     /// Returns the history and the facts of `crashed`.
     fn global_facts(&self, program: &Program) -> BTreeSet<Fact> {
-        let crashed = program.nodes.iter().zip(&self.crashed).filter(|(_, has_crashed)| **has_crashed);
-        let fact = |(&node, _)| Some(Fact { relation: program.environment.crashed?, values: [node].into() });
+        let crashed =
+            program.nodes.iter().zip(&self.crashed).filter(|(_, has_crashed)| **has_crashed);
+        let fact = |(&node, _)| {
+            Some(Fact { relation: program.environment.crashed?, values: [node].into() })
+        };
         self.history.iter().cloned().chain(crashed.filter_map(fact)).collect()
     }
 }

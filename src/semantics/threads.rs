@@ -1,13 +1,15 @@
-//! The threads of one process, and the only way to use them: apply one function to each element of a list.
+//! The threads of one process, and the only way to use them: apply one function to each element of
+//! a list.
 //!
-//! One thread works on each element. The order in which elements are processed is not specified. The result may
-//! therefore depend on the number of threads, but only if the function or the way the list is divided does. Callers
-//! must make sure that neither does.
+//! One thread works on each element. The order in which elements are processed is not specified.
+//! The result may therefore depend on the number of threads, but only if the function or the way
+//! the list is divided does. Callers must make sure that neither does.
 
 use std::num::NonZeroUsize;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
-/// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the caller anyway.
+/// Locks a mutex, even if another thread panicked while it held the lock. That panic reaches the
+/// caller anyway.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -23,8 +25,8 @@ pub fn queue<'a, T: Send>(shares: &'a mut [T]) -> impl Fn() -> Option<(usize, &'
 pub struct Threads {
     count: NonZeroUsize,
     grain: usize,
-    /// All threads except the caller's. `None` if the operating system provides none: then the caller's thread does
-    /// all the work.
+    /// All threads except the caller's. `None` if the operating system provides none: then the
+    /// caller's thread does all the work.
     pool: Arc<OnceLock<Option<rayon::ThreadPool>>>,
 }
 
@@ -43,18 +45,21 @@ impl Threads {
         &SINGLE
     }
 
-    /// Sets the least number of transitions that is worth a thread. With a small one, tests get threads for small programs.
+    /// Sets the least number of transitions that is worth a thread. With a small one, tests get
+    /// threads for small programs.
     #[must_use]
     pub fn with_grain(self, grain: NonZeroUsize) -> Self {
         Threads { grain: grain.get(), ..self }
     }
 
-    /// Returns the threads for about this many transitions. For a few, waking other threads costs more than it saves.
+    /// Returns the threads for about this many transitions. For a few, waking other threads costs
+    /// more than it saves.
     pub fn for_work(&self, transitions: usize) -> &Threads {
         if transitions < 2 * self.grain { Threads::single() } else { self }
     }
 
-    /// The number of processors that this process may use at the same time, or 1 if that is unknown.
+    /// The number of processors that this process may use at the same time, or 1 if that is
+    /// unknown.
     pub fn available() -> NonZeroUsize {
         std::thread::available_parallelism().unwrap_or(Self::ONE)
     }
@@ -64,7 +69,8 @@ impl Threads {
         self.count.get()
     }
 
-    /// Calls `work` once on each thread that could be started, with the number of the thread. The caller has number 0.
+    /// Calls `work` once on each thread that could be started, with the number of the thread. The
+    /// caller has number 0.
     fn broadcast(&self, work: &(dyn Fn(usize) + Sync)) {
         let start = || rayon::ThreadPoolBuilder::new().num_threads(self.count() - 1).build().ok();
         let pool = if self.count() > 1 { self.pool.get_or_init(start).as_ref() } else { None };
@@ -75,8 +81,8 @@ impl Threads {
         });
     }
 
-    /// Calls `work` once for each element of `shares`, with its index, on all threads. Returns when all calls have
-    /// returned.
+    /// Calls `work` once for each element of `shares`, with its index, on all threads. Returns when
+    /// all calls have returned.
     pub fn share<T: Send>(&self, shares: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
         let work: &(dyn Fn(usize, &mut T) + Sync) = &work;
         if self.count() == 1 || shares.len() < 2 {

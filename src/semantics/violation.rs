@@ -9,15 +9,17 @@ use dedalus::schedule::Schedule;
 /// A run that violates a property.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
-    /// All steps of the run. For `finally`, these are the steps before the loop and then those of the loop.
+    /// All steps of the run. For `finally`, these are the steps before the loop and then those of
+    /// the loop.
     pub records: Vec<StepRecord>,
     /// The number of steps before the loop. If there is no loop, this is the number of all steps.
     pub stem: usize,
-    /// The index of the step after which the property is contradicted. For `finally`, this happens again in each
-    /// iteration of the loop. It is 0 if the initial state violates `never`, so that there are no steps.
+    /// The index of the step after which the property is contradicted. For `finally`, this happens
+    /// again in each iteration of the loop. It is 0 if the initial state violates `never`, so that
+    /// there are no steps.
     pub at: usize,
-    /// The facts of the relation in that step or in the global snapshot after it, as the program spells them. Empty for
-    /// `finally r`, because there `r` has no fact.
+    /// The facts of the relation in that step or in the global snapshot after it, as the program
+    /// spells them. Empty for `finally r`, because there `r` has no fact.
     pub facts: Vec<String>,
     /// For `converge`, two replicas that disagree in that snapshot.
     pub difference: Option<Difference>,
@@ -25,13 +27,14 @@ pub struct Violation {
 
 /// Checks that a schedule violates a property.
 ///
-/// For `never`, the schedule must be finite, and the relation must have a fact in its last step. For an observer
-/// relation, this must be true in the last global snapshot. For `finally` and `finally never`, the schedule must be a
-/// fair run, and some snapshot in its loop must contradict the property. No single run violates `reachable`.
+/// For `never`, the schedule must be finite, and the relation must have a fact in its last step.
+/// For an observer relation, this must be true in the last global snapshot. For `finally` and
+/// `finally never`, the schedule must be a fair run, and some snapshot in its loop must contradict
+/// the property. No single run violates `reachable`.
 ///
 /// # Errors
-/// Fails if the schedule has the wrong form, if a step cannot be taken, or if the schedule does not violate the
-/// property.
+/// Fails if the schedule has the wrong form, if a step cannot be taken, or if the schedule does not
+/// violate the property.
 pub fn check_violation(
     program: &Program,
     schedule: &Schedule,
@@ -41,27 +44,34 @@ pub fn check_violation(
     violation(&mut Simulation::new(program, budget), schedule, property)
 }
 
-/// Returns the step of a finite schedule in which a rule fails with a runtime error. After the last step, this may also be
-/// an observer rule.
+/// Returns the step of a finite schedule in which a rule fails with a runtime error. After the last
+/// step, this may also be an observer rule.
 pub fn failing_step(program: &Program, schedule: &Schedule) -> Option<ImpossibleStep> {
     failing_step_in(&mut Simulation::new(program, &Budget::default()), schedule)
 }
 
 /// Like [`failing_step`], with a simulation that is in its initial state.
-pub fn failing_step_in(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Option<ImpossibleStep> {
+pub fn failing_step_in(
+    simulation: &mut Simulation<'_>,
+    schedule: &Schedule,
+) -> Option<ImpossibleStep> {
     let program = simulation.program();
     let step = match take(simulation, schedule.steps(), 0) {
         Err(step) => step,
         Ok(records) => {
-            let mut global = program.properties.iter().filter(|property| program.is_global(property));
-            let error = global.find_map(|property| observed(simulation, property, records.last(), records.len()).err());
+            let mut global =
+                program.properties.iter().filter(|property| program.is_global(property));
+            let error = global.find_map(|property| {
+                observed(simulation, property, records.last(), records.len()).err()
+            });
             error?.impossible()?.clone()
         }
     };
     matches!(step.why, Impossible::Eval(_) | Impossible::Observe(_)).then_some(step)
 }
 
-/// Returns `false` if the steps alone show that a run does not violate a property, which saves a replay.
+/// Returns `false` if the steps alone show that a run does not violate a property, which saves a
+/// replay.
 pub fn may_violate(program: &Program, records: &[StepRecord], property: &Property) -> bool {
     let mut facts = records.iter().flat_map(|record| &record.derived);
     program.is_global(property) || facts.any(|fact| fact.relation == property.relation)
@@ -69,8 +79,8 @@ pub fn may_violate(program: &Program, records: &[StepRecord], property: &Propert
 
 /// Returns the part of a run that violates a property, or `None` if the run does not violate it.
 ///
-/// For `never`, this is the run up to the first step that violates the property. For `finally` and `finally never`, it is
-/// the whole schedule, which must be a fair run.
+/// For `never`, this is the run up to the first step that violates the property. For `finally` and
+/// `finally never`, it is the whole schedule, which must be a fair run.
 ///
 /// # Errors
 /// Returns the first step that cannot be taken, or after which an observer rule fails.
@@ -108,10 +118,16 @@ pub fn violating_part_in(
                 Err(error) => return unless_impossible(error),
             }
         } else {
-            record.iter().flat_map(|record| &record.derived).any(|fact| fact.relation == property.relation)
+            record
+                .iter()
+                .flat_map(|record| &record.derived)
+                .any(|fact| fact.relation == property.relation)
         };
         if is_violated {
-            return Ok(Some(Schedule { stem: steps().take(taken).cloned().collect(), cycle: Vec::new() }));
+            return Ok(Some(Schedule {
+                stem: steps().take(taken).cloned().collect(),
+                cycle: Vec::new(),
+            }));
         }
     }
     Ok(None)
@@ -150,21 +166,28 @@ pub fn violation(
 
 /// Checks a fair run against a `finally` property.
 ///
-/// A snapshot depends on the latest step of each node. From the second iteration of the loop on, these are all steps of
-/// the loop, so the snapshots of each iteration are the same. So the snapshots of the second iteration are checked. If
-/// the first iteration has no such snapshot at the same place, it counts as part of the steps before the loop.
+/// A snapshot depends on the latest step of each node. From the second iteration of the loop on,
+/// these are all steps of the loop, so the snapshots of each iteration are the same. So the
+/// snapshots of the second iteration are checked. If the first iteration has no such snapshot at
+/// the same place, it counts as part of the steps before the loop.
 fn eventual_violation(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
     property: &Property,
 ) -> Result<Violation, ClaimError> {
-    let LassoRun { mut records, stem, .. } = lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
+    let LassoRun { mut records, stem, .. } =
+        lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
     let first = records.len();
     let mut difference = None;
     let mut contradicted: Option<(usize, Vec<String>)> = None;
     for (index, step) in schedule.cycle.iter().enumerate() {
-        records.extend(take(simulation, std::iter::once(step), first + index).map_err(ClaimError::Impossible)?);
-        let Some(facts) = observed(simulation, property, records.last(), first + index + 1)? else { continue };
+        records.extend(
+            take(simulation, std::iter::once(step), first + index)
+                .map_err(ClaimError::Impossible)?,
+        );
+        let Some(facts) = observed(simulation, property, records.last(), first + index + 1)? else {
+            continue;
+        };
         if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
             contradicted = Some((index, facts));
             let violating = simulation.snapshot(property.relation, true).ok().flatten();
@@ -183,8 +206,8 @@ fn eventual_violation(
     Ok(Violation { records, stem: first, at: first + index, facts, difference })
 }
 
-/// Returns the facts of a property in the current global snapshot, or `None` if it is undefined. `last`
-/// is the last step, and `steps` is the number of steps so far.
+/// Returns the facts of a property in the current global snapshot, or `None` if it is undefined.
+/// `last` is the last step, and `steps` is the number of steps so far.
 fn observed(
     simulation: &mut Simulation<'_>,
     property: &Property,
@@ -193,9 +216,15 @@ fn observed(
 ) -> Result<Option<Vec<String>>, ClaimError> {
     let program = simulation.program();
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
-    let snapshot = simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
-        let why = Impossible::Observe(error);
-        ClaimError::Impossible(ImpossibleStep { index: steps.saturating_sub(1), node, step, why })
-    })?;
+    let snapshot =
+        simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
+            let why = Impossible::Observe(error);
+            ClaimError::Impossible(ImpossibleStep {
+                index: steps.saturating_sub(1),
+                node,
+                step,
+                why,
+            })
+        })?;
     Ok(snapshot.map(|facts| facts.iter().map(|fact| program.show_global_fact(fact)).collect()))
 }

@@ -1,8 +1,10 @@
-//! Says what the searches should work on next, and turns their results into evidence about the problem.
+//! Says what the searches should work on next, and turns their results into evidence about the
+//! problem.
 //!
-//! The open goals become a [`Task`] through the simplifications. Most problems need a single task, but `never` properties across
-//! nodes get one of their own, and `choice` can need several. If examples and theorems have answered all goals, a task without goals
-//! may still have to rule out runtime errors, because a program that has one has no answer.
+//! The open goals become a [`Task`] through the simplifications. Most problems need a single task,
+//! but `never` properties across nodes get one of their own, and `choice` can need several. If
+//! examples and theorems have answered all goals, a task without goals may still have to rule out
+//! runtime errors, because a program that has one has no answer.
 
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Clock, Plan, Until};
@@ -27,7 +29,8 @@ pub(crate) struct Agenda<'d> {
     /// What the latest task is for. `None` for a task that the caller gave.
     purpose: Option<Purpose>,
     comparison: Option<Comparison<'d>>,
-    /// The goals of the searches that ended by themselves. If one of them is still open, another search would do no better.
+    /// The goals of the searches that ended by themselves. If one of them is still open, another
+    /// search would do no better.
     searched: Vec<Goal>,
     /// Whether the task that ended last was the separate one for `never` properties.
     follows_invariants: bool,
@@ -40,18 +43,28 @@ pub(crate) struct Agenda<'d> {
 struct Purpose {
     /// The goals that were wanted when it started.
     wanted: Goals,
-    /// Whether it is only about the `never` properties among them, and about errors of observers ([`invariants`]).
+    /// Whether it is only about the `never` properties among them, and about errors of observers
+    /// ([`invariants`]).
     is_for_invariants: bool,
 }
 
 impl Purpose {
     fn goals(&self, program: &Program) -> Goals {
-        if self.is_for_invariants { invariants::among(&self.wanted, program) } else { self.wanted.clone() }
+        if self.is_for_invariants {
+            invariants::among(&self.wanted, program)
+        } else {
+            self.wanted.clone()
+        }
     }
 }
 
 impl<'d> Agenda<'d> {
-    pub fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, budget: &'d Budget) -> Self {
+    pub fn new(
+        problem: &'d Problem<'d>,
+        plan: Plan,
+        programs: &'d Programs,
+        budget: &'d Budget,
+    ) -> Self {
         Agenda {
             problem,
             plan,
@@ -82,22 +95,30 @@ impl<'d> Agenda<'d> {
         let Problem { program, goals, inputs, .. } = self.problem;
         let has_only_keys_left = || {
             let open = known.open_among(goals).properties;
-            !open.is_empty() && open.iter().all(|&index| program.is_implicit_key(&program.properties[index]))
+            !open.is_empty()
+                && open.iter().all(|&index| program.is_implicit_key(&program.properties[index]))
         };
         let is_refuted = match self.plan.until {
             Until::Refuted => known.has_violation() || known.outcome.fails(),
-            Until::Violated => known.has_violation() || known.outcome.fails() && has_only_keys_left(),
+            Until::Violated => {
+                known.has_violation() || known.outcome.fails() && has_only_keys_left()
+            }
             Until::AllDecided | Until::AllContested => false,
         };
-        // A step that is too large stops all but proofs for every input, and the second search, which has fewer observers.
-        let has_no_steps = known.bound() == Some(Bound::Facts) && *inputs != Inputs::Any && !self.follows_invariants;
+        // A step that is too large stops all but proofs for every input, and the second search,
+        // which has fewer observers.
+        let has_no_steps = known.bound() == Some(Bound::Facts)
+            && *inputs != Inputs::Any
+            && !self.follows_invariants;
         is_refuted || has_no_steps || matches!(known.cut, Some(StopReason::RuntimeError { .. }))
     }
 
-    /// Returns what a search would be for: the open goals, and the outcome if its facts or models are to be listed.
+    /// Returns what a search would be for: the open goals, and the outcome if its facts or models
+    /// are to be listed.
     fn wanted(&self, known: &Knowledge, clock: Clock) -> Option<Goals> {
         let goals = &self.problem.goals;
-        let lists = self.plan.search.every_model() || goals.outcome && self.plan.until == Until::AllContested;
+        let lists = self.plan.search.every_model()
+            || goals.outcome && self.plan.until == Until::AllContested;
         let mut open = known.open_among(goals);
         open.outcome |= lists && !known.outcome.holds();
         open.outcome &= !self.searched.contains(&Goal::Outcome);
@@ -105,23 +126,30 @@ impl<'d> Agenda<'d> {
         (open.count() > 0 || self.wants_errors(known, clock)).then_some(open)
     }
 
-    /// Returns whether a search must still rule out runtime errors, which is unnecessary once a goal is refuted.
+    /// Returns whether a search must still rule out runtime errors, which is unnecessary once a
+    /// goal is refuted.
     ///
-    /// A theorem for all inputs excludes those with errors, but we search until the first tick in case the user's own input has one.
+    /// A theorem for all inputs excludes those with errors, but we search until the first tick in
+    /// case the user's own input has one.
     fn wants_errors(&self, known: &Knowledge, clock: Clock) -> bool {
         let is_refuted = self.problem.goals.iter().any(|goal| known.status(goal).fails());
-        let is_too_late = known.bound().is_some() || self.problem.inputs == Inputs::Any && clock.work > 0;
+        let is_too_late =
+            known.bound().is_some() || self.problem.inputs == Inputs::Any && clock.work > 0;
         known.error_free < self.required && !is_refuted && !is_too_late
     }
 
     /// Returns whether another job has decided a goal since the current task started.
     pub fn is_outdated(&self, known: &Knowledge, clock: Clock) -> bool {
-        self.purpose.as_ref().is_some_and(|purpose| self.wanted(known, clock).as_ref() != Some(&purpose.wanted))
+        self.purpose
+            .as_ref()
+            .is_some_and(|purpose| self.wanted(known, clock).as_ref() != Some(&purpose.wanted))
     }
 
     /// Starts the next task, and returns whether there is one.
     pub fn start(&mut self, known: &Knowledge, clock: Clock) -> bool {
-        let Some(wanted) = self.wanted(known, clock).filter(|_| !self.is_closed) else { return false };
+        let Some(wanted) = self.wanted(known, clock).filter(|_| !self.is_closed) else {
+            return false;
+        };
         let (purpose, program) = self.first_part(wanted, known, clock);
         // The same search would end in the same way.
         if self.purpose.as_ref() == Some(&purpose) {
@@ -136,7 +164,8 @@ impl<'d> Agenda<'d> {
             options.detail = options.detail.max(Detail::Facts);
         }
         let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
-        let mut task = Task { goals: Some(purpose.wanted.count()), ..Task::new(program, options, budget) };
+        let mut task =
+            Task { goals: Some(purpose.wanted.count()), ..Task::new(program, options, budget) };
         task.simplifications.extend(purpose.is_for_invariants.then_some(invariants::NAME));
         task = simplified(task, self.programs);
         self.comparison = Comparison::start(&mut task, self.programs);
@@ -146,14 +175,20 @@ impl<'d> Agenda<'d> {
     }
 
     /// Returns which of the wanted goals are searched first, and the program for them.
-    fn first_part(&self, wanted: Goals, known: &Knowledge, clock: Clock) -> (Purpose, Cow<'d, Program>) {
+    fn first_part(
+        &self,
+        wanted: Goals,
+        known: &Knowledge,
+        clock: Clock,
+    ) -> (Purpose, Cow<'d, Program>) {
         let program = &*self.problem.program;
         let whole = wanted.program(program);
         let helps = self.plan.search.reductions.tables && invariants::helps(&whole);
         let may_fail = known.error_free < self.required;
-        let misses_errors = ErrorFree::after_search(&whole) < self.required && self.wants_errors(known, clock);
-        let is_for_invariants =
-            misses_errors || helps && (whole.has(Feature::GlobalNever) || may_fail && known.bound().is_none());
+        let misses_errors =
+            ErrorFree::after_search(&whole) < self.required && self.wants_errors(known, clock);
+        let is_for_invariants = misses_errors
+            || helps && (whole.has(Feature::GlobalNever) || may_fail && known.bound().is_none());
         let purpose = Purpose { wanted, is_for_invariants };
         let part = if is_for_invariants {
             invariants::for_snapshots(&purpose.goals(program), program)
@@ -166,19 +201,25 @@ impl<'d> Agenda<'d> {
         (purpose, Cow::Owned(part))
     }
 
-    /// Takes the result of the current task. Returns evidence about the problem, unless that needs a further task.
+    /// Takes the result of the current task. Returns evidence about the problem, unless that needs
+    /// a further task.
     pub fn complete(&mut self, mut found: Evidence, is_dismissed: bool) -> Option<Evidence> {
         let task = self.task.take()?;
         let Some(purpose) = &self.purpose else { return Some(found) };
         let goals = purpose.goals(&self.problem.program);
         // A search that has refuted all its goals may have ended early.
         let is_unrefuted = !found.has_violation() && !found.outcome.fails();
-        let has_all_runs =
-            is_unrefuted || found.properties.iter().any(Status::holds) || goals.outcome && found.certain.is_some();
+        let has_all_runs = is_unrefuted
+            || found.properties.iter().any(Status::holds)
+            || goals.outcome && found.certain.is_some();
         if has_all_runs && found.cut.is_none() && task.goals.is_some() {
             found.error_free = ErrorFree::after_search(task.program);
         }
-        match self.comparison.as_mut().map(|comparison| comparison.add(std::mem::take(&mut found), is_dismissed)) {
+        match self
+            .comparison
+            .as_mut()
+            .map(|comparison| comparison.add(std::mem::take(&mut found), is_dismissed))
+        {
             Some(ControlFlow::Continue(task)) => {
                 self.task = Some(task);
                 return None;

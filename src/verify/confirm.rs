@@ -1,4 +1,5 @@
-//! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are cross-examined.
+//! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are
+//! cross-examined.
 
 use crate::answer::{ReplayedViolation, replay_violation};
 use crate::knowledge::{Evidence, Reason, Status};
@@ -17,17 +18,25 @@ pub(crate) struct Replays {
 }
 
 impl Replays {
-    /// Replays the new runs in `found`, discarding any that hit a limit or a runtime error. Returns whether a new violation was confirmed.
+    /// Replays the new runs in `found`, discarding any that hit a limit or a runtime error. Returns
+    /// whether a new violation was confirmed.
     pub fn confirm(&mut self, found: &mut Evidence, program: &Program, budget: &Budget) -> bool {
         let known_violations = self.violations.len();
-        for (index, property) in program.properties.iter().enumerate().take(found.properties.len()) {
+        for (index, property) in program.properties.iter().enumerate().take(found.properties.len())
+        {
             let is_example = property.kind == PropertyKind::Reachable;
-            let run = if is_example { found.examples.get(&index) } else { found.properties[index].counterexample() };
+            let run = if is_example {
+                found.examples.get(&index)
+            } else {
+                found.properties[index].counterexample()
+            };
             let Some(run) = run else { continue };
             let replayed = if is_example { &mut self.examples } else { &mut self.violations };
             let known = replayed.iter().position(|known| known.property == *property);
-            // A random run can show `reachable` first although the search has already passed a shorter one.
-            let is_wanted = known.is_none_or(|at| is_example && run.stem.len() < replayed[at].schedule.stem.len());
+            // A random run can show `reachable` first although the search has already passed a
+            // shorter one.
+            let is_wanted = known
+                .is_none_or(|at| is_example && run.stem.len() < replayed[at].schedule.stem.len());
             match is_wanted.then(|| replay_violation(program, index, run, budget)) {
                 Some(Ok(replay)) => {
                     if !is_example {
@@ -47,9 +56,12 @@ impl Replays {
     }
 }
 
-/// Returns what a job has found, without its proofs if runs of small instances contradict them, or if there was no time to try.
+/// Returns what a job has found, without its proofs if runs of small instances contradict them, or
+/// if there was no time to try.
 pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Budget) -> Evidence {
-    let theorem = |status| if let Status::Holds(Reason::Theorem(theorem)) = status { Some(theorem) } else { None };
+    let theorem = |status| {
+        if let Status::Holds(Reason::Theorem(theorem)) = status { Some(theorem) } else { None }
+    };
     let of_outcome = theorem(found.outcome.summary());
     let is_proved = |&index: &usize| theorem(found.properties[index].summary()).is_some();
     let properties: Vec<usize> = (0..found.properties.len()).filter(is_proved).collect();

@@ -19,7 +19,8 @@ pub struct Found {
 pub struct Bounds {
     /// The maximum number of nodes.
     pub nodes: usize,
-    /// The maximum number of values in a column, in addition to the constants that rules name there.
+    /// The maximum number of values in a column, in addition to the constants that rules name
+    /// there.
     pub values: usize,
     /// The maximum number of facts of EDB relations, at all nodes together.
     pub facts: usize,
@@ -41,10 +42,11 @@ pub struct Searched {
     pub bounds: Bounds,
     /// The number of checked instances. Instances that differ only in names count once.
     pub instances: usize,
-    /// The number of these instances in which a rule fails with a runtime error before a violation is found. They
-    /// have no verdict.
+    /// The number of these instances in which a rule fails with a runtime error before a violation
+    /// is found. They have no verdict.
     pub erring: usize,
-    /// The number of instances that were not checked, because they break an assumption, or the `key` of an input.
+    /// The number of instances that were not checked, because they break an assumption, or the
+    /// `key` of an input.
     pub excluded: usize,
 }
 
@@ -86,7 +88,8 @@ pub struct OtherInstances {
 impl OtherInstances {
     /// Returns the instance that refutes a goal, with its answer.
     pub fn refuting(&self) -> Option<(&Found, &Answer)> {
-        let small = self.small.as_ref().and_then(|small| Some((small.found.as_ref()?, &small.answer)));
+        let small =
+            self.small.as_ref().and_then(|small| Some((small.found.as_ref()?, &small.answer)));
         small.or(self.counterexample.as_ref().map(|random| (&random.found, &random.answer)))
     }
 

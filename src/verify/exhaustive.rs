@@ -1,7 +1,8 @@
 //! Searches all runs for a [`Task`], one step at a time, so that its job can pause.
 //!
-//! The searches on tables have more runs than the program. So if one can neither show a goal nor replay a counterexample, the next
-//! [`Algorithm`] takes over, and the reference search has the last word.
+//! The searches on tables have more runs than the program. So if one can neither show a goal nor
+//! replay a counterexample, the next [`Algorithm`] takes over, and the reference search has the
+//! last word.
 
 mod fair;
 pub(crate) mod initial;
@@ -44,7 +45,8 @@ enum Stage<'d> {
     Safety(Box<Driver<TableSearch<'d>>>),
     Fair(Box<Driver<FairSearch<'d>>>),
     Reference(Box<Reference<'d>>),
-    /// The reference search has left facts undecided. Before it counts more copies, we try without the restrictions of the program.
+    /// The reference search has left facts undecided. Before it counts more copies, we try without
+    /// the restrictions of the program.
     Relaxed(Box<Exhaustive<'d>>, Box<Reference<'d>>),
     Ended(Box<Evidence>),
 }
@@ -53,11 +55,20 @@ impl<'d> Exhaustive<'d> {
     pub fn new(task: Task<'d>, programs: &'d Programs) -> Self {
         let stage = Stage::Start(task.algorithm);
         let progress = Progress::default();
-        Exhaustive { task, programs, stage, earlier: None, algorithms: Vec::new(), progress, work: 0, restored: 0 }
+        Exhaustive {
+            task,
+            programs,
+            stage,
+            earlier: None,
+            algorithms: Vec::new(),
+            progress,
+            work: 0,
+            restored: 0,
+        }
     }
 
-    /// Does a little work, and returns the result if the search has ended. With `dismiss`, it ends as soon as it can, which may
-    /// take a few more calls.
+    /// Does a little work, and returns the result if the search has ended. With `dismiss`, it ends
+    /// as soon as it can, which may take a few more calls.
     pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
         let is_starting = match &self.stage {
             Stage::Reference(search) => search.is_starting(),
@@ -82,7 +93,9 @@ impl<'d> Exhaustive<'d> {
             Stage::Safety(driver) => driver.progress,
             Stage::Fair(driver) => driver.progress,
             Stage::Reference(search) => search.progress(),
-            Stage::Relaxed(relaxed, _) => Progress { violates_invariant: false, ..relaxed.progress },
+            Stage::Relaxed(relaxed, _) => {
+                Progress { violates_invariant: false, ..relaxed.progress }
+            }
         });
         if is_starting {
             self.restored += self.progress.transitions;
@@ -124,20 +137,27 @@ impl<'d> Exhaustive<'d> {
     ) -> Stage<'d> {
         let Some(end) = driver.step(to, dismiss) else { return Stage::Safety(driver) };
         self.record(driver.progress);
-        // Silent paths reach such limits of a step early. Another search may find a violation before them.
+        // Silent paths reach such limits of a step early. Another search may find a violation
+        // before them.
         if matches!(end, End::Bound(Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)) {
             return Stage::Start(Algorithm::Fair);
         }
         if let Some(found) = safety::evidence(&self.task, driver.search, end) {
             return Stage::Ended(Box::new(shorten_violations(&self.task, found)));
         }
-        let may_be_dead = self.task.program.has(Feature::Fifo) && self.task.options.reductions.eager;
+        let may_be_dead =
+            self.task.program.has(Feature::Fifo) && self.task.options.reductions.eager;
         assert!(may_be_dead, "internal error: a run of the search on tables does not replay");
         self.task.options.reductions.eager = false;
         Stage::Start(Algorithm::Safety)
     }
 
-    fn step_fair(&mut self, mut driver: Box<Driver<FairSearch<'d>>>, to: &mut Storage<'_>, dismiss: bool) -> Stage<'d> {
+    fn step_fair(
+        &mut self,
+        mut driver: Box<Driver<FairSearch<'d>>>,
+        to: &mut Storage<'_>,
+        dismiss: bool,
+    ) -> Stage<'d> {
         let Some(end) = driver.step(to, dismiss) else { return Stage::Fair(driver) };
         self.record(driver.progress);
         let found = fair::evidence(self.task.program, driver.search, end);
@@ -147,7 +167,8 @@ impl<'d> Exhaustive<'d> {
         Stage::Ended(Box::new(shorten_violations(&self.task, found)))
     }
 
-    /// Lets the reference search take over, unless the task compares choices, which that search cannot do.
+    /// Lets the reference search take over, unless the task compares choices, which that search
+    /// cannot do.
     fn fall_back(&mut self, mut found: Evidence) -> Stage<'d> {
         if self.task.choices.is_some() {
             found.stop_at(Bound::Copies);
@@ -159,15 +180,25 @@ impl<'d> Exhaustive<'d> {
         Stage::Start(Algorithm::Reference)
     }
 
-    fn step_reference(&mut self, mut search: Box<Reference<'d>>, to: &mut Storage<'_>, dismiss: bool) -> Stage<'d> {
+    fn step_reference(
+        &mut self,
+        mut search: Box<Reference<'d>>,
+        to: &mut Storage<'_>,
+        dismiss: bool,
+    ) -> Stage<'d> {
         if let Some(mut found) = search.step(to, dismiss) {
             found.merge(self.earlier.take().unwrap_or_default());
             found.limit_models(self.task.options.max_models);
             return Stage::Ended(Box::new(found));
         }
-        let relaxed = if search.wants_relaxation() { relaxation::relaxed(self.task.program) } else { Vec::new() };
+        let relaxed = if search.wants_relaxation() {
+            relaxation::relaxed(self.task.program)
+        } else {
+            Vec::new()
+        };
         let Some(program) = relaxed.into_iter().next() else { return Stage::Reference(search) };
-        let task = Task::new(self.programs.alloc(program), self.task.options, self.task.budget.clone());
+        let task =
+            Task::new(self.programs.alloc(program), self.task.options, self.task.budget.clone());
         Stage::Relaxed(Box::new(Exhaustive::new(task, self.programs)), search)
     }
 }

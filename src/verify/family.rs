@@ -1,7 +1,9 @@
-//! Decides a problem for many instances of its program: for all small ones, or for all cases of unknown inputs.
+//! Decides a problem for many instances of its program: for all small ones, or for all cases of
+//! unknown inputs.
 //!
-//! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An answer can show the
-//! runs of one case only. This is the first case with a violation, or else the first one with a divergence.
+//! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An
+//! answer can show the runs of one case only. This is the first case with a violation, or else the
+//! first one with a divergence.
 
 use crate::answer::{Answer, Basis, GoalStatus, RuntimeFailure, Verdict};
 pub use crate::elsewhere::Found;
@@ -28,7 +30,8 @@ pub trait Watcher {
     /// Gets the progress of a search.
     fn progress(&mut self, progress: Progress);
 
-    /// Gets the answer so far whenever a counterexample is found, with the text and the program of its case.
+    /// Gets the answer so far whenever a counterexample is found, with the text and the program of
+    /// its case.
     fn counterexample(&mut self, _answer: &Answer, _text: &str, _read: &Read) {}
 }
 
@@ -77,7 +80,8 @@ impl<'f> Family<'f> {
     /// Decides the program of one case within `budget`.
     ///
     /// # Errors
-    /// If a rule fails with a runtime error, returns it, and the answer with the violations that were found before.
+    /// If a rule fails with a runtime error, returns it, and the answer with the violations that
+    /// were found before.
     pub fn decide(
         &self,
         text: &str,
@@ -102,13 +106,15 @@ impl<'f> Family<'f> {
         let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
         let (answer, _) = decided.map_err(|error| (error, violated))?;
 
-        if self.found.is_none() && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
+        if self.found.is_none() && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated)
+        {
             watcher.borrow_mut().counterexample(&self.interim(&answer), text, read);
         }
         Ok(answer)
     }
 
-    /// Returns what the counterexamples of one case say about the family. Nothing holds yet, since later cases may refute it.
+    /// Returns what the counterexamples of one case say about the family. Nothing holds yet, since
+    /// later cases may refute it.
     fn interim(&self, answer: &Answer) -> Answer {
         let mut interim = reopened(answer.clone(), self.problem.goals.iter());
         interim.restrictions.clear();
@@ -116,19 +122,30 @@ impl<'f> Family<'f> {
         interim
     }
 
-    /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands only for a part of
-    /// the case, because this limit was reached. Then only its counterexamples count.
-    pub fn add(&mut self, text: &str, read: Read, answer: Answer, unsettled: Option<Bound>) -> Verdict {
+    /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands
+    /// only for a part of the case, because this limit was reached. Then only its counterexamples
+    /// count.
+    pub fn add(
+        &mut self,
+        text: &str,
+        read: Read,
+        answer: Answer,
+        unsettled: Option<Bound>,
+    ) -> Verdict {
         self.statistics.add(&answer.known.statistics);
         self.cases += 1;
         self.open_cases += usize::from(answer.verdict == Verdict::Inconclusive);
         let limit = if let Basis::Bound(bound) = answer.basis { Some(bound) } else { unsettled };
         self.bound = self.bound.or(limit);
-        // If all goals hold and the answer is still inconclusive, a rule may fail in a run that was not searched.
+        // If all goals hold and the answer is still inconclusive, a rule may fail in a run that was
+        // not searched.
         let is_open = |goal| answer.goal_status(goal) == GoalStatus::Open;
         let counts = unsettled.is_none() && (limit.is_none() || answer.goals.iter().any(is_open));
-        self.holding.retain(|&goal| counts && matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
-        for goal in answer.goals.iter().filter(|&goal| answer.goal_status(goal) == GoalStatus::Fails) {
+        self.holding
+            .retain(|&goal| counts && matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
+        for goal in
+            answer.goals.iter().filter(|&goal| answer.goal_status(goal) == GoalStatus::Fails)
+        {
             if self.failing.iter().all(|(known, _)| *known != goal) {
                 self.failing.push((goal, text.to_string()));
             }
@@ -139,13 +156,18 @@ impl<'f> Family<'f> {
             && match self.plan.until {
                 Until::Refuted => !self.failing.is_empty(),
                 Until::Violated if verdict == Verdict::Violated => true,
-                Until::Violated | Until::AllDecided | Until::AllContested => self.failing.len() == answer.goals.count(),
+                Until::Violated | Until::AllDecided | Until::AllContested => {
+                    self.failing.len() == answer.goals.count()
+                }
             };
         match (verdict, shown) {
-            (Verdict::Diffluent | Verdict::Violated, None) | (Verdict::Violated, Some(Verdict::Diffluent)) => {
+            (Verdict::Diffluent | Verdict::Violated, None)
+            | (Verdict::Violated, Some(Verdict::Diffluent)) => {
                 self.found = Some((answer, Found { text: text.to_string(), read }));
             }
-            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => return Verdict::Inconclusive,
+            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => {
+                return Verdict::Inconclusive;
+            }
             _ => {}
         }
         verdict
@@ -162,7 +184,8 @@ impl<'f> Family<'f> {
         self.is_over
     }
 
-    /// Returns the work so far, in transitions. Reading a case, and the runs after a search that gave up, count too.
+    /// Returns the work so far, in transitions. Reading a case, and the runs after a search that
+    /// gave up, count too.
     pub fn work(&self) -> usize {
         self.statistics.transitions + self.cases * READING + self.open_cases * OPEN
     }
@@ -172,7 +195,8 @@ impl<'f> Family<'f> {
         self.bound
     }
 
-    /// Returns the answer, and the case whose runs it shows. `cut` is the limit because of which cases are missing.
+    /// Returns the answer, and the case whose runs it shows. `cut` is the limit because of which
+    /// cases are missing.
     pub fn finish(self, cut: Option<Bound>) -> (Answer, Option<Found>) {
         let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
         let Some((answer, found)) = self.found else {
@@ -180,7 +204,8 @@ impl<'f> Family<'f> {
             known.statistics = self.statistics;
             known.cut = self.bound.or(cut).map(StopReason::Bound);
             // Each case has a verdict of its own, for which errors were ruled out.
-            known.error_free = if known.cut.is_none() { ErrorFree::Observers } else { ErrorFree::None };
+            known.error_free =
+                if known.cut.is_none() { ErrorFree::Observers } else { ErrorFree::None };
             for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
                 match goal {
                     Goal::Outcome => known.outcome = Status::EXPLORED,
@@ -220,7 +245,8 @@ fn reopen<C>(status: &mut Status<C>) {
 /// Panics if it has errors. That is an internal error.
 pub fn readable<'a>(read: &'a Read, text: &str) -> &'a (Program, Analysis) {
     read.program.as_ref().unwrap_or_else(|| {
-        let why: Vec<&str> = read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
+        let why: Vec<&str> =
+            read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
         panic!("internal error: a case that cannot be read: {text}: {}", why.join("; "))
     })
 }

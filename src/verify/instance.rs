@@ -1,4 +1,5 @@
-//! Searches the runs of one instance, for questions that need its ultimate models and not a verdict.
+//! Searches the runs of one instance, for questions that need its ultimate models and not a
+//! verdict.
 
 pub use crate::exhaustive::MAX_COPIES;
 use crate::knowledge::{Ending, Evidence, UltimateModel};
@@ -12,8 +13,8 @@ use dedalus::schedule::Schedule;
 use search::explore::Progress;
 use semantics::budget::Budget;
 
-/// Searches all runs of `program` for its ultimate models and its violations. It ignores `choice`, and replays no run. Verdicts
-/// come from [`crate::decide`].
+/// Searches all runs of `program` for its ultimate models and its violations. It ignores `choice`,
+/// and replays no run. Verdicts come from [`crate::decide`].
 pub fn explore_instance(
     program: &Program,
     budget: &Budget,
@@ -28,8 +29,8 @@ pub fn explore_instance_in(program: &Program, options: Options, context: Context
     search(Task::new(program, options, context.budget.clone()), context)
 }
 
-/// Returns a fair run of `program` with exactly this ultimate model, if there is one and no limit is reached first. The run has not
-/// been replayed yet.
+/// Returns a fair run of `program` with exactly this ultimate model, if there is one and no limit
+/// is reached first. The run has not been replayed yet.
 pub fn run_with_model(
     program: &Program,
     model: &UltimateModel,
@@ -38,10 +39,19 @@ pub fn run_with_model(
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Schedule> {
     let wanted = Some((Ending { model: model.clone(), ..Ending::default() }, false));
-    search(Task { wanted, ..Task::new(program, options, budget.clone()) }, Context::new(budget, watch)).run
+    search(
+        Task { wanted, ..Task::new(program, options, budget.clone()) },
+        Context::new(budget, watch),
+    )
+    .run
 }
 
 fn search(task: Task<'_>, context: Context<'_>) -> Evidence {
     let analysis = analysis::analyse(task.program);
-    gather(&Problem::new(task.program, &analysis), Plan::CHECK.searching(task.options), Some(task), context)
+    gather(
+        &Problem::new(task.program, &analysis),
+        Plan::CHECK.searching(task.options),
+        Some(task),
+        context,
+    )
 }

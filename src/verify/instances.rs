@@ -1,8 +1,8 @@
-//! Looks for a counterexample in the small instances of a program, for `prove`. Each column gets only a few values, so
-//! finding none proves nothing, not even within the bounds.
+//! Looks for a counterexample in the small instances of a program, for `prove`. Each column gets
+//! only a few values, so finding none proves nothing, not even within the bounds.
 //!
-//! Instances that differ only in names are checked once, and smaller instances come first. [`crate::family`] says
-//! which of them is the answer.
+//! Instances that differ only in names are checked once, and smaller instances come first.
+//! [`crate::family`] says which of them is the answer.
 
 mod columns;
 mod enumerate;
@@ -28,7 +28,8 @@ pub enum NotSearched {
     Nodes,
     /// The program has observer rules, which read facts of several nodes.
     Observers,
-    /// A relation of the instance has a column with tuples, sets or maps, or merges values of a declared type.
+    /// A relation of the instance has a column with tuples, sets or maps, or merges values of a
+    /// declared type.
     Compound,
     /// There are too many possible facts.
     Facts,
@@ -38,15 +39,15 @@ pub enum NotSearched {
     Excluded,
 }
 
-/// Decides a problem for the instances of its program within bounds, until it has done about as much work as a search with
-/// `max_work` transitions. `bare` is the program without its instance.
+/// Decides a problem for the instances of its program within bounds, until it has done about as
+/// much work as a search with `max_work` transitions. `bare` is the program without its instance.
 ///
 /// # Errors
 /// Returns an error if the search is not possible.
 ///
 /// # Panics
-/// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error, and better than a
-/// wrong verdict.
+/// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error,
+/// and better than a wrong verdict.
 pub fn search_briefly(
     problem: &Problem<'_>,
     bare: &Bare,
@@ -78,7 +79,11 @@ pub fn search_briefly(
         if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     if searched.erring == searched.instances && cut.is_none() && !is_spent {
-        return Err(if searched.instances == 0 { NotSearched::Excluded } else { NotSearched::Failing });
+        return Err(if searched.instances == 0 {
+            NotSearched::Excluded
+        } else {
+            NotSearched::Failing
+        });
     }
     let cut = cut.or(is_spent.then_some(Bound::Transitions));
     let bound = cut.or(family.bound());
@@ -89,8 +94,8 @@ pub fn search_briefly(
     Ok(FamilyAnswer { answer, found, searched: Some(searched), bound })
 }
 
-/// Calls `judge` with the text of each instance of `program`, until it breaks. `bare` is the program without its
-/// instance. Returns the limit that ended the enumeration, if one did.
+/// Calls `judge` with the text of each instance of `program`, until it breaks. `bare` is the
+/// program without its instance. Returns the limit that ended the enumeration, if one did.
 ///
 /// # Errors
 /// Returns an error if the search is not possible.

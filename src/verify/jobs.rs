@@ -1,7 +1,8 @@
 //! All jobs, and the table that gives each its share of the work.
 //!
-//! To add a job, write a file in `jobs/` with a type that implements `Job` and a constant [`Kind`], and add its module and its rows
-//! here. A job never decides a verdict: it returns evidence, whose runs the scheduler replays and whose proofs it examines.
+//! To add a job, write a file in `jobs/` with a type that implements `Job` and a constant [`Kind`],
+//! and add its module and its rows here. A job never decides a verdict: it returns evidence, whose
+//! runs the scheduler replays and whose proofs it examines.
 
 mod other_instances;
 mod random_runs;
@@ -40,7 +41,8 @@ macro_rules! with_searches {
 const CHECK: &[(Kind, Share)] = with_searches![
     (THEOREM, Once { at: 0, work: ITS_OWN }),
     (THEOREM, Last { percent: 0, at_least: ITS_OWN }),
-    // A unit of these runs is much cheaper than a transition, and most bugs that they find at all are found at once.
+    // A unit of these runs is much cheaper than a transition, and most bugs that they find at all
+    // are found at once.
     (RANDOM_RUNS, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
     (RANDOM_RUNS, Steady { from: 32 * K, to: usize::MAX, percent: 120 }),
     // By now the search has taken seconds, so a bug that it has not found is far from the start.
@@ -51,13 +53,15 @@ const CHECK: &[(Kind, Share)] = with_searches![
     (GUESSED_LEMMAS, Last { percent: 100, at_least: 400 * K }),
 ];
 
-/// Random runs cannot end a search for all models, so they matter only after a limit. A few early ones serve an interrupt.
+/// Random runs cannot end a search for all models, so they matter only after a limit. A few early
+/// ones serve an interrupt.
 const EXPLORE: &[(Kind, Share)] = with_searches![
     (RANDOM_RUNS, Once { at: 256 * K, work: 16 * K }),
     (RANDOM_RUNS, Last { percent: 120, at_least: 256 * K }),
 ];
 
-/// Most wrong programs have a counterexample among their first states, so even the proofs wait for the first tick.
+/// Most wrong programs have a counterexample among their first states, so even the proofs wait for
+/// the first tick.
 const PROVE: &[(Kind, Share)] = with_searches![
     (THEOREM, Once { at: 0, work: ITS_OWN }),
     (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),

@@ -1,6 +1,7 @@
 //! What is known about the goals of a problem.
 //!
-//! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into [`Knowledge`], which others can only read.
+//! A job returns [`Evidence`], which is plain data. Once it is confirmed, it is merged into
+//! [`Knowledge`], which others can only read.
 
 use crate::problem::{Goal, Goals};
 use crate::statistics::SearchStatistics;
@@ -107,15 +108,18 @@ impl<C> Status<C> {
 }
 
 impl<C: Counterexample> Status<C> {
-    /// Adds another result about the same goal. Keeps the reason that covers more, and the shorter counterexample.
+    /// Adds another result about the same goal. Keeps the reason that covers more, and the shorter
+    /// counterexample.
     fn merge(&mut self, other: Self) {
         *self = match (std::mem::take(self), other) {
             (Status::Open, known) | (known, Status::Open) => known,
             (Status::Holds(Reason::Explored), wider @ Status::Holds(_))
             | (wider @ Status::Holds(_), Status::Holds(_)) => wider,
             (Status::Fails(one), Status::Fails(other)) => Status::Fails(shorter(one, other)),
-            (Status::Holds(reason), Status::Fails(_)) | (Status::Fails(_), Status::Holds(reason)) => {
-                let reason = if let Reason::Theorem(theorem) = reason { theorem.name } else { "a search" };
+            (Status::Holds(reason), Status::Fails(_))
+            | (Status::Fails(_), Status::Holds(reason)) => {
+                let reason =
+                    if let Reason::Theorem(theorem) = reason { theorem.name } else { "a search" };
                 panic!("internal error: a run contradicts {reason}")
             }
         }
@@ -154,18 +158,27 @@ impl StopReason {
 
     /// Returns the runtime error of a finite run, if the reference evaluator finds one.
     pub(crate) fn of_failing(program: &Program, run: &Schedule) -> Option<StopReason> {
-        StopReason::of_replay(run, &failing_step(program, run).filter(|step| step.why.bound().is_none())?)
+        StopReason::of_replay(
+            run,
+            &failing_step(program, run).filter(|step| step.why.bound().is_none())?,
+        )
     }
 
-    /// Returns the limit or the runtime error that stopped the replay of a run at this step. `None` means that there is no such run.
+    /// Returns the limit or the runtime error that stopped the replay of a run at this step. `None`
+    /// means that there is no such run.
     ///
-    /// A replay can be the first to meet either, because searches leave out rules and snapshots that their goals do not need.
+    /// A replay can be the first to meet either, because searches leave out rules and snapshots
+    /// that their goals do not need.
     pub(crate) fn of_replay(run: &Schedule, step: &ImpossibleStep) -> Option<StopReason> {
         let (Impossible::Eval(error) | Impossible::Observe(error)) = step.why else {
             return step.why.bound().map(StopReason::Bound);
         };
-        let stem = run.stem.iter().chain(run.cycle.iter().cycle()).take(step.index + 1).cloned().collect();
-        let failure = StopReason::RuntimeError { error: error.into(), schedule: Schedule { stem, cycle: Vec::new() } };
+        let stem =
+            run.stem.iter().chain(run.cycle.iter().cycle()).take(step.index + 1).cloned().collect();
+        let failure = StopReason::RuntimeError {
+            error: error.into(),
+            schedule: Schedule { stem, cycle: Vec::new() },
+        };
         Some(step.why.bound().map_or(failure, StopReason::Bound))
     }
 
@@ -194,9 +207,11 @@ pub enum ErrorFree {
 }
 
 impl ErrorFree {
-    /// Returns what jobs must show before the goals can hold, given what the form of the rules already shows.
+    /// Returns what jobs must show before the goals can hold, given what the form of the rules
+    /// already shows.
     ///
-    /// This does not depend on the goals, because a program that fails has no answer to any question.
+    /// This does not depend on the goals, because a program that fails has no answer to any
+    /// question.
     pub(crate) fn required(program: &Program) -> Self {
         if is_faultless(program) {
             ErrorFree::None
@@ -207,22 +222,29 @@ impl ErrorFree {
         }
     }
 
-    /// Returns what a complete search of a program shows. No simplification or reduction leaves out a rule that may fail.
+    /// Returns what a complete search of a program shows. No simplification or reduction leaves out
+    /// a rule that may fail.
     pub(crate) fn after_search(program: &Program) -> Self {
-        let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
+        let is_observed =
+            program.properties.iter().any(|property| sees_all_snapshots(program, property));
         if is_observed { ErrorFree::Observers } else { ErrorFree::Nodes }
     }
 }
 
-/// Iterates over the observer rules that are evaluated after every step: all of them if the program declares a property about
-/// every snapshot, and otherwise the history rules.
+/// Iterates over the observer rules that are evaluated after every step: all of them if the program
+/// declares a property about every snapshot, and otherwise the history rules.
 pub(crate) fn evaluated_observers(program: &Program) -> impl Iterator<Item = &Rule> {
-    let is_observed = program.properties.iter().any(|property| sees_all_snapshots(program, property));
-    program.observers.iter().filter(move |rule| is_observed || program.is_history(rule.head.relation))
+    let is_observed =
+        program.properties.iter().any(|property| sees_all_snapshots(program, property));
+    program
+        .observers
+        .iter()
+        .filter(move |rule| is_observed || program.is_history(rule.head.relation))
 }
 
-/// Returns whether a search for a property evaluates the observers on every snapshot. If nodes can crash, `finally` has snapshots of
-/// its own, without these nodes. Errors in those need no record, because only a search for that property can make it hold.
+/// Returns whether a search for a property evaluates the observers on every snapshot. If nodes can
+/// crash, `finally` has snapshots of its own, without these nodes. Errors in those need no record,
+/// because only a search for that property can make it hold.
 fn sees_all_snapshots(program: &Program, property: &Property) -> bool {
     program.is_global(property) && !(property.kind.is_eventual() && program.faults.crashes > 0)
 }
@@ -265,7 +287,8 @@ impl Knowledge {
     }
 }
 
-/// What jobs have found out about an instance. Its runs have not been replayed, unless it is part of an answer.
+/// What jobs have found out about an instance. Its runs have not been replayed, unless it is part
+/// of an answer.
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
     /// Whether the instance is confluent.
@@ -274,16 +297,19 @@ pub struct Evidence {
     pub properties: Vec<Status<Schedule>>,
     /// The rules for which runtime errors are ruled out.
     pub error_free: ErrorFree,
-    /// The facts that become permanently true in every fair run, sorted. `None` if not all runs are known.
+    /// The facts that become permanently true in every fair run, sorted. `None` if not all runs are
+    /// known.
     pub certain: Option<Vec<LocatedFact>>,
-    /// The facts that become permanently true in some fair runs but not in others, sorted. Runs with exact message
-    /// counts show this for each of them. If not all runs are known, there may be more.
+    /// The facts that become permanently true in some fair runs but not in others, sorted. Runs
+    /// with exact message counts show this for each of them. If not all runs are known, there may
+    /// be more.
     pub contested: Vec<LocatedFact>,
-    /// The facts that differ between runs only because a race decides a `choice` relation, or because their inputs differ,
-    /// sorted.
+    /// The facts that differ between runs only because a race decides a `choice` relation, or
+    /// because their inputs differ, sorted.
     pub chosen: Vec<LocatedFact>,
-    /// The facts that may be contested, sorted. Only runs with approximated message counts differ in them, or too few runs
-    /// are known to tell whether a choice or an input explains the difference.
+    /// The facts that may be contested, sorted. Only runs with approximated message counts differ
+    /// in them, or too few runs are known to tell whether a choice or an input explains the
+    /// difference.
     pub undecided: Vec<LocatedFact>,
     /// The first distinct ultimate models found, sorted.
     pub models: Vec<UltimateModel>,
@@ -291,7 +317,8 @@ pub struct Evidence {
     pub models_found: usize,
     /// Whether `models` contains all ultimate models of the instance.
     pub models_complete: bool,
-    /// If nodes can crash, or if runs are compared by their inputs: each of `models` with each way in which it occurs.
+    /// If nodes can crash, or if runs are compared by their inputs: each of `models` with each way
+    /// in which it occurs.
     pub endings: BTreeSet<Ending>,
     /// The runs that show `reachable` properties, by the index of their property.
     pub examples: BTreeMap<usize, Schedule>,
@@ -314,10 +341,12 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a value that merges flickers, it can
-    /// settle on any join of its parts, and only a complete list of models has all of these.
+    /// Returns whether every fact of every ultimate model is certain, contested or chosen. If a
+    /// value that merges flickers, it can settle on any join of its parts, and only a complete list
+    /// of models has all of these.
     pub fn has_all_facts(&self, program: &Program) -> bool {
-        let merges = |one: &LocatedFact| program.relation(one.fact.relation).outcome_lattice().is_some();
+        let merges =
+            |one: &LocatedFact| program.relation(one.fact.relation).outcome_lattice().is_some();
         self.certain.is_some()
             && self.undecided.is_empty()
             && (self.models_complete || !self.contested.iter().any(merges))
@@ -348,7 +377,8 @@ impl Evidence {
 
     /// Returns those of some goals that are open.
     pub(crate) fn open_among(&self, goals: &Goals) -> Goals {
-        let properties = goals.properties.iter().copied().filter(|&index| self.properties[index].is_open());
+        let properties =
+            goals.properties.iter().copied().filter(|&index| self.properties[index].is_open());
         Goals { outcome: goals.outcome && self.outcome.is_open(), properties: properties.collect() }
     }
 
@@ -357,12 +387,14 @@ impl Evidence {
         self.stop(StopReason::Bound(bound));
     }
 
-    /// Records why a search or a replay has stopped, unless a [worse](StopReason::worse) reason is recorded.
+    /// Records why a search or a replay has stopped, unless a [worse](StopReason::worse) reason is
+    /// recorded.
     pub(crate) fn stop(&mut self, reason: StopReason) {
         self.cut = StopReason::worse(self.cut.take(), Some(reason));
     }
 
-    /// Turns evidence about [`Goals::program`] into evidence about `program`. For `reachable`, a violation becomes an example.
+    /// Turns evidence about [`Goals::program`] into evidence about `program`. For `reachable`, a
+    /// violation becomes an example.
     pub(crate) fn widen(mut self, goals: &Goals, program: &Program) -> Evidence {
         let mut properties = vec![Status::Open; program.properties.len()];
         for (&index, status) in goals.properties.iter().zip(self.properties.drain(..)) {
@@ -390,13 +422,17 @@ impl Evidence {
 
     /// Returns whether the latest search was too large for a limit.
     pub fn is_too_large(&self) -> bool {
-        matches!(self.bound(), Some(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory))
+        matches!(
+            self.bound(),
+            Some(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory)
+        )
     }
 
     /// Sets the status of the outcome from what a search has found.
     #[must_use]
     pub fn with_divergence(self, divergence: Option<Divergence>) -> Self {
-        let is_single = self.cut.is_none() && self.contested.is_empty() && self.undecided.is_empty();
+        let is_single =
+            self.cut.is_none() && self.contested.is_empty() && self.undecided.is_empty();
         let otherwise = if is_single { Status::EXPLORED } else { Status::Open };
         Evidence { outcome: divergence.map_or(otherwise, Status::Fails), ..self }
     }
@@ -404,17 +440,31 @@ impl Evidence {
     /// Forgets everything about outcomes.
     #[must_use]
     pub fn without_outcome(self) -> Self {
-        let Evidence { properties, error_free, examples, busy, cut, profile, statistics, .. } = self;
-        Evidence { properties, error_free, examples, busy, cut, profile, statistics, ..Evidence::default() }
+        let Evidence { properties, error_free, examples, busy, cut, profile, statistics, .. } =
+            self;
+        Evidence {
+            properties,
+            error_free,
+            examples,
+            busy,
+            cut,
+            profile,
+            statistics,
+            ..Evidence::default()
+        }
     }
 
     /// Adds another result about the same problem.
     ///
     /// # Panics
-    /// Panics if the results contradict each other. That is an internal error, and better than a wrong verdict.
+    /// Panics if the results contradict each other. That is an internal error, and better than a
+    /// wrong verdict.
     pub fn merge(&mut self, mut other: Evidence) {
-        // Only a result about all runs has certain and undecided facts. One that is decided has more certain facts.
-        if other.certain.is_some() && (self.certain.is_none() || other.outcome.holds() && !self.outcome.holds()) {
+        // Only a result about all runs has certain and undecided facts. One that is decided has
+        // more certain facts.
+        if other.certain.is_some()
+            && (self.certain.is_none() || other.outcome.holds() && !self.outcome.holds())
+        {
             self.certain = other.certain.take();
             self.undecided = std::mem::take(&mut other.undecided);
         }
@@ -436,9 +486,10 @@ impl Evidence {
         if self.outcome.holds() {
             self.undecided.clear();
         }
-        let is_certain = |fact| self.certain.as_ref().is_some_and(|certain| certain.binary_search(fact).is_ok());
-        let is_contradicted =
-            self.outcome.holds() && !self.contested.is_empty() || self.contested.iter().any(is_certain);
+        let is_certain =
+            |fact| self.certain.as_ref().is_some_and(|certain| certain.binary_search(fact).is_ok());
+        let is_contradicted = self.outcome.holds() && !self.contested.is_empty()
+            || self.contested.iter().any(is_certain);
         assert!(!is_contradicted, "internal error: a fact is both certain and contested");
     }
 

@@ -1,8 +1,9 @@
 //! Decides the questions that a program asks. No other crate decides a verdict.
 //!
-//! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, with which shares, and when to stop.
-//! The [`scheduler`] runs them in one loop. Their [`Evidence`] is checked and merged into one [`Knowledge`], and the [`Answer`] is a
-//! function of that. [`family`] decides many instances.
+//! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, with
+//! which shares, and when to stop. The [`scheduler`] runs them in one loop. Their [`Evidence`] is
+//! checked and merged into one [`Knowledge`], and the [`Answer`] is a function of that. [`family`]
+//! decides many instances.
 //!
 //! ```
 //! use dedalus::syntax::load::Input;

@@ -1,7 +1,9 @@
-//! What the scheduler works with: jobs, their shares of the work, and when to stop. The tables of shares are in [`crate::jobs`].
+//! What the scheduler works with: jobs, their shares of the work, and when to stop. The tables of
+//! shares are in [`crate::jobs`].
 //!
-//! Work is counted and not timed, so the same problem always gets the same answer. Its unit is one transition of the exhaustive
-//! search, whose work so far also serves as the clock for all other jobs.
+//! Work is counted and not timed, so the same problem always gets the same answer. Its unit is one
+//! transition of the exhaustive search, whose work so far also serves as the clock for all other
+//! jobs.
 
 use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, Status};
@@ -18,7 +20,8 @@ use std::fmt;
 pub enum Until {
     /// Some goal fails, or all goals are decided.
     Refuted,
-    /// Some property is violated, or all goals are decided. After a divergence, the implicit keys of tables may stay open.
+    /// Some property is violated, or all goals are decided. After a divergence, the implicit keys
+    /// of tables may stay open.
     Violated,
     /// All goals are decided.
     AllDecided,
@@ -29,7 +32,8 @@ pub enum Until {
 /// How a job gets its results. A plan that allows one method also allows those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Method {
-    /// It searches all runs for the current [`Task`]. Such a job is created anew for each task, and its clock starts with the task.
+    /// It searches all runs for the current [`Task`]. Such a job is created anew for each task, and
+    /// its clock starts with the task.
     Search,
     /// It tries single runs or instances.
     Testing,
@@ -48,7 +52,8 @@ pub struct Plan {
     pub max_method: Method,
     /// When to stop.
     pub until: Until,
-    /// Whether to look for a proof for all instances, although a search has shown that this instance is confluent.
+    /// Whether to look for a proof for all instances, although a search has shown that this
+    /// instance is confluent.
     pub generalizes: bool,
     /// Whether a proof must pass [`prover::audit`] before it counts.
     pub cross_examines: bool,
@@ -57,7 +62,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Does not call the solver, and trusts theorems without examining them. This is for questions that check many programs.
+    /// Does not call the solver, and trusts theorems without examining them. This is for questions
+    /// that check many programs.
     #[must_use]
     pub fn without_proofs(self) -> Plan {
         Plan { max_method: self.max_method.min(Method::Theorem), cross_examines: false, ..self }
@@ -99,17 +105,19 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// The work at the first tick. A smaller search takes only a moment and finds shortest runs, so nothing interrupts it.
+    /// The work at the first tick. A smaller search takes only a moment and finds shortest runs, so
+    /// nothing interrupts it.
     pub const FIRST_TICK: usize = 1 << 13;
 
-    /// Returns the work at the next tick. There are four ticks between two powers of two, always at the same sizes, so a search
-    /// that resumes from a checkpoint sees those of an unbroken one.
+    /// Returns the work at the next tick. There are four ticks between two powers of two, always at
+    /// the same sizes, so a search that resumes from a checkpoint sees those of an unbroken one.
     pub(crate) fn next_tick(self) -> usize {
         self.work.checked_ilog2().map_or(Clock::FIRST_TICK, |bits| self.work + (1 << bits) / 4)
     }
 }
 
-/// When a job works, and how much. All times are readings of [`Clock::work`], and percentages refer to it too.
+/// When a job works, and how much. All times are readings of [`Clock::work`], and percentages refer
+/// to it too.
 #[derive(Debug, Clone, Copy)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Share {
@@ -119,27 +127,32 @@ pub enum Share {
     Once { at: usize, work: usize },
     /// It gets a `percent` of what the search does between the times `from` and `to`.
     Steady { from: usize, to: usize, percent: usize },
-    /// It cannot pause, so it starts over with a `percent` of the whole search: at the time `from`, and whenever that has quadrupled.
+    /// It cannot pause, so it starts over with a `percent` of the whole search: at the time `from`,
+    /// and whenever that has quadrupled.
     Retried { from: usize, percent: usize },
     /// After the search, it gets a `percent` of it, but `at_least` this much.
     Last { percent: usize, at_least: usize },
 }
 
 impl Share {
-    /// Returns the work that is due `now`, if any. `served` is the time at which this share was last used.
+    /// Returns the work that is due `now`, if any. `served` is the time at which this share was
+    /// last used.
     pub(crate) fn due(self, now: Clock, served: Option<usize>) -> Option<usize> {
         let since = served.unwrap_or(0);
         match self {
             Share::Lead => Some(now.next_tick()),
-            Share::Once { at, work } => (served.is_none() && (now.work >= at || now.has_ended)).then_some(work),
+            Share::Once { at, work } => {
+                (served.is_none() && (now.work >= at || now.has_ended)).then_some(work)
+            }
             Share::Steady { from, to, percent } => {
                 let elapsed = now.work.clamp(from, to) - since.clamp(from, to);
                 (elapsed > 0).then_some(elapsed * percent / 100)
             }
-            Share::Retried { from, percent } => {
-                (!now.has_ended && now.work >= from.max(4 * since)).then_some(now.work * percent / 100)
+            Share::Retried { from, percent } => (!now.has_ended && now.work >= from.max(4 * since))
+                .then_some(now.work * percent / 100),
+            Share::Last { percent, at_least } => {
+                now.has_ended.then_some(at_least.max(now.work * percent / 100))
             }
-            Share::Last { percent, at_least } => now.has_ended.then_some(at_least.max(now.work * percent / 100)),
         }
     }
 }
@@ -197,7 +210,10 @@ pub(crate) struct Request<'r, 'd> {
 impl Request<'_, '_> {
     /// Returns the limits of the user, with no more transitions than [`Self::work`].
     pub fn limits(&self) -> Budget {
-        Budget { max_transitions: self.budget.max_transitions.min(self.work), ..self.budget.clone() }
+        Budget {
+            max_transitions: self.budget.max_transitions.min(self.work),
+            ..self.budget.clone()
+        }
     }
 
     /// Returns the goals that are still open.
@@ -205,7 +221,8 @@ impl Request<'_, '_> {
         self.known.open_among(&self.problem.goals)
     }
 
-    /// Returns whether a search has answered all questions, and the plan asks for the same answer for all instances.
+    /// Returns whether a search has answered all questions, and the plan asks for the same answer
+    /// for all instances.
     pub fn generalizes(&self) -> bool {
         let Request { problem, plan, known, clock, .. } = self;
         let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
@@ -254,7 +271,8 @@ pub(crate) enum Found {
     Paused(Lead),
     /// Evidence about the task, from a search that is complete or has reached a limit.
     Searched(Evidence),
-    /// Evidence about the task, from a search that has stopped early. Another search follows if goals remain.
+    /// Evidence about the task, from a search that has stopped early. Another search follows if
+    /// goals remain.
     Dismissed(Evidence),
     /// Results for other instances of the program.
     Elsewhere(OtherInstances),

@@ -38,7 +38,11 @@ pub struct Goals {
 impl Goals {
     /// Iterates over the goals: first the properties, then the outcome.
     pub fn iter(&self) -> impl Iterator<Item = Goal> + '_ {
-        self.properties.iter().copied().map(Goal::Property).chain(self.outcome.then_some(Goal::Outcome))
+        self.properties
+            .iter()
+            .copied()
+            .map(Goal::Property)
+            .chain(self.outcome.then_some(Goal::Outcome))
     }
 
     /// Returns the number of goals.
@@ -46,18 +50,28 @@ impl Goals {
         self.iter().count()
     }
 
-    /// Returns whether all goals are `reachable` properties, which are about one network and so leave nothing to prove.
+    /// Returns whether all goals are `reachable` properties, which are about one network and so
+    /// leave nothing to prove.
     pub fn are_only_reachable(&self, program: &Program) -> bool {
-        !self.outcome && self.properties.iter().all(|&index| program.properties[index].kind == PropertyKind::Reachable)
+        !self.outcome
+            && self
+                .properties
+                .iter()
+                .all(|&index| program.properties[index].kind == PropertyKind::Reachable)
     }
 
-    /// Returns `program` with these goals and no others. It has no outputs unless the outcome is among them. A
-    /// `reachable` property becomes a `never` property, so that searches know only one kind.
+    /// Returns `program` with these goals and no others. It has no outputs unless the outcome is
+    /// among them. A `reachable` property becomes a `never` property, so that searches know only
+    /// one kind.
     pub(crate) fn program<'p>(&self, program: &'p Program) -> Cow<'p, Program> {
-        if self.outcome && self.properties.len() == program.properties.len() && !program.has(Feature::Reachable) {
+        if self.outcome
+            && self.properties.len() == program.properties.len()
+            && !program.has(Feature::Reachable)
+        {
             return Cow::Borrowed(program);
         }
-        let properties = self.properties.iter().map(|&index| program.properties[index].as_searched()).collect();
+        let properties =
+            self.properties.iter().map(|&index| program.properties[index].as_searched()).collect();
         let mut narrowed = Program { properties, ..program.clone() };
         if !self.outcome {
             narrowed.outputs = Vec::new();
@@ -94,22 +108,32 @@ pub struct Problem<'p> {
 }
 
 impl<'p> Problem<'p> {
-    /// Creates the problem that a program states: all its properties, and confluence if it asks for it.
+    /// Creates the problem that a program states: all its properties, and confluence if it asks for
+    /// it.
     pub fn new(program: &'p Program, analysis: &'p Analysis) -> Self {
-        let goals = Goals { outcome: program.asks_for_outcome(), properties: (0..program.properties.len()).collect() };
-        Problem { program: Cow::Borrowed(program), analysis, goals, inputs: Inputs::Given, bare: None }
+        let goals = Goals {
+            outcome: program.asks_for_outcome(),
+            properties: (0..program.properties.len()).collect(),
+        };
+        Problem {
+            program: Cow::Borrowed(program),
+            analysis,
+            goals,
+            inputs: Inputs::Given,
+            bare: None,
+        }
     }
 
     /// Returns the same goals for another instance of the program.
     pub fn instance<'i>(&self, program: &'i Program, analysis: &'i Analysis) -> Problem<'i> {
         let same = Problem { goals: self.goals.clone(), ..Problem::new(program, analysis) };
-        let asks_more =
-            self.goals.outcome && !program.asks_for_outcome() || self.program.choices.len() < program.choices.len();
+        let asks_more = self.goals.outcome && !program.asks_for_outcome()
+            || self.program.choices.len() < program.choices.len();
         if asks_more { same.with_single_outcome() } else { same }
     }
 
-    /// Returns whether the runs of the program's own instance count. It needs a network. Among all inputs, it counts only
-    /// if it satisfies the assumptions.
+    /// Returns whether the runs of the program's own instance count. It needs a network. Among all
+    /// inputs, it counts only if it satisfies the assumptions.
     pub fn has_instance(&self) -> bool {
         !(self.program.nodes.is_empty() || self.inputs == Inputs::Any && is_excluded(&self.program))
     }
@@ -130,7 +154,8 @@ impl<'p> Problem<'p> {
         obstacle(self.proof_task(&self.goals), goal.property())
     }
 
-    /// Also asks whether all runs have one outcome, whatever the program asks, and whatever `choice` allows.
+    /// Also asks whether all runs have one outcome, whatever the program asks, and whatever
+    /// `choice` allows.
     #[must_use]
     pub fn with_single_outcome(mut self) -> Self {
         let program = self.program.to_mut();
@@ -140,7 +165,8 @@ impl<'p> Problem<'p> {
         self
     }
 
-    /// Asks only about the properties for which `is_wanted` is true, and about the outcome if it was a goal.
+    /// Asks only about the properties for which `is_wanted` is true, and about the outcome if it
+    /// was a goal.
     #[must_use]
     pub fn with_properties(mut self, is_wanted: impl Fn(&Property) -> bool) -> Self {
         self.goals.properties.retain(|&index| is_wanted(&self.program.properties[index]));
@@ -154,7 +180,8 @@ impl<'p> Problem<'p> {
         self
     }
 
-    /// Asks about every network and every input. A key of an input relation is then an assumption, and no goal.
+    /// Asks about every network and every input. A key of an input relation is then an assumption,
+    /// and no goal.
     #[must_use]
     pub fn for_any_inputs(mut self) -> Self {
         let program = &self.program;

@@ -17,8 +17,8 @@ use prover::lattice_laws;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 
-/// The relation of a generated fact whose only purpose is its `#`. Without it, a program that has lost its other located facts
-/// would be read in the first-column spelling.
+/// The relation of a generated fact whose only purpose is its `#`. Without it, a program that has
+/// lost its other located facts would be read in the first-column spelling.
 pub const LOCATION_MARKER: &str = "watershed_located";
 
 /// A valid program with its sources and its analysis.
@@ -41,7 +41,8 @@ pub struct Read {
     pub program: Option<(Program, Analysis)>,
     /// All errors and warnings.
     pub diagnostics: Vec<Diagnostic>,
-    /// The program if it has unknown inputs. Then `program` is `None`, and a diagnostic says that values are needed.
+    /// The program if it has unknown inputs. Then `program` is `None`, and a diagnostic says that
+    /// values are needed.
     pub open: Option<Box<Open>>,
 }
 
@@ -86,10 +87,16 @@ pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) 
     Read { diagnostics: read.diagnostics, ..given }
 }
 
-/// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The resolver accepts only these.
+/// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The
+/// resolver accepts only these.
 pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
     initial::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
-    resolve::forall::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
+    resolve::forall::write_out(
+        &loaded.sources,
+        &mut loaded.trees,
+        options,
+        &mut loaded.diagnostics,
+    );
     loaded
 }
 
@@ -107,9 +114,9 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     if broken {
         forgive_absence(&loaded.sources, &mut resolving);
     }
-    // In two cases, errors about the meaning of the program would be misleading. If a file cannot be read, what it
-    // declares seems to be missing. If all items with `#` have syntax errors, they are not in the trees, and locations
-    // would be read in the other spelling.
+    // In two cases, errors about the meaning of the program would be misleading. If a file cannot
+    // be read, what it declares seems to be missing. If all items with `#` have syntax errors, they
+    // are not in the trees, and locations would be read in the other spelling.
     let marked = || loaded.sources.files().any(|(_, file)| file.text.contains('#'));
     let respelled = broken && !trees.iter().any(Ast::marks_locations) && marked();
     if !without_file && !respelled {
@@ -118,8 +125,10 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     }
     let located = unknowns.facts.iter().filter(|fact| fact.location.is_some());
     let may_differ: Vec<&str> = located.map(|fact| fact.name.text.as_str()).collect();
-    let ambiguous: Vec<_> = program.iter().flat_map(|program| resolve::ambiguous(program, &may_differ)).collect();
-    let excluded = program.as_ref().filter(|_| !broken && unknowns.is_empty()).and_then(assumptions::broken);
+    let ambiguous: Vec<_> =
+        program.iter().flat_map(|program| resolve::ambiguous(program, &may_differ)).collect();
+    let excluded =
+        program.as_ref().filter(|_| !broken && unknowns.is_empty()).and_then(assumptions::broken);
     let broken = broken || !ambiguous.is_empty() || excluded.is_some();
     diagnostics.extend(ambiguous.into_iter().chain(excluded));
     let mut program = program.filter(|_| !broken).map(|program| {
@@ -130,7 +139,9 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
     });
     if program.is_none() {
         // An error often makes a name look unused, and one mistake should be reported once.
-        diagnostics.retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
+        diagnostics.retain(|finding| {
+            ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code)
+        });
     }
     let mut open = None;
     let sources = loaded.sources.clone();
@@ -138,15 +149,27 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
         // Symbols have replaced the unknown constants, so this diagnostic does not apply to them.
         let of_unknown = |diagnostic: &Diagnostic| {
             diagnostic.code == codes::SYMBOL_AMONG_INTEGERS
-                && diagnostic.primary.as_ref().is_some_and(|label| sources.text(label.span).starts_with('?'))
+                && diagnostic
+                    .primary
+                    .as_ref()
+                    .is_some_and(|label| sources.text(label.span).starts_with('?'))
         };
         diagnostics.retain(|diagnostic| !of_unknown(diagnostic));
-        if let Some(error) = program.as_ref().and_then(|(program, _)| unknown_address(program, &unknowns, &stand_ins)) {
+        if let Some(error) = program
+            .as_ref()
+            .and_then(|(program, _)| unknown_address(program, &unknowns, &stand_ins))
+        {
             diagnostics.push(error);
             program = None;
         } else if let Some((program, analysis)) = program.take() {
             diagnostics.push(values_needed(&unknowns));
-            open = Some(Box::new(Open::new(loaded, options.clone(), (unknowns, stand_ins), program, analysis)));
+            open = Some(Box::new(Open::new(
+                loaded,
+                options.clone(),
+                (unknowns, stand_ins),
+                program,
+                analysis,
+            )));
         }
     }
     diagnostics.retain(|finding| !sources.silences(finding));
@@ -154,17 +177,26 @@ fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
 }
 
 /// Returns an error if the inferred network has a node that only stands in for an unknown constant.
-fn unknown_address(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Option<Diagnostic> {
-    let is_node = |name| program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some();
+fn unknown_address(
+    program: &Program,
+    unknowns: &Unknowns,
+    stand_ins: &Valuation,
+) -> Option<Diagnostic> {
+    let is_node = |name| {
+        program.value(&stand_ins.constants[name]).and_then(|value| program.node_of(value)).is_some()
+    };
     let (name, span) = unknowns.constants.iter().find(|(name, _)| is_node(name))?;
-    let message = format!("the network cannot be inferred, because a message can be sent to `?{name}`");
+    let message =
+        format!("the network cannot be inferred, because a message can be sent to `?{name}`");
     let finding = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
     Some(finding.help("declare the network, such as `nodes a, b;`"))
 }
 
-/// Returns a warning if several files declare a network, because they are probably separate programs.
+/// Returns a warning if several files declare a network, because they are probably separate
+/// programs.
 fn several_networks(trees: &[Ast]) -> Option<Diagnostic> {
-    let is_network = |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
+    let is_network =
+        |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
     let mut networks = trees.iter().filter_map(|tree| tree.items.iter().find(is_network));
     let first = networks.next()?;
     let second = networks.next()?;
@@ -172,14 +204,18 @@ fn several_networks(trees: &[Ast]) -> Option<Diagnostic> {
     Some(
         Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here")
             .with(first.span, "and here")
-            .help("to check several programs, run the command once for each, or use `watershed test`"),
+            .help(
+                "to check several programs, run the command once for each, or use `watershed test`",
+            ),
     )
 }
 
 fn values_needed(unknowns: &Unknowns) -> Diagnostic {
     let finding = match unknowns.constants.first() {
         Some((name, span)) => {
-            let message = format!("the facts have unknown constants, such as `?{name}`, but values are needed here");
+            let message = format!(
+                "the facts have unknown constants, such as `?{name}`, but values are needed here"
+            );
             Diagnostic::at(codes::VALUES_NEEDED, *span, message, "not known")
         }
         None => {
@@ -194,8 +230,8 @@ fn values_needed(unknowns: &Unknowns) -> Diagnostic {
         answer for all values")
 }
 
-/// Removes errors about missing items that may only be missing because of a syntax error. These are relations whose
-/// names occur elsewhere in the texts, and errors that depend on the network.
+/// Removes errors about missing items that may only be missing because of a syntax error. These are
+/// relations whose names occur elsewhere in the texts, and errors that depend on the network.
 fn forgive_absence(sources: &SourceMap, diagnostics: &mut Vec<Diagnostic>) {
     let mut words: FxHashMap<&str, usize> = FxHashMap::default();
     for (_, file) in sources.files() {

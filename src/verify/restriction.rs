@@ -1,7 +1,7 @@
 //! What a positive answer takes for granted.
 //!
-//! "Holds" is only as strong as the runs that were considered. So an answer lists each restriction that the evidence for its
-//! goals relied on, and every format describes its scope from this list.
+//! "Holds" is only as strong as the runs that were considered. So an answer lists each restriction
+//! that the evidence for its goals relied on, and every format describes its scope from this list.
 
 use crate::knowledge::{Evidence, Reason, Status};
 use crate::problem::{Goal, Goals};
@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 /// A condition on instances or runs, beyond which an answer claims nothing.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Restriction {
-    /// Something that the program declares, such as `assume never`, `serial`, or the limit of a `may` rule.
+    /// Something that the program declares, such as `assume never`, `serial`, or the limit of a
+    /// `may` rule.
     Assumed(Assumption),
     /// No node gets more than this many steps ahead of another.
     Drift(u32),
@@ -26,7 +27,8 @@ pub enum Restriction {
     IntegerUnknown(String),
     /// These input relations have integers wherever rules compute with their values.
     IntegerInputs(Vec<RelationId>),
-    /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although the network varies.
+    /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although
+    /// the network varies.
     Constants,
     /// The facts of derived relations, such as the initial state, are those that the program gives.
     GivenFacts,
@@ -37,7 +39,8 @@ pub enum Restriction {
 }
 
 impl Restriction {
-    /// Returns whether it rules out some networks, inputs or runs. The others only say which program is meant.
+    /// Returns whether it rules out some networks, inputs or runs. The others only say which
+    /// program is meant.
     pub fn excludes_runs(&self) -> bool {
         use Restriction::*;
         match self {
@@ -48,7 +51,8 @@ impl Restriction {
     }
 }
 
-/// Returns the restrictions of an answer about one instance, apart from its network, its facts and its limits on faults.
+/// Returns the restrictions of an answer about one instance, apart from its network, its facts and
+/// its limits on faults.
 pub fn of_instance(program: &Program) -> BTreeSet<Restriction> {
     let mut restrictions = BTreeSet::new();
     for &feature in Feature::ALL.iter().filter(|&&feature| program.has(feature)) {
@@ -65,27 +69,38 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
     use Feature::*;
     match feature {
         Serial => {
-            let nodes = program.node_ids().filter(|&node| program.is_serial(node)).map(|node| program.node_value(node));
+            let nodes = program
+                .node_ids()
+                .filter(|&node| program.is_serial(node))
+                .map(|node| program.node_value(node));
             vec![Restriction::Assumed(Assumption::Serial(Vec::new(), nodes.collect()))]
         }
         Fifo => vec![Restriction::Assumed(Assumption::Fifo)],
         Drift => Vec::from_iter(program.delivery.drift.map(Restriction::Drift)),
         Timely => vec![Restriction::Timely],
         Inputs => {
-            let limited = program.environment.inputs.iter().enumerate().filter(|(_, rule)| rule.limit.is_some());
+            let limited = program
+                .environment
+                .inputs
+                .iter()
+                .enumerate()
+                .filter(|(_, rule)| rule.limit.is_some());
             limited.map(|(index, _)| Restriction::Assumed(Assumption::InputLimit(index))).collect()
         }
         // Faults add runs, and every answer states their limits.
         Omissions | Crashes | SeenCrashes | Restarts | Duplications => Vec::new(),
         // These are part of the protocol or of the question.
-        Lattices | Timers | Must | History | Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => {
-            Vec::new()
-        }
+        Lattices | Timers | Must | History | Outcome | Choice | LocalNever | GlobalNever
+        | Finally | Reachable => Vec::new(),
     }
 }
 
 /// Returns the restrictions of the theorems and proofs for some goals.
-pub(crate) fn of_proved_goals(program: &Program, goals: &Goals, known: &Evidence) -> BTreeSet<Restriction> {
+pub(crate) fn of_proved_goals(
+    program: &Program,
+    goals: &Goals,
+    known: &Evidence,
+) -> BTreeSet<Restriction> {
     let is_proved = |goal: &Goal| matches!(known.status(*goal), Status::Holds(Reason::Theorem(_)));
     let proved: Vec<Goal> = goals.iter().filter(is_proved).collect();
     if proved.is_empty() {
@@ -96,8 +111,12 @@ pub(crate) fn of_proved_goals(program: &Program, goals: &Goals, known: &Evidence
 }
 
 /// Returns the restrictions of a theorem or a proof for all instances that uses these assumptions.
-pub fn of_proof(program: &Program, assumptions: impl IntoIterator<Item = Assumption>) -> BTreeSet<Restriction> {
-    let mut restrictions: BTreeSet<Restriction> = assumptions.into_iter().map(Restriction::Assumed).collect();
+pub fn of_proof(
+    program: &Program,
+    assumptions: impl IntoIterator<Item = Assumption>,
+) -> BTreeSet<Restriction> {
+    let mut restrictions: BTreeSet<Restriction> =
+        assumptions.into_iter().map(Restriction::Assumed).collect();
     if let Some(valuation) = &program.premises.valuation
         && valuation.fixes_derived_facts
     {
@@ -113,9 +132,11 @@ pub fn of_proof(program: &Program, assumptions: impl IntoIterator<Item = Assumpt
     if all_rules(program).any(|rule| rule.can_err) {
         restrictions.insert(Restriction::NoRuntimeError);
     }
-    let needs_integers =
-        |id: &RelationId| program.relation(*id).is_edb() && program.integers[id.0 as usize].contains(&true);
-    let numeric: Vec<RelationId> = (0..program.relations.len() as u32).map(RelationId).filter(needs_integers).collect();
+    let needs_integers = |id: &RelationId| {
+        program.relation(*id).is_edb() && program.integers[id.0 as usize].contains(&true)
+    };
+    let numeric: Vec<RelationId> =
+        (0..program.relations.len() as u32).map(RelationId).filter(needs_integers).collect();
     if !numeric.is_empty() {
         restrictions.insert(Restriction::IntegerInputs(numeric));
     }

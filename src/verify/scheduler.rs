@@ -1,7 +1,8 @@
 //! The one loop that decides a problem.
 //!
-//! Each round goes through the table of shares and lets every job work that is due. The exhaustive search comes last, and works until
-//! the next tick of the clock. When it has nothing left to search, the other jobs get one last round.
+//! Each round goes through the table of shares and lets every job work that is due. The exhaustive
+//! search comes last, and works until the next tick of the clock. When it has nothing left to
+//! search, the other jobs get one last round.
 
 use crate::agenda::Agenda;
 use crate::answer::{Answer, JobSummary, RuntimeFailure, Verdict};
@@ -16,7 +17,8 @@ use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 
-/// The limits that can end the process in the middle of a job, so that only an [interim answer](Context::on_interim) is left.
+/// The limits that can end the process in the middle of a job, so that only an [interim
+/// answer](Context::on_interim) is left.
 pub const SUDDEN_LIMITS: [Bound; 3] = [Bound::Time, Bound::Memory, Bound::Interrupt];
 
 /// Where the states of a search are kept, and who sees its progress.
@@ -25,9 +27,11 @@ pub struct Context<'c> {
     pub budget: &'c Budget,
     /// Where the exhaustive search keeps its states.
     pub storage: Storage<'c>,
-    /// Sees the progress. Here, [`Progress::violates_invariant`] means that a violation was found and replayed.
+    /// Sees the progress. Here, [`Progress::violates_invariant`] means that a violation was found
+    /// and replayed.
     pub watch: &'c mut dyn FnMut(Progress),
-    /// Gets the answer so far whenever more is known and the work goes on, so that it survives the end of the process.
+    /// Gets the answer so far whenever more is known and the work goes on, so that it survives the
+    /// end of the process.
     pub on_interim: Option<&'c mut dyn FnMut(&Answer)>,
 }
 
@@ -44,8 +48,8 @@ impl<'c> Context<'c> {
 /// Returns an error if a rule fails with a runtime error in a reachable step.
 ///
 /// # Panics
-/// Panics if a run does not replay, or if two jobs contradict each other. That is an internal error, and better than a
-/// wrong verdict.
+/// Panics if a run does not replay, or if two jobs contradict each other. That is an internal
+/// error, and better than a wrong verdict.
 pub fn decide(
     problem: &Problem<'_>,
     plan: Plan,
@@ -55,7 +59,8 @@ pub fn decide(
     decide_in(problem, plan, Context::new(budget, watch)).map(|(answer, _)| answer)
 }
 
-/// Like [`decide`], in a given context. Also returns what jobs have found in other instances, which only `prove` tries.
+/// Like [`decide`], in a given context. Also returns what jobs have found in other instances, which
+/// only `prove` tries.
 ///
 /// # Errors
 /// Returns the same errors as [`decide`].
@@ -73,8 +78,14 @@ pub fn decide_in(
     scheduler.finish()
 }
 
-/// Gives the theorems and proofs of a plan the one round that they would have at this time. Returns the answer if they show all goals.
-pub fn decide_by_rules(problem: &Problem<'_>, plan: Plan, clock: Clock, budget: &Budget) -> Option<Answer> {
+/// Gives the theorems and proofs of a plan the one round that they would have at this time. Returns
+/// the answer if they show all goals.
+pub fn decide_by_rules(
+    problem: &Problem<'_>,
+    plan: Plan,
+    clock: Clock,
+    budget: &Budget,
+) -> Option<Answer> {
     let programs = Programs::new();
     let watch = &mut |_| ();
     let mut scheduler = Scheduler::new(problem, plan, &programs, Context::new(budget, watch));
@@ -85,8 +96,14 @@ pub fn decide_by_rules(problem: &Problem<'_>, plan: Plan, clock: Clock, budget: 
     matches!(answer.verdict, Verdict::Confluent | Verdict::Holds).then_some(answer)
 }
 
-/// Returns what the searches of a plan find, without replaying it. With `task`, they work on that instead of the goals.
-pub(crate) fn gather(problem: &Problem<'_>, plan: Plan, task: Option<Task<'_>>, context: Context<'_>) -> Evidence {
+/// Returns what the searches of a plan find, without replaying it. With `task`, they work on that
+/// instead of the goals.
+pub(crate) fn gather(
+    problem: &Problem<'_>,
+    plan: Plan,
+    task: Option<Task<'_>>,
+    context: Context<'_>,
+) -> Evidence {
     let programs = Programs::new();
     let mut scheduler = Scheduler::new(problem, plan.searches_only(), &programs, context);
     scheduler.replays = None;
@@ -119,7 +136,8 @@ struct Scheduler<'d, 'c> {
     summaries: Vec<JobSummary>,
     agenda: Agenda<'d>,
     clock: Clock,
-    /// The work of the exhaustive search, which can be ahead of the clock, and how much of it came before the current task.
+    /// The work of the exhaustive search, which can be ahead of the clock, and how much of it came
+    /// before the current task.
     searched: usize,
     searched_before: usize,
     lead: Lead,
@@ -132,11 +150,22 @@ struct Scheduler<'d, 'c> {
 }
 
 impl<'d, 'c: 'd> Scheduler<'d, 'c> {
-    fn new(problem: &'d Problem<'d>, plan: Plan, programs: &'d Programs, context: Context<'c>) -> Self {
+    fn new(
+        problem: &'d Problem<'d>,
+        plan: Plan,
+        programs: &'d Programs,
+        context: Context<'c>,
+    ) -> Self {
         let Context { budget, storage, watch, on_interim } = context;
-        let is_on =
-            |(kind, _): &&(Kind, Share)| kind.method <= plan.max_method && problem.program.is_within(kind.supports);
-        let rows = plan.shares.iter().filter(is_on).map(|&(kind, share)| Row { kind, share, served: None }).collect();
+        let is_on = |(kind, _): &&(Kind, Share)| {
+            kind.method <= plan.max_method && problem.program.is_within(kind.supports)
+        };
+        let rows = plan
+            .shares
+            .iter()
+            .filter(is_on)
+            .map(|&(kind, share)| Row { kind, share, served: None })
+            .collect();
         Scheduler {
             problem,
             plan,
@@ -191,12 +220,23 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let Scheduler { problem, plan, budget, mut clock, lead, .. } = *self;
         let is_lead = matches!(share, Share::Lead);
         if kind.method == Method::Search && !is_lead {
-            // These searches are not saved, so catching up would take all the time of each command that resumes.
-            clock.work = clock.work.saturating_sub(self.searched_before + lead.restored) + plan.search.head_start;
+            // These searches are not saved, so catching up would take all the time of each command
+            // that resumes.
+            clock.work = clock.work.saturating_sub(self.searched_before + lead.restored)
+                + plan.search.head_start;
         }
-        let work = share.due(clock, served)?.saturating_sub(if is_lead { self.searched } else { 0 });
-        let request =
-            Request { problem, plan, known: &self.known, task: self.agenda.task(), lead, clock, work, budget };
+        let work =
+            share.due(clock, served)?.saturating_sub(if is_lead { self.searched } else { 0 });
+        let request = Request {
+            problem,
+            plan,
+            known: &self.known,
+            task: self.agenda.task(),
+            lead,
+            clock,
+            work,
+            budget,
+        };
         let must_stop = self.must_stop();
         let job = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
         if must_stop || !job.is_ready(&request) {
@@ -220,18 +260,24 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         self.agenda.must_stop(&self.known) || self.elsewhere.refuting().is_some()
     }
 
-    /// Makes sure that the searches work on the goals that are open now, since a search for fewer goals is often much smaller.
-    /// Returns whether there is a task.
+    /// Makes sure that the searches work on the goals that are open now, since a search for fewer
+    /// goals is often much smaller. Returns whether there is a task.
     fn update_task(&mut self) -> bool {
-        let Some(&Row { kind, .. }) = self.rows.iter().find(|row| matches!(row.share, Share::Lead)) else {
+        let Some(&Row { kind, .. }) = self.rows.iter().find(|row| matches!(row.share, Share::Lead))
+        else {
             return false;
         };
-        while self.agenda.task().is_some() && (self.must_stop() || self.agenda.is_outdated(&self.known, self.clock)) {
+        while self.agenda.task().is_some()
+            && (self.must_stop() || self.agenda.is_outdated(&self.known, self.clock))
+        {
             let search = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
             let report = search.dismiss(&mut self.resources);
             self.learn(kind.name, report);
         }
-        if self.agenda.task().is_none() && !self.must_stop() && self.agenda.start(&self.known, self.clock) {
+        if self.agenda.task().is_none()
+            && !self.must_stop()
+            && self.agenda.start(&self.known, self.clock)
+        {
             self.known.resume();
         }
         self.agenda.task().is_some()
@@ -239,7 +285,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     /// Adds what a job has found.
     fn learn(&mut self, name: &'static str, report: Report) {
-        let mut statuses: Vec<_> = self.problem.goals.iter().map(|goal| (goal, self.status(goal))).collect();
+        let mut statuses: Vec<_> =
+            self.problem.goals.iter().map(|goal| (goal, self.status(goal))).collect();
         match report.found {
             Found::Nothing => {}
             Found::Paused(lead) => self.lead = lead,
@@ -253,7 +300,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         }
         statuses.retain(|(goal, before)| self.status(*goal) != *before);
         self.has_news |= !statuses.is_empty();
-        let index = self.summaries.iter().position(|job| job.name == name).unwrap_or(self.summaries.len());
+        let index =
+            self.summaries.iter().position(|job| job.name == name).unwrap_or(self.summaries.len());
         if index == self.summaries.len() {
             self.summaries.push(JobSummary { name, ..JobSummary::default() });
         }
@@ -273,7 +321,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         elsewhere.filter(Status::fails).unwrap_or_else(|| self.known.status(goal))
     }
 
-    /// Hands the result of the current task to the agenda, and drops the jobs that were working on it.
+    /// Hands the result of the current task to the agenda, and drops the jobs that were working on
+    /// it.
     fn end_task(&mut self, found: Evidence, is_dismissed: bool) {
         for row in self.rows.iter_mut().filter(|row| row.kind.method == Method::Search) {
             self.jobs.remove(row.kind.name);
@@ -293,7 +342,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         self.has_news |= !found.findings.is_empty();
         self.known.merge(found);
 
-        // Other news can wait for the next job, but even dismissing a search may take too long to risk a violation.
+        // Other news can wait for the next job, but even dismissing a search may take too long to
+        // risk a violation.
         if is_violated && let Some(on_interim) = &mut self.on_interim {
             on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
         }
@@ -313,14 +363,24 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 }
 
 /// Returns the answer as it would be if all work ended now.
-fn interim_answer(problem: &Problem<'_>, known: &Evidence, replays: &Replays, budget: &Budget) -> Answer {
+fn interim_answer(
+    problem: &Problem<'_>,
+    known: &Evidence,
+    replays: &Replays,
+    budget: &Budget,
+) -> Answer {
     let mut known = known.clone();
     known.stop(StopReason::Dismissed);
-    Answer { examples: replays.examples.clone(), ..Answer::new(problem, known, replays.violations.clone(), budget) }
+    Answer {
+        examples: replays.examples.clone(),
+        ..Answer::new(problem, known, replays.violations.clone(), budget)
+    }
 }
 
 /// Fails if some run has ended with a runtime error.
 fn without_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
-    let Some(StopReason::RuntimeError { error, schedule }) = known.cut.clone() else { return Ok(()) };
+    let Some(StopReason::RuntimeError { error, schedule }) = known.cut.clone() else {
+        return Ok(());
+    };
     Err(Box::new(RuntimeFailure { error, schedule }))
 }

@@ -15,10 +15,11 @@ pub struct Options {
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
     pub detail: Detail,
-    /// The number of transitions that a search seems to have at its start. With it, tests get the other searches that only
-    /// large ones have beside them.
+    /// The number of transitions that a search seems to have at its start. With it, tests get the
+    /// other searches that only large ones have beside them.
     pub head_start: usize,
-    /// Whether searches on tables start as if they were large ([`explorer::liveness::Options::is_large`]), for tests.
+    /// Whether searches on tables start as if they were large
+    /// ([`explorer::liveness::Options::is_large`]), for tests.
     pub is_large: bool,
 }
 
@@ -80,7 +81,8 @@ pub(crate) struct Task<'d> {
     pub budget: Budget,
     /// The algorithm to begin with.
     pub algorithm: Algorithm,
-    /// The number of open goals of the problem. `None` if the task is for models or runs, so that a violation does not end it.
+    /// The number of open goals of the problem. `None` if the task is for models or runs, so that a
+    /// violation does not end it.
     pub goals: Option<usize>,
     /// See [`explorer::liveness::Options::choices`].
     pub choices: Option<&'d [RelationId]>,
@@ -93,13 +95,23 @@ pub(crate) struct Task<'d> {
 impl<'d> Task<'d> {
     pub fn new(program: &'d Program, options: Options, budget: Budget) -> Self {
         let algorithm = Algorithm::Fair;
-        Task { program, options, budget, algorithm, goals: None, choices: None, wanted: None, simplifications: vec![] }
+        Task {
+            program,
+            options,
+            budget,
+            algorithm,
+            goals: None,
+            choices: None,
+            wanted: None,
+            simplifications: vec![],
+        }
     }
 
     /// Returns whether [`Algorithm::Safety`] can decide it.
     pub fn is_about_safety(&self) -> bool {
         let Task { program, options, goals, .. } = self;
-        let has_goals = goals.is_some() && !program.properties.is_empty() && !program.nodes.is_empty();
+        let has_goals =
+            goals.is_some() && !program.properties.is_empty() && !program.nodes.is_empty();
         has_goals && options.reductions.tables && program.is_within(explorer::safety::supports)
     }
 }

@@ -1,5 +1,6 @@
-//! Answers for all values of unknown inputs. [`prover::path_conditions`] divides the values into cases, so that runs cannot
-//! distinguish the values of a case. Each case is decided with one valuation.
+//! Answers for all values of unknown inputs. [`prover::path_conditions`] divides the values into
+//! cases, so that runs cannot distinguish the values of a case. Each case is decided with one
+//! valuation.
 
 mod cases;
 
@@ -20,14 +21,15 @@ use prover::path_conditions::oracle::Counts;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 
-/// A case that needs more transitions waits until the others are decided, because one of them may fail at once.
+/// A case that needs more transitions waits until the others are decided, because one of them may
+/// fail at once.
 const BRIEF: usize = 1 << 16;
 
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decided {
-    /// The conditions that define the case, in addition to the program's assumptions. Conditions about which facts are
-    /// given come first.
+    /// The conditions that define the case, in addition to the program's assumptions. Conditions
+    /// about which facts are given come first.
     pub conditions: Vec<String>,
     /// The text of the valuation that was searched.
     pub valuation: String,
@@ -55,7 +57,8 @@ pub struct Searched {
 impl Searched {
     /// Creates a result without cases.
     fn new(open: &Open) -> Self {
-        let has_assumptions = !open.unknowns.assumptions.is_empty() || !open.program.premises.assumptions.is_empty();
+        let has_assumptions =
+            !open.unknowns.assumptions.is_empty() || !open.program.premises.assumptions.is_empty();
         Searched {
             unknowns: open.unknowns.distinct().to_string(),
             has_assumptions,
@@ -95,21 +98,23 @@ pub enum NoAnswer {
     Contradictory,
     /// The assumptions about facts allow no valuation, or one of them fails with a runtime error.
     Assumption(Box<Diagnostic>),
-    /// A rule fails with a runtime error in a reachable step. Contains the program and the valuation for which it does.
+    /// A rule fails with a runtime error in a reachable step. Contains the program and the
+    /// valuation for which it does.
     RuntimeError(Box<RuntimeFailure>, Box<Read>, String),
 }
 
-/// Decides `goals` in the cases of `open` that its assumptions allow, until the plan needs no other case.
+/// Decides `goals` in the cases of `open` that its assumptions allow, until the plan needs no other
+/// case.
 ///
-/// A case is also skipped unless `admits` accepts the program with its sample values, and then a positive answer
-/// says nothing about that case.
+/// A case is also skipped unless `admits` accepts the program with its sample values, and then a
+/// positive answer says nothing about that case.
 ///
 /// # Errors
 /// Returns an error if no values satisfy the assumptions, or if a rule fails.
 ///
 /// # Panics
-/// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error, and better than a
-/// wrong verdict.
+/// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error,
+/// and better than a wrong verdict.
 pub fn search(
     open: &Open,
     admits: fn(&Program) -> bool,
@@ -118,7 +123,8 @@ pub fn search(
     budget: &Budget,
     watcher: &mut dyn Watcher,
 ) -> Result<FamilyAnswer, NoAnswer> {
-    let problem = Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
+    let problem =
+        Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
     let mut cases = Cases::of(open, budget);
     let mut searched = Searched::new(open);
     if cases.are_none() || cases.failure.is_some() {
@@ -139,16 +145,21 @@ pub fn search(
         }
         let watcher: &mut dyn Watcher = if case.excluded.is_some() { &mut |_| () } else { watcher };
         let decided = decide_case(family, &valuation, &read, [within, budget], plan.until, watcher);
-        let is_positive = |answer: &Answer| matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
+        let is_positive =
+            |answer: &Answer| matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
         let verdict = match (decided, case.excluded) {
             (Ok(None), _) => return Ok(false),
             (Ok(Some(answer)), None) => family.add(&valuation, read, answer, case.unsettled),
-            (Ok(Some(answer)), Some(_)) if is_positive(&answer) => family.add(&valuation, read, answer, case.unsettled),
+            (Ok(Some(answer)), Some(_)) if is_positive(&answer) => {
+                family.add(&valuation, read, answer, case.unsettled)
+            }
             (_, Some(bound)) => {
                 family.leave_open(bound);
                 Verdict::Inconclusive
             }
-            (Err(error), None) => return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation)),
+            (Err(error), None) => {
+                return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation));
+            }
         };
         searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
         Ok(true)
@@ -172,20 +183,27 @@ pub fn search(
     let (mut answer, found) = family.finish(cases.bound);
     answer.known.count_solver_calls(searched.counts.solved);
     cover_all_values(&mut answer, open);
-    searched.answered =
-        found.as_ref().and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
+    searched.answered = found
+        .as_ref()
+        .and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
     Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
 }
 
-/// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without searching any runs.
+/// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without
+/// searching any runs.
 pub fn sample(open: &Open, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
     let mut cases = Cases::of(open, budget);
     cases.follows_runs = false;
 
     // The first such valuation ends the enumeration, as an error would.
     let found = cases.each(&mut |cases, case| {
-        let is_admitted = cases.with(&case.valuation).program.is_some_and(|(program, _)| admits(&program));
-        if case.excluded.is_none() && is_admitted { Err(cases.unknowns.show(&case.valuation)) } else { Ok(Next::Go) }
+        let is_admitted =
+            cases.with(&case.valuation).program.is_some_and(|(program, _)| admits(&program));
+        if case.excluded.is_none() && is_admitted {
+            Err(cases.unknowns.show(&case.valuation))
+        } else {
+            Ok(Next::Go)
+        }
     });
     found.err()
 }
@@ -198,8 +216,8 @@ fn without_cases(cases: Cases<'_>) -> NoAnswer {
     }
 }
 
-/// Replaces the valuation among the restrictions of an answer by what limits all values. A goal holds only if it does in all
-/// cases, even if the answer shows the runs of one.
+/// Replaces the valuation among the restrictions of an answer by what limits all values. A goal
+/// holds only if it does in all cases, even if the answer shows the runs of one.
 pub fn cover_all_values(answer: &mut Answer, open: &Open) {
     answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
     if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
@@ -212,7 +230,12 @@ fn restrictions(open: &Open) -> BTreeSet<Restriction> {
     let Open { program, unknowns, stand_ins, .. } = open;
     let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
     let mut restrictions: BTreeSet<Restriction> = declared.map(Restriction::Assumed).collect();
-    restrictions.extend(unknowns.assumptions.iter().map(|comparison| Restriction::Comparison(comparison.to_string())));
+    restrictions.extend(
+        unknowns
+            .assumptions
+            .iter()
+            .map(|comparison| Restriction::Comparison(comparison.to_string())),
+    );
 
     let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
     for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
@@ -223,7 +246,8 @@ fn restrictions(open: &Open) -> BTreeSet<Restriction> {
     restrictions
 }
 
-/// Decides one case within the first budget. Returns `None` if it has to wait, because only the second one may be enough.
+/// Decides one case within the first budget. Returns `None` if it has to wait, because only the
+/// second one may be enough.
 fn decide_case(
     family: &Family<'_>,
     valuation: &str,
@@ -232,9 +256,11 @@ fn decide_case(
     until: Until,
     watcher: &mut dyn Watcher,
 ) -> Result<Option<Answer>, Box<RuntimeFailure>> {
-    let mut decide = |budget| family.decide(valuation, read, budget, watcher).map_err(|(error, _)| error);
+    let mut decide =
+        |budget| family.decide(valuation, read, budget, watcher).map_err(|(error, _)| error);
     let answer = decide(within)?;
-    let is_cut = answer.known.bound() == Some(Bound::Transitions) && within.max_transitions < budget.max_transitions;
+    let is_cut = answer.known.bound() == Some(Bound::Transitions)
+        && within.max_transitions < budget.max_transitions;
     if is_cut && !answer.known.has_violation() {
         return Ok(None);
     }

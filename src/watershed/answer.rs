@@ -1,4 +1,5 @@
-//! The answers of the library. They own their data, and spell facts as the program does, such as `value(#reg, red)`.
+//! The answers of the library. They own their data, and spell facts as the program does, such as
+//! `value(#reg, red)`.
 
 use crate::check::{Case, view};
 use crate::prove::proof::Proof;
@@ -18,23 +19,27 @@ use std::time::Instant;
 use verify::Goal;
 use verify::read::Model;
 
-/// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people, with diagrams of its runs.
+/// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people,
+/// with diagrams of its runs.
 #[derive(Clone)]
 #[non_exhaustive]
 #[must_use = "an answer may be a violation; call `assert_holds`, or read the verdict"]
 pub struct Answer {
-    /// The overall verdict: `Holds` or `Confluent` on success, `Violated` or `Diffluent` on failure, or else `Inconclusive`.
+    /// The overall verdict: `Holds` or `Confluent` on success, `Violated` or `Diffluent` on
+    /// failure, or else `Inconclusive`.
     pub verdict: Verdict,
     /// The networks and inputs to which the verdict applies.
     pub scope: Scope,
-    /// The reason for the verdict, or the limit that left it inconclusive. For `prove`, that is usually the lack of a proof.
+    /// The reason for the verdict, or the limit that left it inconclusive. For `prove`, that is
+    /// usually the lack of a proof.
     pub basis: Basis,
     /// The result for each property, including the implicit keys of tables.
     pub properties: Vec<Property>,
     /// Two fair runs with different outcomes, if they were found.
     pub divergence: Option<Divergence>,
-    /// The distinct outcomes that were found. Each is a sorted list of the output facts that become permanently true.
-    /// [`prove`](crate::Checker::prove) lists none, because they depend on the instance.
+    /// The distinct outcomes that were found. Each is a sorted list of the output facts that become
+    /// permanently true. [`prove`](crate::Checker::prove) lists none, because they depend on the
+    /// instance.
     pub outcomes: Vec<Vec<String>>,
     /// Whether `outcomes` is complete. Only [`explore`](crate::Checker::explore) tries to find all.
     pub has_all_outcomes: bool,
@@ -42,14 +47,17 @@ pub struct Answer {
     pub certain: Option<Vec<String>>,
     /// The facts that are known to be in some outcomes but not in others, sorted.
     pub contested: Vec<String>,
-    /// The network and inputs of the counterexample, if they are not the program's own. To replay it, pass them to
-    /// [`instance`](crate::Checker::instance).
+    /// The network and inputs of the counterexample, if they are not the program's own. To replay
+    /// it, pass them to [`instance`](crate::Checker::instance).
     pub instance: Option<String>,
-    /// The values of unknown inputs that the runs belong to. [`valuation`](crate::Checker::valuation) takes them.
+    /// The values of unknown inputs that the runs belong to.
+    /// [`valuation`](crate::Checker::valuation) takes them.
     pub valuation: Option<String>,
-    /// All warnings that the program does not suppress. They often mean that the verdict says less than it seems to.
+    /// All warnings that the program does not suppress. They often mean that the verdict says less
+    /// than it seems to.
     pub warnings: Vec<Warning>,
-    /// The size of the search, its time, and the peak memory of the whole process, which is 0 except on Linux.
+    /// The size of the search, its time, and the peak memory of the whole process, which is 0
+    /// except on Linux.
     pub statistics: Statistics,
     program: Program,
     text: String,
@@ -61,10 +69,12 @@ pub struct Answer {
 pub struct Property {
     /// The declaration, such as `never two_leaders`.
     pub name: String,
-    /// `Holds` or `Violated`. It is `Inconclusive` if the property was not selected, or if a limit or another violation came first.
+    /// `Holds` or `Violated`. It is `Inconclusive` if the property was not selected, or if a limit
+    /// or another violation came first.
     pub verdict: Verdict,
-    /// The counterexample, or for a `reachable` property that holds, the example. All runs of an answer belong to its
-    /// [`instance`](Answer::instance) and [`valuation`](Answer::valuation), so one that needs other inputs is left out.
+    /// The counterexample, or for a `reachable` property that holds, the example. All runs of an
+    /// answer belong to its [`instance`](Answer::instance) and [`valuation`](Answer::valuation), so
+    /// one that needs other inputs is left out.
     pub run: Option<Run>,
 }
 
@@ -86,7 +96,8 @@ pub struct Divergence {
 pub struct Run {
     /// The steps that happen once.
     pub stem: Vec<Step>,
-    /// The loop that then repeats forever. It is empty in a finite run, such as a counterexample to `never`.
+    /// The loop that then repeats forever. It is empty in a finite run, such as a counterexample to
+    /// `never`.
     pub cycle: Vec<Step>,
     /// The run as a text for [`replay`](crate::Checker::replay) and `watershed replay`.
     pub schedule: String,
@@ -111,7 +122,8 @@ pub enum Replay {
     Reproduced {
         /// The steps of the schedule.
         run: Run,
-        /// The facts that violate a property in this run, or the property itself if a missing fact violates it.
+        /// The facts that violate a property in this run, or the property itself if a missing fact
+        /// violates it.
         violations: Vec<String>,
         /// The facts that show `reachable` properties in this run.
         reached: Vec<String>,
@@ -127,25 +139,31 @@ pub enum Replay {
 }
 
 impl Answer {
-    /// Asserts that everything that was asked holds: the properties, and confluence if the program asks for it.
+    /// Asserts that everything that was asked holds: the properties, and confluence if the program
+    /// asks for it.
     ///
     /// # Panics
-    /// Panics with the text of the answer otherwise. An inconclusive answer panics too, so a limit never makes a test pass.
+    /// Panics with the text of the answer otherwise. An inconclusive answer panics too, so a limit
+    /// never makes a test pass.
     #[track_caller]
     pub fn assert_holds(&self) {
         assert!(matches!(self.verdict, Verdict::Holds | Verdict::Confluent), "{self}");
     }
 
-    /// Returns the result for a property, such as `two` or `never two`. If several have this name, it returns a violated one
-    /// before an undecided one, so the result holds only if all of them do.
+    /// Returns the result for a property, such as `two` or `never two`. If several have this name,
+    /// it returns a violated one before an undecided one, so the result holds only if all of them
+    /// do.
     ///
     /// # Panics
     /// Panics if the program has no such property, so that a misspelled name cannot pass a test.
     #[track_caller]
     pub fn property(&self, name: &str) -> &Property {
         let all = self.properties.iter().zip(&self.program.properties);
-        let named = all.filter(|(_, declared)| self.program.is_named(declared, name)).map(|(result, _)| result);
-        let worst = named.min_by_key(|one| (one.verdict != Verdict::Violated, one.verdict == Verdict::Holds));
+        let named = all
+            .filter(|(_, declared)| self.program.is_named(declared, name))
+            .map(|(result, _)| result);
+        let worst = named
+            .min_by_key(|one| (one.verdict != Verdict::Violated, one.verdict == Verdict::Holds));
         let Some(property) = worst else {
             let names: Vec<_> = self.properties.iter().map(|property| &property.name).collect();
             panic!("the program has no property `{name}`, only {names:?}");
@@ -156,15 +174,28 @@ impl Answer {
     pub(crate) fn of_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
         let document = view::document(case, &statistics);
-        Answer::new(case, |goal| case.answer.goal_status(goal).holds(), warnings, statistics, document)
+        Answer::new(
+            case,
+            |goal| case.answer.goal_status(goal).holds(),
+            warnings,
+            statistics,
+            document,
+        )
     }
 
     pub(crate) fn of_proof(proof: &Proof<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let valuation = proof.valuation.map(str::to_string);
         let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
         let document = prove::view::document(proof, &statistics);
-        let answer = Answer::new(&proof.case(), |goal| proof.goal_status(goal).holds(), warnings, statistics, document);
-        // The outcomes of one instance say nothing about the others, which the scope of a proof includes.
+        let answer = Answer::new(
+            &proof.case(),
+            |goal| proof.goal_status(goal).holds(),
+            warnings,
+            statistics,
+            document,
+        );
+        // The outcomes of one instance say nothing about the others, which the scope of a proof
+        // includes.
         Answer {
             basis: proof.basis(),
             valuation,
@@ -184,9 +215,14 @@ impl Answer {
     ) -> Self {
         let Case { program, answer, sources, .. } = *case;
         let property = |(index, declared)| {
-            let found = answer.violations.iter().chain(&answer.examples).find(|run| &run.property == declared);
-            let run =
-                found.map(|found| Run::new(program, &found.schedule, &found.violation.records, found.violation.stem));
+            let found = answer
+                .violations
+                .iter()
+                .chain(&answer.examples)
+                .find(|run| &run.property == declared);
+            let run = found.map(|found| {
+                Run::new(program, &found.schedule, &found.violation.records, found.violation.stem)
+            });
             let verdict = match holds(Goal::Property(index)) {
                 Some(true) => Verdict::Holds,
                 Some(false) => Verdict::Violated,
@@ -194,10 +230,12 @@ impl Answer {
             };
             Property { name: program.show_property(declared), verdict, run }
         };
-        let divergence = answer.witness.as_ref().map(|verify::answer::Witness { fact, schedules, runs }| {
-            let [with, without] = [0, 1].map(|at| Run::new(program, &schedules[at], &runs[at].records, runs[at].stem));
-            Divergence { fact: program.show_fact(fact.node, &fact.fact), with, without }
-        });
+        let divergence =
+            answer.witness.as_ref().map(|verify::answer::Witness { fact, schedules, runs }| {
+                let [with, without] = [0, 1]
+                    .map(|at| Run::new(program, &schedules[at], &runs[at].records, runs[at].stem));
+                Divergence { fact: program.show_fact(fact.node, &fact.fact), with, without }
+            });
         // Suggested command lines would lack the settings of the checker.
         for part in &mut document.parts {
             part.blocks.retain(|block| !matches!(block, Block::Commands(_)));
@@ -214,7 +252,10 @@ impl Answer {
             certain: answer.known.certain.as_ref().map(|certain| shown(program, certain)),
             contested: shown(program, &answer.known.contested),
             instance: case.instance.map(str::to_string),
-            valuation: case.valuations.and_then(|searched| searched.valuation()).map(str::to_string),
+            valuation: case
+                .valuations
+                .and_then(|searched| searched.valuation())
+                .map(str::to_string),
             warnings: rendered(sources, warnings),
             statistics,
             program: program.clone(),
@@ -225,8 +266,12 @@ impl Answer {
 
 /// Returns those findings that are warnings, unless the program suppresses them.
 fn rendered(sources: &SourceMap, findings: &[Diagnostic]) -> Vec<Warning> {
-    let warnings = findings.iter().filter(|one| one.severity() == Severity::Warning && !sources.silences(one));
-    warnings.cloned().map(|one| Warning { code: one.code.0, text: render(sources, &[one], false) }).collect()
+    let warnings =
+        findings.iter().filter(|one| one.severity() == Severity::Warning && !sources.silences(one));
+    warnings
+        .cloned()
+        .map(|one| Warning { code: one.code.0, text: render(sources, &[one], false) })
+        .collect()
 }
 
 impl fmt::Display for Answer {
@@ -248,9 +293,20 @@ impl Run {
     }
 
     #[doc(hidden)]
-    pub fn new(program: &Program, schedule: &Schedule, records: &[StepRecord], stem: usize) -> Self {
-        let steps = |records: &[StepRecord]| records.iter().map(|record| Step::new(program, record)).collect();
-        Run { stem: steps(&records[..stem]), cycle: steps(&records[stem..]), schedule: schedule.show(program) }
+    pub fn new(
+        program: &Program,
+        schedule: &Schedule,
+        records: &[StepRecord],
+        stem: usize,
+    ) -> Self {
+        let steps = |records: &[StepRecord]| {
+            records.iter().map(|record| Step::new(program, record)).collect()
+        };
+        Run {
+            stem: steps(&records[..stem]),
+            cycle: steps(&records[stem..]),
+            schedule: schedule.show(program),
+        }
     }
 }
 
@@ -260,7 +316,12 @@ impl Replay {
         match replayed.failure {
             Some(failure) => Replay::NotReproduced(failure.message),
             None => Replay::Reproduced {
-                run: Run::new(program, &replayed.schedule, &replayed.records, replayed.schedule.stem.len()),
+                run: Run::new(
+                    program,
+                    &replayed.schedule,
+                    &replayed.records,
+                    replayed.schedule.stem.len(),
+                ),
                 violations: replayed.violations,
                 reached: replayed.reached,
                 warnings: rendered(sources, warnings),

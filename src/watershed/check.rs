@@ -38,8 +38,8 @@ pub struct Case<'a> {
     pub answer: &'a Answer,
     /// Whether `--why` asks for all reasons.
     pub in_depth: bool,
-    /// A rule in which message order matters, and the messages that race there. `None` if it was not searched or not
-    /// found.
+    /// A rule in which message order matters, and the messages that race there. `None` if it was
+    /// not searched or not found.
     pub race: Option<&'a Race>,
     /// The rules that never fire and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
@@ -47,17 +47,20 @@ pub struct Case<'a> {
     pub needs_timely: bool,
     /// The small instances that `prove` has searched.
     pub instances: Option<Searched>,
-    /// The text of the small instance that was found. `program` and `answer` are about this instance.
+    /// The text of the small instance that was found. `program` and `answer` are about this
+    /// instance.
     pub instance: Option<&'a str>,
-    /// The cases of the unknown inputs. `program` and `answer` are about the case that was found, if there is one.
+    /// The cases of the unknown inputs. `program` and `answer` are about the case that was found,
+    /// if there is one.
     pub valuations: Option<&'a Cases>,
-    /// The last size that was tried, if `--const` has a range. `program` and `answer` are about this size.
+    /// The last size that was tried, if `--const` has a range. `program` and `answer` are about
+    /// this size.
     pub sizes: Option<&'a Sizes>,
 }
 
 impl<'a> Case<'a> {
-    /// Creates the case of an answer about a single instance, without explanations. `names` has the files, and then the
-    /// arguments that pass the program to another command.
+    /// Creates the case of an answer about a single instance, without explanations. `names` has the
+    /// files, and then the arguments that pass the program to another command.
     pub fn new(
         command: &'a str,
         [files, shell_words]: [&'a [String]; 2],

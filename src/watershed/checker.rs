@@ -1,7 +1,8 @@
 //! The interface for other programs, on which the commands are built too.
 //!
-//! A command fills a [`Checker`] from its options, and calls the same two stages as the public methods do: [`load`] and
-//! [`decide`]. It adds only what needs a process of its own, such as signals, checkpoints and other machines.
+//! A command fills a [`Checker`] from its options, and calls the same two stages as the public
+//! methods do: [`load`] and [`decide`]. It adds only what needs a process of its own, such as
+//! signals, checkpoints and other machines.
 
 use crate::check::warnings::warnings;
 use crate::check::{Case, vacuous};
@@ -24,8 +25,8 @@ use verify::read::Model;
 
 /// A program together with the constants, faults and limits under which to check it.
 ///
-/// By default, there are no faults, and no limits on time, states and memory. The program is read when you ask a question, so
-/// that is also when mistakes in it or in the settings are reported.
+/// By default, there are no faults, and no limits on time, states and memory. The program is read
+/// when you ask a question, so that is also when mistakes in it or in the settings are reported.
 ///
 /// ```
 /// use watershed::{Checker, Verdict};
@@ -65,10 +66,14 @@ pub struct Checker {
 impl Checker {
     /// Creates a checker for the program that these files make up together.
     pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
-        Checker::new(paths.into_iter().map(|path| Input::Path(path.into())).collect(), resolve::Options::default())
+        Checker::new(
+            paths.into_iter().map(|path| Input::Path(path.into())).collect(),
+            resolve::Options::default(),
+        )
     }
 
-    /// Creates a checker for the text of a program, which counts as the file `program.ded` in the working directory.
+    /// Creates a checker for the text of a program, which counts as the file `program.ded` in the
+    /// working directory.
     pub fn from_text(text: impl Into<String>) -> Self {
         let input = Input::Text { name: "program.ded".to_string(), text: text.into() };
         Checker::new(vec![input], resolve::Options::default())
@@ -88,27 +93,32 @@ impl Checker {
         }
     }
 
-    /// Allows the program to include files below this directory (`--include`). This is a permission, and not a search path.
+    /// Allows the program to include files below this directory (`--include`). This is a
+    /// permission, and not a search path.
     pub fn include(mut self, directory: impl Into<PathBuf>) -> Self {
         self.inputs.push(Input::Includes(directory.into()));
         self
     }
 
-    /// Gives another value to a `const`, replacing an earlier call (`--const`). It is an error if the program has no such constant.
+    /// Gives another value to a `const`, replacing an earlier call (`--const`). It is an error if
+    /// the program has no such constant.
     pub fn constant(mut self, name: &str, value: impl Display) -> Self {
         let prefix = format!("{name}=");
-        self.inputs.retain(|input| !matches!(input, Input::Constant(text) if text.starts_with(&prefix)));
+        self.inputs
+            .retain(|input| !matches!(input, Input::Constant(text) if text.starts_with(&prefix)));
         self.inputs.push(Input::Constant(format!("{prefix}{value}")));
         self
     }
 
-    /// Replaces the network and the input facts by a text such as `nodes a, b; r(#a, 1);` (`--instance`).
+    /// Replaces the network and the input facts by a text such as `nodes a, b; r(#a, 1);`
+    /// (`--instance`).
     pub fn instance(mut self, text: impl Into<String>) -> Self {
         self.instance = Some(text.into());
         self
     }
 
-    /// Gives values to the unknown inputs, such as `?v == 1, notin q(#a)` (`--valuation`). By default, all values are checked.
+    /// Gives values to the unknown inputs, such as `?v == 1, notin q(#a)` (`--valuation`). By
+    /// default, all values are checked.
     pub fn valuation(mut self, text: impl Into<String>) -> Self {
         self.valuation = Some(text.into());
         self
@@ -120,13 +130,15 @@ impl Checker {
         self
     }
 
-    /// Allows this many omissions in a run. Each loses some of the messages that one node sends another in one step.
+    /// Allows this many omissions in a run. Each loses some of the messages that one node sends
+    /// another in one step.
     pub fn omissions(mut self, count: u32) -> Self {
         self.options.faults.omissions = count.min(MAX_FAULTS);
         self
     }
 
-    /// Allows this many duplications in a run. Each doubles some of the messages that one node sends another in one step.
+    /// Allows this many duplications in a run. Each doubles some of the messages that one node
+    /// sends another in one step.
     pub fn duplications(mut self, count: u32) -> Self {
         self.options.faults.duplications = count.min(MAX_FAULTS);
         self
@@ -150,33 +162,37 @@ impl Checker {
         self
     }
 
-    /// Checks only this property, such as `two` or `never two`, and not the outcome (`--property`). Further calls add to the
-    /// selection. It is an error if the program has no such property.
+    /// Checks only this property, such as `two` or `never two`, and not the outcome (`--property`).
+    /// Further calls add to the selection. It is an error if the program has no such property.
     pub fn property(mut self, name: impl Into<String>) -> Self {
         self.properties.push(name.into());
         self
     }
 
-    /// Sets whether a check goes on after a violation, until all properties are decided (`--all`). The default is `false`.
+    /// Sets whether a check goes on after a violation, until all properties are decided (`--all`).
+    /// The default is `false`.
     pub fn keep_going(mut self, enabled: bool) -> Self {
         self.keep_going = enabled;
         self
     }
 
-    /// Lets a theorem or a proof replace the search, which is the default. `false` corresponds to `--no-theorems`.
+    /// Lets a theorem or a proof replace the search, which is the default. `false` corresponds to
+    /// `--no-theorems`.
     pub fn theorems(mut self, enabled: bool) -> Self {
         self.theorems = enabled;
         self
     }
 
-    /// Lets the search reduce the state space, which is the default. `false` corresponds to `--no-reduction`.
+    /// Lets the search reduce the state space, which is the default. `false` corresponds to
+    /// `--no-reduction`.
     pub fn reductions(mut self, enabled: bool) -> Self {
         self.limits.reductions = if enabled { Reductions::ALL } else { Reductions::NONE };
         self
     }
 
-    /// Limits the time of each question. Searches check the clock as they go, but unlike the command line, a library cannot end
-    /// the process, so reading a program, a call of the solver, or the replay of a counterexample may overrun the limit.
+    /// Limits the time of each question. Searches check the clock as they go, but unlike the
+    /// command line, a library cannot end the process, so reading a program, a call of the solver,
+    /// or the replay of a counterexample may overrun the limit.
     pub fn timeout(mut self, duration: Duration) -> Self {
         self.limits.timeout = Some(duration);
         self
@@ -206,25 +222,28 @@ impl Checker {
         self
     }
 
-    /// Stops when `allocated` returns more than `bytes`. Only the global allocator of your program can count memory, so you
-    /// have to supply this function, for example with the crate `cap`. It is called often, and should be cheap.
+    /// Stops when `allocated` returns more than `bytes`. Only the global allocator of your program
+    /// can count memory, so you have to supply this function, for example with the crate `cap`. It
+    /// is called often, and should be cheap.
     pub fn max_memory(mut self, bytes: usize, allocated: fn() -> usize) -> Self {
         self.limits.max_memory = Some(bytes);
         self.limits.allocated = Some(allocated);
         self
     }
 
-    /// Sets the number of threads, which does not change the answer. The default, 0, means one for each processor.
+    /// Sets the number of threads, which does not change the answer. The default, 0, means one for
+    /// each processor.
     pub fn threads(mut self, count: usize) -> Self {
         self.limits.threads = NonZeroUsize::new(count);
         self
     }
 
-    /// Checks the properties, and whether the outcome depends on when messages arrive, like `watershed check`.
+    /// Checks the properties, and whether the outcome depends on when messages arrive, like
+    /// `watershed check`.
     ///
     /// # Errors
-    /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a rule fails in a reachable
-    /// step, or if a declared type breaks its laws.
+    /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a
+    /// rule fails in a reachable step, or if a declared type breaks its laws.
     pub fn check(&self) -> Result<Answer, Error> {
         self.ask("check", Plan::CHECK)
     }
@@ -237,13 +256,14 @@ impl Checker {
         self.ask("explore", Plan::EXPLORE)
     }
 
-    /// Looks for a proof for every network and every input, and for a counterexample, like `watershed prove`. Only `reachable`
-    /// is about the program's own instance.
+    /// Looks for a proof for every network and every input, and for a counterexample, like
+    /// `watershed prove`. Only `reachable` is about the program's own instance.
     ///
     /// # Errors
-    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable step.
-    /// [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them is an error too. Without the
-    /// feature `z3`, a question that stays open is the error E1204, because a solver might have answered it.
+    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable
+    /// step. [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them
+    /// is an error too. Without the feature `z3`, a question that stays open is the error E1204,
+    /// because a solver might have answered it.
     pub fn prove(&self) -> Result<Answer, Error> {
         if self.keep_going || !self.theorems {
             let message = "`prove` does not accept the settings `keep_going` and `theorems`";
@@ -255,8 +275,11 @@ impl Checker {
         let subject = checker.load_for_proof(&budget)?;
         let found = checker.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
         if !cfg!(feature = "z3") && found.answer().verdict == Verdict::Inconclusive {
-            let message = "a proof of this program needs a solver, and this build of watershed has none";
-            return Err(Diagnostic::new(codes::NO_SOLVER, message).help("enable the feature `z3`").into());
+            let message =
+                "a proof of this program needs a solver, and this build of watershed has none";
+            return Err(Diagnostic::new(codes::NO_SOLVER, message)
+                .help("enable the feature `z3`")
+                .into());
         }
         let Model { sources, program, analysis } = &subject.model;
         let proof = Proof {
@@ -268,16 +291,19 @@ impl Checker {
             analysis,
             found: &found,
         };
-        let obstacles = crate::prove::view::obstacles::warnings(&checker.proof_problem(program, analysis)?);
+        let obstacles =
+            crate::prove::view::obstacles::warnings(&checker.proof_problem(program, analysis)?);
         let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
         Ok(Answer::of_proof(&proof, &warnings, start))
     }
 
-    /// Runs one schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`, with the reference evaluator, like `watershed replay`.
-    /// The schedule names its own faults, and all properties are evaluated on it.
+    /// Runs one schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`, with the reference evaluator,
+    /// like `watershed replay`. The schedule names its own faults, and all properties are evaluated
+    /// on it.
     ///
     /// # Errors
-    /// Returns an error if the program, a setting or the schedule is invalid, or if a step is impossible.
+    /// Returns an error if the program, a setting or the schedule is invalid, or if a step is
+    /// impossible.
     pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
         let budget = self.limits.starting_at(Instant::now());
         let subject = Subject::closed(self.read()?)?;
@@ -300,10 +326,17 @@ impl Checker {
         let decided = self.decide(&subject, plan, &budget, &mut Silent)?;
         let names = Default::default();
         let case = decided.case(command, &names);
-        // With unknown inputs, the facts of the model are only one case, which can explain only its own violation.
-        let examines = subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
-        let vacuity = examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
+        // With unknown inputs, the facts of the model are only one case, which can explain only its
+        // own violation.
+        let examines =
+            subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
+        let vacuity =
+            examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
         let case = Case { vacuity: vacuity.as_ref(), ..case };
-        Ok(Answer::of_case(&case, &[subject.warnings.clone(), warnings(&case, &[])].concat(), start))
+        Ok(Answer::of_case(
+            &case,
+            &[subject.warnings.clone(), warnings(&case, &[])].concat(),
+            start,
+        ))
     }
 }

@@ -1,4 +1,5 @@
-//! Decides the questions of a [`Checker`]. The public methods and the commands all get their verdicts and refusals here.
+//! Decides the questions of a [`Checker`]. The public methods and the commands all get their
+//! verdicts and refusals here.
 
 use crate::check::Case;
 use crate::error::{no_nodes, no_solver, runtime_error_diagnostic};
@@ -23,7 +24,13 @@ use verify::{Answer, Basis, Plan, Problem, valuations};
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: Watcher {
     /// Decides a problem about a single instance, by default in the memory of this process.
-    fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
+    fn search(
+        &mut self,
+        model: &Model,
+        problem: &Problem<'_>,
+        plan: Plan,
+        budget: &Budget,
+    ) -> Result<Answer, Error> {
         let answer = verify::decide(problem, plan, budget, &mut |progress| self.progress(progress));
         answer.map_err(|failure| Error::with_failing_run(model, &failure))
     }
@@ -48,8 +55,9 @@ pub struct Decided<'m> {
 }
 
 impl<'m> Decided<'m> {
-    /// Pairs an answer with the instance that was `found`, or else with `model`. It is an error if the search has met values
-    /// that break a law of a declared type, because the program then has no meaning.
+    /// Pairs an answer with the instance that was `found`, or else with `model`. It is an error if
+    /// the search has met values that break a law of a declared type, because the program then has
+    /// no meaning.
     pub fn new(model: &'m Model, found: Option<Read>, answer: Answer) -> Result<Self, Error> {
         let model = found.and_then(Read::into_model).map_or(Cow::Borrowed(model), Cow::Owned);
         if answer.basis == Basis::Bound(Bound::Law) {
@@ -81,21 +89,36 @@ impl Checker {
         self.selected(&model.program, &model.analysis)
     }
 
-    /// Returns what `prove` is asked about a program, or an error if a selected property is missing or is an assumption.
-    pub fn proof_problem<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
+    /// Returns what `prove` is asked about a program, or an error if a selected property is missing
+    /// or is an assumption.
+    pub fn proof_problem<'m>(
+        &self,
+        program: &'m Program,
+        analysis: &'m Analysis,
+    ) -> Result<Problem<'m>, Error> {
         let problem = self.selected(program, analysis)?.for_any_inputs();
         if problem.goals.count() == 0 {
             let message = "`--property` selects only the key of an input, which `prove` assumes";
-            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help("`watershed check` tests it").into());
+            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message)
+                .help("`watershed check` tests it")
+                .into());
         }
         Ok(problem)
     }
 
-    fn selected<'m>(&self, program: &'m Program, analysis: &'m Analysis) -> Result<Problem<'m>, Error> {
-        let is_declared = |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
+    fn selected<'m>(
+        &self,
+        program: &'m Program,
+        analysis: &'m Analysis,
+    ) -> Result<Problem<'m>, Error> {
+        let is_declared =
+            |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
         if let Some(name) = self.properties.iter().find(|name| !is_declared(name)) {
-            let all: Vec<String> =
-                program.properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
+            let all: Vec<String> = program
+                .properties
+                .iter()
+                .map(|one| format!("`{}`", program.show_property(one)))
+                .collect();
             let help = if all.is_empty() {
                 "the program has none; declare one with `never` or `finally`".to_string()
             } else {
@@ -105,8 +128,13 @@ impl Checker {
             return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help).into());
         }
         let problem = Problem::new(program, analysis);
-        let is_selected = |property: &_| self.properties.iter().any(|name| program.is_named(property, name));
-        Ok(if self.properties.is_empty() { problem } else { problem.without_outcome().with_properties(is_selected) })
+        let is_selected =
+            |property: &_| self.properties.iter().any(|name| program.is_named(property, name));
+        Ok(if self.properties.is_empty() {
+            problem
+        } else {
+            problem.without_outcome().with_properties(is_selected)
+        })
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
@@ -145,10 +173,14 @@ impl Checker {
         on_interim: &mut dyn FnMut(&Found),
     ) -> Result<Found, Error> {
         let Subject { model, bare, .. } = subject;
-        let problem = Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
+        let problem =
+            Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
         let found = prove(&problem, budget, self.limits.instance(), watch, on_interim);
         let found = found.map_err(|failure| Error::with_failing_run(model, &failure))?;
-        model.program.broken_law().map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
+        model
+            .program
+            .broken_law()
+            .map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
     }
 }
 
@@ -160,9 +192,13 @@ fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
     if open.program.nodes.is_empty() {
         return Err(no_nodes().into());
     }
-    let of_constants =
-        || unsupported::UNKNOWN_CONSTANTS.refusal(&open.program).filter(|_| !open.unknowns.constants.is_empty());
-    if let Some(refusal) = unsupported::UNKNOWN_INPUTS.refusal(&open.program).or_else(of_constants) {
+    let of_constants = || {
+        unsupported::UNKNOWN_CONSTANTS
+            .refusal(&open.program)
+            .filter(|_| !open.unknowns.constants.is_empty())
+    };
+    if let Some(refusal) = unsupported::UNKNOWN_INPUTS.refusal(&open.program).or_else(of_constants)
+    {
         return Err(Error::new(sources, [refusal]));
     }
     Ok(())
@@ -173,9 +209,10 @@ fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error {
     match why {
         NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
         NoAnswer::Contradictory => {
-            let message =
-                "the assumptions contradict each other: no values of the unknown constants satisfy all of them";
-            Diagnostic::new(codes::CONTRADICTORY, message).help("remove or change an `assume` declaration").into()
+            let message = "the assumptions contradict each other: no values of the unknown constants satisfy all of them";
+            Diagnostic::new(codes::CONTRADICTORY, message)
+                .help("remove or change an `assume` declaration")
+                .into()
         }
         NoAnswer::RuntimeError(failure, read, valuation) => {
             let (program, _) = readable(&read, &valuation);

@@ -13,10 +13,12 @@ use std::fmt;
 use verify::RuntimeFailure;
 use verify::read::Model;
 
-/// Why a question has no answer: the program or a setting is invalid, or a rule fails in a reachable step.
+/// Why a question has no answer: the program or a setting is invalid, or a rule fails in a
+/// reachable step.
 ///
-/// Reaching a limit is not an error, but gives an inconclusive answer. Both `Display` and `Debug` write the diagnostics as the
-/// command line prints them, so a test that returns this error shows the line at fault.
+/// Reaching a limit is not an error, but gives an inconclusive answer. Both `Display` and `Debug`
+/// write the diagnostics as the command line prints them, so a test that returns this error shows
+/// the line at fault.
 #[derive(Clone)]
 pub struct Error {
     /// The errors and the warnings that came with them, grouped by the texts that they point into.
@@ -30,8 +32,9 @@ impl Error {
         self.diagnostics().filter(|finding| finding.is_error()).map(|error| error.code.0).collect()
     }
 
-    /// Returns the schedule in whose last step a rule fails, for example by dividing by zero. Returns `None` for other errors,
-    /// after a replay, and if the rule fails for some values of unknown inputs, which the text of the error then names.
+    /// Returns the schedule in whose last step a rule fails, for example by dividing by zero.
+    /// Returns `None` for other errors, after a replay, and if the rule fails for some values of
+    /// unknown inputs, which the text of the error then names.
     pub fn schedule(&self) -> Option<&str> {
         self.schedule.as_deref()
     }
@@ -63,7 +66,9 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.reports.iter().try_for_each(|(sources, diagnostics)| f.write_str(&render(sources, diagnostics, false)))
+        self.reports.iter().try_for_each(|(sources, diagnostics)| {
+            f.write_str(&render(sources, diagnostics, false))
+        })
     }
 }
 
@@ -104,9 +109,14 @@ impl From<Box<Diagnostic>> for Error {
 }
 
 /// Returns both values, or the errors of both, so that users see all their mistakes at once.
-pub fn both<A, B>(first: Result<A, impl Into<Error>>, second: Result<B, impl Into<Error>>) -> Result<(A, B), Error> {
+pub fn both<A, B>(
+    first: Result<A, impl Into<Error>>,
+    second: Result<B, impl Into<Error>>,
+) -> Result<(A, B), Error> {
     match (first.map_err(Into::into), second.map_err(Into::into)) {
-        (Err(first), Err(second)) => Err(Error { reports: [first.reports, second.reports].concat(), ..first }),
+        (Err(first), Err(second)) => {
+            Err(Error { reports: [first.reports, second.reports].concat(), ..first })
+        }
         (first, second) => Ok((first?, second?)),
     }
 }
@@ -119,26 +129,37 @@ pub fn no_nodes() -> Diagnostic {
 
 /// Returns the error for unknown inputs in a build without a solver.
 pub fn no_solver() -> Diagnostic {
-    Diagnostic::new(codes::NO_SOLVER, "the program has unknown inputs, and this build of watershed has no solver")
-        .help("give values with `--valuation`, or run `make setup` and build with the feature `z3`")
+    Diagnostic::new(
+        codes::NO_SOLVER,
+        "the program has unknown inputs, and this build of watershed has no solver",
+    )
+    .help("give values with `--valuation`, or run `make setup` and build with the feature `z3`")
 }
 
-/// Returns the diagnostic for a rule that fails with a runtime error in the last step of a schedule.
+/// Returns the diagnostic for a rule that fails with a runtime error in the last step of a
+/// schedule.
 pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> Diagnostic {
     let Stop::RuntimeError { rule, error } = report.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
     // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
     let replayed = failing_step_in(&mut FAST(program, &Budget::default()), &report.schedule);
-    let rule = replayed.as_ref().and_then(|step| step.failing_rule(program)).or(program.rules.get(rule.0 as usize));
+    let rule = replayed
+        .as_ref()
+        .and_then(|step| step.failing_rule(program))
+        .or(program.rules.get(rule.0 as usize));
     let finding = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
     if report.schedule.steps().next().is_none() {
         return finding.help("it fails in the initial state, before any node takes a step");
     }
-    finding.help(format!("it fails in the last step of this schedule: {}", report.schedule.show(program)))
+    finding.help(format!(
+        "it fails in the last step of this schedule: {}",
+        report.schedule.show(program)
+    ))
 }
 
-/// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in `in round 2`.
+/// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in
+/// `in round 2`.
 pub fn rule_failure(error: RuntimeError, rule: Option<Span>, when: &str) -> Diagnostic {
     let code = match error {
         RuntimeError::DivisionByZero => codes::DIVISION_BY_ZERO,

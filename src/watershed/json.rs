@@ -1,8 +1,9 @@
 //! The objects that commands print with `--format json` (interface, *JSON*).
 //!
-//! An object starts with the fields that the interface defines, in the same order. All of them are always present, and
-//! unknown ones are `null`. Additional fields follow after `statistics`. Facts are sorted by their text. If a command
-//! runs twice with the same input, only `wall_seconds` and `peak_bytes` differ.
+//! An object starts with the fields that the interface defines, in the same order. All of them are
+//! always present, and unknown ones are `null`. Additional fields follow after `statistics`. Facts
+//! are sorted by their text. If a command runs twice with the same input, only `wall_seconds` and
+//! `peak_bytes` differ.
 
 mod classification;
 mod diagnostic;
@@ -18,7 +19,9 @@ mod sizes;
 mod tests_run;
 mod valuations;
 
-pub use classification::{ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject};
+pub use classification::{
+    ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject,
+};
 pub use diagnostic::{DiagnosticObject, SpanObject};
 pub use equiv::{DifferenceObject, EquivObject};
 pub use explanation::{CodeObject, ExplanationObject};
@@ -73,14 +76,17 @@ impl<T> Envelope<T> {
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
 #[schemars(transform = require_what_the_interface_fixes)]
 pub struct Statistics {
-    /// The number of distinct states. If there were several searches, this is the sum over those that the answer is based on.
+    /// The number of distinct states. If there were several searches, this is the sum over those
+    /// that the answer is based on.
     pub states: usize,
-    /// The number of transitions in the same searches, including transitions from a state to itself.
+    /// The number of transitions in the same searches, including transitions from a state to
+    /// itself.
     pub transitions: usize,
-    /// The number of local steps in all searches, including searches that started over. Each transition has one.
+    /// The number of local steps in all searches, including searches that started over. Each
+    /// transition has one.
     pub local_steps: u64,
-    /// The number of maximal fair components, in one of which each fair run ends. Schedules that end in the same
-    /// component count once.
+    /// The number of maximal fair components, in one of which each fair run ends. Schedules that
+    /// end in the same component count once.
     pub schedules: usize,
     /// The number of transitions that lead to a state that was already known.
     pub duplicates: usize,
@@ -88,7 +94,8 @@ pub struct Statistics {
     pub solver_calls: u64,
     /// The number of seconds since the start.
     pub wall_seconds: f64,
-    /// The peak of the physical memory of the process, in bytes. Where the system does not report it, that of allocated memory.
+    /// The peak of the physical memory of the process, in bytes. Where the system does not report
+    /// it, that of allocated memory.
     pub peak_bytes: usize,
 }
 
@@ -100,13 +107,13 @@ pub struct CheckObject {
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
     pub class: ClassName,
-    /// `confluent`, `diffluent`, `violated` or `inconclusive`. `holds` if all properties hold and the program does not
-    /// ask about its outcome.
+    /// `confluent`, `diffluent`, `violated` or `inconclusive`. `holds` if all properties hold and
+    /// the program does not ask about its outcome.
     pub verdict: Verdict,
     /// `all-instances`, `this-instance` or `bounded`.
     pub scope: Scope,
-    /// `theorem:<name>`, `proof:<name>`, `explored`, `runs` (two runs or a violation, from a search that was not
-    /// complete) or `bound:<which>`.
+    /// `theorem:<name>`, `proof:<name>`, `explored`, `runs` (two runs or a violation, from a search
+    /// that was not complete) or `bound:<which>`.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|runs|bound:.+)$"))]
     pub basis: String,
     /// The nodes of the network.
@@ -115,12 +122,14 @@ pub struct CheckObject {
     pub outputs: Vec<String>,
     /// The facts that are permanently true in every fair run. `null` if they were not computed.
     pub certain: Option<Vec<String>>,
-    /// The facts that are permanently true in some fair runs, but not in others. `null` if they were not computed.
+    /// The facts that are permanently true in some fair runs, but not in others. `null` if they
+    /// were not computed.
     pub contested: Option<Vec<String>>,
-    /// The facts that are contested only in an over-approximation. `null` if they were not computed.
+    /// The facts that are contested only in an over-approximation. `null` if they were not
+    /// computed.
     pub undecided: Option<Vec<String>>,
-    /// The facts that differ between runs only because a race decides a `choice` relation. Only for programs with a
-    /// `choice`.
+    /// The facts that differ between runs only because a race decides a `choice` relation. Only for
+    /// programs with a `choice`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chosen: Option<Vec<String>>,
     /// Distinct ultimate models, at most `--max-models`. The list and each model are sorted.
@@ -136,7 +145,8 @@ pub struct CheckObject {
     /// The costs of the answer.
     pub statistics: Statistics,
 
-    /// The answer to the question of confluence alone. `null` if it is open, or if it was not asked.
+    /// The answer to the question of confluence alone. `null` if it is open, or if it was not
+    /// asked.
     pub confluent: Option<bool>,
     /// The order in which the network delivers messages: `any` or `fifo`.
     pub network: Network,
@@ -158,7 +168,8 @@ pub struct CheckObject {
     pub contested_complete: bool,
     /// The number of states whose transitions were not all explored.
     pub frontier: usize,
-    /// The reference search's cap on the copies of messages that are sent forever. 0 if it needed none, or another search answered.
+    /// The reference search's cap on the copies of messages that are sent forever. 0 if it needed
+    /// none, or another search answered.
     pub copies_cap: u32,
     /// The number of maximal fair components.
     pub fair_components: usize,
@@ -170,9 +181,11 @@ pub struct CheckObject {
     pub theorem: Option<TheoremObject>,
     /// The kinds of the EDB relations. An answer for all instances assumes them.
     pub edb: Vec<EdbObject>,
-    /// What the goals that hold take for granted, such as the limit of a `may` rule. Each one is a sentence.
+    /// What the goals that hold take for granted, such as the limit of a `may` rule. Each one is a
+    /// sentence.
     pub assumptions: Vec<String>,
-    /// The places of the rules whose translation the audit of a proof could not test. Only if there are any.
+    /// The places of the rules whose translation the audit of a proof could not test. Only if there
+    /// are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unexamined: Vec<String>,
     /// The reasons why the program is not in a smaller class.
@@ -181,13 +194,15 @@ pub struct CheckObject {
     pub points_of_order: Vec<PointObject>,
     /// Suggestions for continuing after a limit was reached.
     pub bound_advice: Vec<String>,
-    /// Why the contested fact holds in one run and not in the other, and why each violation happens. Only with `--why`.
+    /// Why the contested fact holds in one run and not in the other, and why each violation
+    /// happens. Only with `--why`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<Vec<RunWhyObject>>,
     /// The cases of unknown inputs. Only for programs that have any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub valuations: Option<ValuationsObject>,
-    /// The sizes that were checked. Only if `--const` has a range. The other fields describe the last size that was tried.
+    /// The sizes that were checked. Only if `--const` has a range. The other fields describe the
+    /// last size that was tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sizes: Option<SizesObject>,
 }
@@ -233,7 +248,11 @@ pub struct TheoremObject {
 
 impl CheckObject {
     /// Creates the object for the answer of `check` or `explore`.
-    pub fn new(case: &Case<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        case: &Case<'_>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let Case { program, analysis, answer, sources, .. } = *case;
         let findings = &answer.known;
         let search = &findings.statistics;
@@ -285,9 +304,15 @@ impl CheckObject {
                 Basis::Bound(bound) => advice::advice(program, analysis, bound, answer),
                 _ => Vec::new(),
             },
-            why: case.in_depth.then(|| crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()),
+            why: case.in_depth.then(|| {
+                crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()
+            }),
             valuations: case.valuations.map(ValuationsObject::new),
-            sizes: case.sizes.map(if case.is_verified() { SizesObject::complete } else { SizesObject::stopped }),
+            sizes: case.sizes.map(if case.is_verified() {
+                SizesObject::complete
+            } else {
+                SizesObject::stopped
+            }),
         }
     }
 }
@@ -318,14 +343,20 @@ pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
 pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
     let program = case.program;
     let runs = || case.answer.violations.iter().chain(&case.answer.examples);
-    let object = |(index, property): (usize, &Property)| match case.answer.goal_status(Goal::Property(index)) {
-        status @ (GoalStatus::Fails | GoalStatus::Holds(_)) => match runs().find(|run| run.property == *property) {
-            Some(run) => InvariantObject::violated(program, property, &run.violation),
-            None => InvariantObject::new(program, property, status.holds()),
-        },
-        GoalStatus::FailsFor(other) => {
-            InvariantObject { case: Some(other.to_string()), ..InvariantObject::new(program, property, Some(false)) }
+    let object = |(index, property): (usize, &Property)| match case
+        .answer
+        .goal_status(Goal::Property(index))
+    {
+        status @ (GoalStatus::Fails | GoalStatus::Holds(_)) => {
+            match runs().find(|run| run.property == *property) {
+                Some(run) => InvariantObject::violated(program, property, &run.violation),
+                None => InvariantObject::new(program, property, status.holds()),
+            }
         }
+        GoalStatus::FailsFor(other) => InvariantObject {
+            case: Some(other.to_string()),
+            ..InvariantObject::new(program, property, Some(false))
+        },
         status => InvariantObject::new(program, property, status.holds()),
     };
     program.properties.iter().enumerate().map(object).collect()
@@ -377,7 +408,8 @@ pub struct Refusal {
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the command.
     pub statistics: Statistics,
-    /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime error.
+    /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime
+    /// error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
     /// The sizes that were checked. Only if `--const` has a range.
@@ -402,7 +434,11 @@ impl Refusal {
     }
 
     /// Creates an object that only contains diagnostics.
-    pub fn new(files: Vec<String>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        files: Vec<String>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         Refusal {
             program: files,
             class: None,
@@ -426,14 +462,19 @@ impl Refusal {
     }
 }
 
-/// Makes fields optional if the interface does not define them. This applies to reports, their statistics and
-/// diagnostics.
+/// Makes fields optional if the interface does not define them. This applies to reports, their
+/// statistics and diagnostics.
 pub(crate) fn require_what_the_interface_fixes(schema: &mut schemars::Schema) {
     const REPORT: &str = "schema command program class verdict scope basis nodes outputs certain contested undecided \
                           ultimate_models models_complete witness invariants diagnostics statistics";
-    const STATISTICS: &str = "states transitions local_steps schedules duplicates solver_calls wall_seconds peak_bytes";
+    const STATISTICS: &str =
+        "states transitions local_steps schedules duplicates solver_calls wall_seconds peak_bytes";
     const DIAGNOSTIC: &str = "code severity message file line column";
-    let fixed = [REPORT, STATISTICS, DIAGNOSTIC].map(str::split_whitespace).into_iter().flatten().collect::<Vec<_>>();
+    let fixed = [REPORT, STATISTICS, DIAGNOSTIC]
+        .map(str::split_whitespace)
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>();
     if let Some(required) = schema.get_mut("required").and_then(serde_json::Value::as_array_mut) {
         required.retain(|field| field.as_str().is_some_and(|field| fixed.contains(&field)));
     }

@@ -1,7 +1,7 @@
 //! The closed sets of words in answers, such as the verdicts of each command.
 //!
-//! Each word is spelled once, so that the text, the JSON object and its schema cannot disagree. The fields in
-//! [`answer`](crate::json) say what the words mean.
+//! Each word is spelled once, so that the text, the JSON object and its schema cannot disagree. The
+//! fields in [`answer`](crate::json) say what the words mean.
 
 /// Converts an enum into one that has variants with the same names, and drops their data.
 #[doc(hidden)]
@@ -18,7 +18,8 @@ macro_rules! convert {
     };
 }
 
-/// Defines enums that are written as the given words. `from` names an enum that converts into the new one.
+/// Defines enums that are written as the given words. `from` names an enum that converts into the
+/// new one.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! keywords {

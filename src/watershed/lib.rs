@@ -1,7 +1,9 @@
-//! Watershed checks whether a distributed program reaches the same outcome no matter when its messages arrive.
+//! Watershed checks whether a distributed program reaches the same outcome no matter when its
+//! messages arrive.
 //!
-//! Programs are written in Dedalus: Datalog rules, with `@async` to send a fact to a node and `@next` to keep a fact
-//! for the next step. Here, two clients write to a register, and the last write wins:
+//! Programs are written in Dedalus: Datalog rules, with `@async` to send a fact to a node and
+//! `@next` to keep a fact for the next step. Here, two clients write to a register, and the last
+//! write wins:
 //!
 //! ```
 //! use watershed::{Checker, Verdict};
@@ -24,7 +26,8 @@
 //! # Ok::<(), watershed::Error>(())
 //! ```
 //!
-//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer example, under *In your Rust tests*.
+//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer
+//! example, under *In your Rust tests*.
 
 #[doc(hidden)]
 pub mod answer;

@@ -59,6 +59,7 @@ impl Limits {
 pub fn faulty_without_faults(faults: &Faults) -> Option<Diagnostic> {
     let total = faults.omissions + faults.crashes + faults.restarts + faults.duplications;
     let message = "`--faulty` says which nodes can fail, but no option allows faults";
-    (faults.nodes.is_some() && total == 0)
-        .then(|| Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"))
+    (faults.nodes.is_some() && total == 0).then(|| {
+        Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`")
+    })
 }

@@ -29,13 +29,20 @@ impl Subject {
     pub fn closed(read: Read) -> Result<Self, Error> {
         let Read { sources, program, diagnostics, .. } = read;
         let Some((program, analysis)) = program else { return Err((sources, diagnostics).into()) };
-        Ok(Subject { model: Model { sources, program, analysis }, warnings: diagnostics, open: None, bare: None })
+        Ok(Subject {
+            model: Model { sources, program, analysis },
+            warnings: diagnostics,
+            open: None,
+            bare: None,
+        })
     }
 
     /// Accepts a program without errors, which may have unknown inputs.
     pub fn new(mut read: Read) -> Result<Self, Error> {
         let open = take_unknowns(&mut read);
-        let program = read.program.or_else(|| open.as_ref().map(|open| (open.program.clone(), open.analysis.clone())));
+        let program = read
+            .program
+            .or_else(|| open.as_ref().map(|open| (open.program.clone(), open.analysis.clone())));
         Ok(Subject { open, ..Subject::closed(Read { program, ..read })? })
     }
 
@@ -58,24 +65,35 @@ impl Checker {
 
     /// Loads the program. It may have unknown inputs, unless its instance is replaced.
     pub fn load(&self) -> Result<Subject, Error> {
-        if self.instance.is_some() { Subject::closed(self.read()?) } else { Subject::new(self.read()?) }
+        if self.instance.is_some() {
+            Subject::closed(self.read()?)
+        } else {
+            Subject::new(self.read()?)
+        }
     }
 
-    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of this checker.
+    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of this
+    /// checker.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<Subject, Error> {
         if self.instance.is_some() || self.options.nodes.is_some() || self.valuation.is_some() {
             return Subject::closed(self.read()?);
         }
         self.check_settings()?;
         let (mut read, bare) = read_bare(&self.inputs, &self.options);
-        let Some(open) = take_unknowns(&mut read) else { return Ok(Subject { bare, ..Subject::closed(read)? }) };
+        let Some(open) = take_unknowns(&mut read) else {
+            return Ok(Subject { bare, ..Subject::closed(read)? });
+        };
         let goals = self.proof_problem(&open.program, &open.analysis)?.goals;
-        let chosen =
-            if cfg!(feature = "z3") { choose_values(&open, goals, budget) } else { Err(Box::new(no_solver())) };
+        let chosen = if cfg!(feature = "z3") {
+            choose_values(&open, goals, budget)
+        } else {
+            Err(Box::new(no_solver()))
+        };
         match chosen {
             Ok((text, valued)) => {
                 self.valuation = Some(text);
-                read = Read { diagnostics: [read.diagnostics, valued.diagnostics].concat(), ..valued };
+                read =
+                    Read { diagnostics: [read.diagnostics, valued.diagnostics].concat(), ..valued };
             }
             Err(refusal) => read.diagnostics.push(*refusal),
         }
@@ -85,14 +103,26 @@ impl Checker {
     /// Refuses settings that would have no effect.
     fn check_settings(&self) -> Result<(), Error> {
         if self.instance.is_some() && self.valuation.is_some() {
-            return Err(Diagnostic::new(codes::USAGE, "an instance cannot be combined with a valuation").into());
+            return Err(Diagnostic::new(
+                codes::USAGE,
+                "an instance cannot be combined with a valuation",
+            )
+            .into());
         }
         if self.instance.is_some() && self.options.nodes.is_some() {
-            let finding = Diagnostic::new(codes::USAGE, "`--nodes` and `--instance` both replace the network");
-            return Err(finding.help("remove `--nodes`, and start the instance with its nodes: `nodes a, b;`").into());
+            let finding = Diagnostic::new(
+                codes::USAGE,
+                "`--nodes` and `--instance` both replace the network",
+            );
+            return Err(finding
+                .help("remove `--nodes`, and start the instance with its nodes: `nodes a, b;`")
+                .into());
         }
         if !self.properties.is_empty() && self.options.outputs.is_some() {
-            let finding = Diagnostic::new(codes::USAGE, "`--compare` asks for confluence, which `--property` skips");
+            let finding = Diagnostic::new(
+                codes::USAGE,
+                "`--compare` asks for confluence, which `--property` skips",
+            );
             return Err(finding.help("remove one of the two").into());
         }
         Error::if_any(faulty_without_faults(&self.options.faults).into_iter().collect())
@@ -112,12 +142,19 @@ fn with_valuation(mut read: Read, text: &str) -> Read {
         Some(open) => open.valuation(text).map(|valuation| open.with(&valuation)),
         None if read.program.is_none() => return read,
         None => {
-            let help = "remove `--valuation`, and write the values into any other program that needs them";
-            Err(vec![Diagnostic::new(codes::BAD_VALUATION, "`--valuation`: the program has no unknowns").help(help)])
+            let help =
+                "remove `--valuation`, and write the values into any other program that needs them";
+            Err(vec![
+                Diagnostic::new(codes::BAD_VALUATION, "`--valuation`: the program has no unknowns")
+                    .help(help),
+            ])
         }
     };
-    let mut valued = valued.unwrap_or_else(|diagnostics| Read { program: None, diagnostics, ..read });
-    if let Some(excluded) = valued.program.as_ref().and_then(|(program, _)| assumptions::broken(program)) {
+    let mut valued =
+        valued.unwrap_or_else(|diagnostics| Read { program: None, diagnostics, ..read });
+    if let Some(excluded) =
+        valued.program.as_ref().and_then(|(program, _)| assumptions::broken(program))
+    {
         valued.program = None;
         valued.diagnostics = vec![excluded];
     }

@@ -1,5 +1,9 @@
-//! How much memory the machine or container has, and how much this process uses, according to Linux.
-#![expect(clippy::disallowed_methods, reason = "the files of the system are not those of a user, and may be missing")]
+//! How much memory the machine or container has, and how much this process uses, according to
+//! Linux.
+#![expect(
+    clippy::disallowed_methods,
+    reason = "the files of the system are not those of a user, and may be missing"
+)]
 
 use crate::json::Statistics;
 use std::fs;
@@ -7,20 +11,25 @@ use std::path::Path;
 use std::time::Instant;
 use verify::statistics::SearchStatistics;
 
-/// Returns how many bytes of memory this process may use: the memory of the machine, or the limit of a control group if
-/// that is smaller. Returns `None` if the system does not report it.
+/// Returns how many bytes of memory this process may use: the memory of the machine, or the limit
+/// of a control group if that is smaller. Returns `None` if the system does not report it.
 pub fn memory() -> Option<usize> {
     let machine = fs::read_to_string("/proc/meminfo").ok().and_then(|text| total(&text));
-    machine.into_iter().chain(groups()).min().map(|bytes| usize::try_from(bytes).unwrap_or(usize::MAX))
+    machine
+        .into_iter()
+        .chain(groups())
+        .min()
+        .map(|bytes| usize::try_from(bytes).unwrap_or(usize::MAX))
 }
 
-/// Returns how many bytes of this process are in physical memory. They include the allocations of Rust and of Z3, and
-/// the executable. Returns `None` if the system does not report it.
+/// Returns how many bytes of this process are in physical memory. They include the allocations of
+/// Rust and of Z3, and the executable. Returns `None` if the system does not report it.
 pub fn resident() -> Option<usize> {
     own_size("VmRSS:")
 }
 
-/// Returns the costs of an answer since `start`. `peak` measures the memory where the system does not report it.
+/// Returns the costs of an answer since `start`. `peak` measures the memory where the system does
+/// not report it.
 pub fn statistics(searched: &SearchStatistics, start: Instant, peak: fn() -> usize) -> Statistics {
     Statistics {
         states: searched.states,
@@ -52,7 +61,8 @@ fn size(text: &str, name: &str) -> Option<u64> {
     kibibytes.checked_mul(1024)
 }
 
-/// Returns the memory limits of the control groups of this process (version 1 and 2) and of all groups above them.
+/// Returns the memory limits of the control groups of this process (version 1 and 2) and of all
+/// groups above them.
 fn groups() -> Vec<u64> {
     let mut limits = Vec::new();
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
@@ -66,14 +76,16 @@ fn groups() -> Vec<u64> {
         };
         // In a container, this may be a path of the host. Then only the root directory exists.
         for group in Path::new(path.trim_start_matches('/')).ancestors() {
-            let text = fs::read_to_string(Path::new(root).join(group).join(file)).unwrap_or_default();
+            let text =
+                fs::read_to_string(Path::new(root).join(group).join(file)).unwrap_or_default();
             limits.extend(limit(&text));
         }
     }
     limits
 }
 
-/// Parses a limit. `max` means no limit. Version 1 has a number near 2⁶³ instead, which does not change a minimum.
+/// Parses a limit. `max` means no limit. Version 1 has a number near 2⁶³ instead, which does not
+/// change a minimum.
 fn limit(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }

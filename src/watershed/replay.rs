@@ -17,11 +17,13 @@ pub struct Replayed {
     pub schedule: Schedule,
     pub records: Vec<StepRecord>,
     pub fact: Option<LocatedFact>,
-    /// The first property whose witness is the whole run, with the index of the step after which it is.
+    /// The first property whose witness is the whole run, with the index of the step after which it
+    /// is.
     pub property: Option<(Property, usize)>,
     /// The run, if it is fair.
     pub lasso: Option<LassoRun>,
-    /// The facts that violate a property, or the property if it is violated because there is no fact.
+    /// The facts that violate a property, or the property if it is violated because there is no
+    /// fact.
     pub violations: Vec<String>,
     /// The facts that show `reachable` properties.
     pub reached: Vec<String>,
@@ -46,7 +48,9 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
         let part = match violating_part(program, schedule, property, budget) {
             Ok(Some(part)) => part,
             // A property that cannot be evaluated must not look as if it held.
-            Err(step @ ImpossibleStep { why: Impossible::Observe(_), .. }) => return Err(stop(program, &step)),
+            Err(step @ ImpossibleStep { why: Impossible::Observe(_), .. }) => {
+                return Err(stop(program, &step));
+            }
             // If the loop cannot be repeated, `check_lasso` says why.
             Ok(None) | Err(_) => continue,
         };
@@ -54,8 +58,12 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
         let whole = checked.as_ref().ok().filter(|found| found.records.len() == records.len());
         shown = shown.or(whole.map(|found| (*declared, found.at)));
         match checked {
-            Ok(example) if declared.kind == PropertyKind::Reachable => reached.extend(example.facts),
-            Ok(violation) if violation.facts.is_empty() || program.helpers.contains(&property.relation) => {
+            Ok(example) if declared.kind == PropertyKind::Reachable => {
+                reached.extend(example.facts)
+            }
+            Ok(violation)
+                if violation.facts.is_empty() || program.helpers.contains(&property.relation) =>
+            {
                 violations.push(program.show_property(property))
             }
             Ok(violation) => violations.extend(violation.facts),
@@ -87,7 +95,8 @@ pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<
     })
 }
 
-/// Returns why a step is impossible: a limit was reached, or the schedule or the program has a mistake.
+/// Returns why a step is impossible: a limit was reached, or the schedule or the program has a
+/// mistake.
 pub fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
     step.why.bound().map_or_else(|| Stop::Wrong(Box::new(step.diagnostic(program))), Stop::Bound)
 }
@@ -95,12 +104,18 @@ pub fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
 /// Parses a schedule. It may be empty only if the initial state violates a property.
 pub fn read_schedule(program: &Program, name: &str, text: &str) -> Result<Schedule, Error> {
     let fails_at_start = |property: &Property| {
-        check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default()).is_ok()
+        check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default())
+            .is_ok()
     };
     let schedule = parse::parse(program, name, text)?;
     if schedule.steps().next().is_none() && !program.properties.iter().any(fails_at_start) {
-        let error = Diagnostic::new(codes::EMPTY_SCHEDULE, format!("expected a schedule in `{name}`, found no step"));
-        return Err(error.help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`").into());
+        let error = Diagnostic::new(
+            codes::EMPTY_SCHEDULE,
+            format!("expected a schedule in `{name}`, found no step"),
+        );
+        return Err(error
+            .help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`")
+            .into());
     }
     Ok(schedule)
 }

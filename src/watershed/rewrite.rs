@@ -1,13 +1,16 @@
-//! Writes changed programs: the author's items with their comments, free names, and the layout of `watershed fmt`.
+//! Writes changed programs: the author's items with their comments, free names, and the layout of
+//! `watershed fmt`.
 //!
-//! The text is parsed and checked again like any other program, so no answer relies on a rewrite being correct.
+//! The text is parsed and checked again like any other program, so no answer relies on a rewrite
+//! being correct.
 
 pub mod names;
 
 use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::ast::{
-    Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Spacing, Term, TermKind, Time,
+    Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Spacing,
+    Term, TermKind, Time,
 };
 use dedalus::syntax::expand::locate_head;
 use dedalus::syntax::parser;
@@ -27,15 +30,19 @@ pub fn laid_out(text: String) -> String {
     if findings.is_empty() { print(&tree) } else { text }
 }
 
-/// Renames the variables that would get warning W0214. Generated rules have many, because they copy parts of other rules.
+/// Renames the variables that would get warning W0214. Generated rules have many, because they copy
+/// parts of other rules.
 pub fn anonymize_singletons(items: &mut [Item]) {
     if !items.iter().any(Item::marks_locations) {
         return;
     }
     for item in items {
-        let names: Vec<String> = singletons(item).into_iter().map(|(name, _)| name.to_string()).collect();
+        let names: Vec<String> =
+            singletons(item).into_iter().map(|(name, _)| name.to_string()).collect();
         let ItemKind::Rule(rule) = &mut item.kind else { continue };
-        for argument in rule.body.iter_mut().flat_map(Literal::atoms_mut).flat_map(|atom| &mut atom.arguments) {
+        for argument in
+            rule.body.iter_mut().flat_map(Literal::atoms_mut).flat_map(|atom| &mut atom.arguments)
+        {
             if let Argument::Expr(Expr { kind: ExprKind::Term(term), .. }) = argument
                 && matches!(term, TermKind::Variable(name) if names.contains(name))
             {
@@ -58,8 +65,8 @@ pub fn anonymize_singletons(items: &mut [Item]) {
     }
 }
 
-/// Returns the options with which a text that [`items`] gives has the restrictions of `program`, which the command line may
-/// have set.
+/// Returns the options with which a text that [`items`] gives has the restrictions of `program`,
+/// which the command line may have set.
 pub fn options_like(program: &Program) -> resolve::Options {
     let Delivery { serial, drift, connections, .. } = &program.delivery;
     resolve::Options {
@@ -71,13 +78,15 @@ pub fn options_like(program: &Program) -> resolve::Options {
     }
 }
 
-/// Returns the items of all files in order, without repeated rules. If the program does not declare its network or its
-/// outputs in one place, or the command line replaces them, new declarations come first.
+/// Returns the items of all files in order, without repeated rules. If the program does not declare
+/// its network or its outputs in one place, or the command line replaces them, new declarations
+/// come first.
 pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let rules: BTreeSet<Span> = program.rules.iter().map(|rule| rule.head.span).collect();
     let is_repeated = |name: &Name, head: Span| {
         let relation = program.relation_named(&name.text).map(|id| program.relation(id));
-        !rules.contains(&head) && relation.is_some_and(|relation| !relation.observer && !relation.normalised)
+        !rules.contains(&head)
+            && relation.is_some_and(|relation| !relation.observer && !relation.normalised)
     };
     let span = Span::new(FileId(0), 0, 0);
     let node = |&node| Term { kind: TermKind::Constant(program.constant(node)), span };
@@ -90,7 +99,8 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         ItemKind::Fact(fact) => names_network(program, &fact.atom),
         _ => false,
     };
-    let is_output = |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Output(_)));
+    let is_output =
+        |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Output(_)));
     let is_only = |declaration: &Declaration, mut same: Vec<&Item>| {
         let only = same.pop().filter(|_| same.is_empty());
         only.is_some_and(|item| matches!(&item.kind, ItemKind::Declaration(one) if names(one) == names(declaration)))
@@ -102,7 +112,8 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let mut comments = Vec::new();
     for item in all() {
         let is_left_out = match &item.kind {
-            // A rewrite renames messages and adds columns to them, so the names of their columns would no longer fit.
+            // A rewrite renames messages and adds columns to them, so the names of their columns
+            // would no longer fit.
             ItemKind::Include(_) | ItemKind::Declaration(Declaration::Message(..)) => true,
             ItemKind::Rule(rule) => is_repeated(&rule.head.name, rule.head.span),
             _ => is_network(&item) && !keeps_network || is_output(&item) && !keeps_outputs,
@@ -133,20 +144,28 @@ pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     locate_heads(program, &mut items);
     for item in &mut items {
         // These comments describe the original program.
-        item.leading.retain(|comment| !comment.text.trim_start_matches('/').trim_start().starts_with("expect:"));
+        item.leading.retain(|comment| {
+            !comment.text.trim_start_matches('/').trim_start().starts_with("expect:")
+        });
     }
     items
 }
 
-/// Writes the location of a body into its head, wherever a relation of each node could otherwise turn into a helper about the
-/// whole network, because the new text lacks the output, the key or the `@next` that keeps it local.
+/// Writes the location of a body into its head, wherever a relation of each node could otherwise
+/// turn into a helper about the whole network, because the new text lacks the output, the key or
+/// the `@next` that keeps it local.
 pub fn locate_heads(program: &Program, items: &mut [Item]) {
     let persisted = analysis::persistence::guarded(program);
     for item in items.iter_mut().filter(|_| !program.properties.is_empty()) {
         let ItemKind::Rule(rule) = &mut item.kind else { continue };
         let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
-        let is_plain = rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
-        if is_plain && !program.relation(id).observer && !persisted[id.0 as usize] && !program.helpers.contains(&id) {
+        let is_plain =
+            rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
+        if is_plain
+            && !program.relation(id).observer
+            && !persisted[id.0 as usize]
+            && !program.helpers.contains(&id)
+        {
             locate_head(rule);
         }
     }
@@ -175,5 +194,8 @@ pub fn comments(text: &str) -> Vec<Comment> {
         }
     }
     let span = Span::new(FileId(0), 0, 0);
-    lines.into_iter().map(|line| Comment { text: format!("// {line}"), spacing: Spacing::NewLine, span }).collect()
+    lines
+        .into_iter()
+        .map(|line| Comment { text: format!("// {line}"), spacing: Spacing::NewLine, span })
+        .collect()
 }

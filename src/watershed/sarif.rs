@@ -2,8 +2,8 @@
 //!
 //! These are the places of the results:
 //!
-//! - `diffluent`: the points of order that the contested fact depends on, or the first place of its relation if there
-//!   are none
+//! - `diffluent`: the points of order that the contested fact depends on, or the first place of its
+//!   relation if there are none
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 
@@ -23,7 +23,8 @@ use std::collections::BTreeMap;
 use verify::answer::ReplayedViolation;
 use verify::{Basis, Verdict};
 
-const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
+const SCHEMA: &str =
+    "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
 
 /// A result that has not been converted to JSON yet.
 #[derive(Debug, Clone)]
@@ -50,11 +51,16 @@ impl Finding {
 pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
     let mut findings: Vec<Finding> = diagnostics.iter().map(of_diagnostic).collect();
     findings.extend(others);
-    let titles: BTreeMap<&str, &str> = findings.iter().map(|f| (f.rule, f.title.as_str())).collect();
-    let index: BTreeMap<&str, usize> = titles.keys().enumerate().map(|(i, rule)| (*rule, i)).collect();
-    let rules: Vec<Value> =
-        titles.iter().map(|(rule, title)| json!({ "id": rule, "shortDescription": { "text": title } })).collect();
-    let results: Vec<Value> = findings.iter().map(|finding| result(finding, index[finding.rule])).collect();
+    let titles: BTreeMap<&str, &str> =
+        findings.iter().map(|f| (f.rule, f.title.as_str())).collect();
+    let index: BTreeMap<&str, usize> =
+        titles.keys().enumerate().map(|(i, rule)| (*rule, i)).collect();
+    let rules: Vec<Value> = titles
+        .iter()
+        .map(|(rule, title)| json!({ "id": rule, "shortDescription": { "text": title } }))
+        .collect();
+    let results: Vec<Value> =
+        findings.iter().map(|finding| result(finding, index[finding.rule])).collect();
     json!({
         "$schema": SCHEMA,
         "version": "2.1.0",
@@ -87,10 +93,18 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     let place = |span| SpanObject::new(case.sources, span);
     let mut findings = of_violations(program, case.sources, &answer.violations);
     findings.extend(unreached(program, answer).into_iter().map(|property| {
-        let why: Vec<String> = why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).collect();
-        let message = format!("`{}` is violated. {}", program.show_property(property), why.join(" "));
+        let why: Vec<String> =
+            why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).collect();
+        let message =
+            format!("`{}` is violated. {}", program.show_property(property), why.join(" "));
         let title = "no run shows a `reachable` property of the program".to_string();
-        Finding { rule: "unreachable", title, level: "error", message, places: vec![place(property.span)] }
+        Finding {
+            rule: "unreachable",
+            title,
+            level: "error",
+            message,
+            places: vec![place(property.span)],
+        }
     }));
     if let Some(witness) = &answer.witness {
         let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
@@ -123,12 +137,20 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
 }
 
 /// Returns a result for each violated property.
-fn of_violations(program: &Program, sources: &SourceMap, violations: &[ReplayedViolation]) -> Vec<Finding> {
+fn of_violations(
+    program: &Program,
+    sources: &SourceMap,
+    violations: &[ReplayedViolation],
+) -> Vec<Finding> {
     let finding = |ReplayedViolation { property, schedule, .. }: &ReplayedViolation| Finding {
         rule: "violated",
         title: "a run violates a property of the program".to_string(),
         level: "error",
-        message: format!("this run violates `{}`: {}", program.show_property(property), schedule.show(program)),
+        message: format!(
+            "this run violates `{}`: {}",
+            program.show_property(property),
+            schedule.show(program)
+        ),
         places: vec![SpanObject::new(sources, property.span)],
     };
     violations.iter().map(finding).collect()

@@ -1,4 +1,5 @@
-//! The parts that several answers share: limits, the network, the class, replay commands, and statistics.
+//! The parts that several answers share: limits, the network, the class, replay commands, and
+//! statistics.
 
 pub mod advice;
 pub mod classification;
@@ -19,37 +20,49 @@ use verify::answer::JobSummary;
 use verify::instances::Searched;
 use verify::statistics::SearchStatistics;
 
-/// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a file.
+/// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a
+/// file.
 pub const MAX_SCHEDULE: usize = 1500;
 
-/// Returns the row with the network, if the network is inferred. A declared network is in the program.
+/// Returns the row with the network, if the network is inferred. A declared network is in the
+/// program.
 pub fn network(program: &Program) -> Option<Row> {
     let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
     let value = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, 12));
     program.nodes_inferred.then(|| Row::new("network", value))
 }
 
-/// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is said about defaults.
+/// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is
+/// said about defaults.
 pub fn environment(program: &Program) -> Vec<Row> {
     let mut rows = Vec::new();
     let relations = |connection: &Vec<RelationId>| {
-        let names: Vec<&str> = connection.iter().map(|&relation| program.relation(relation).name.as_str()).collect();
+        let names: Vec<&str> =
+            connection.iter().map(|&relation| program.relation(relation).name.as_str()).collect();
         names.join(", ")
     };
     match (program.order, &program.delivery.connections[..]) {
         (Order::Any, _) => {}
-        (Order::Fifo, []) => {
-            rows.push(Row::new("channels", "fifo: messages from one node to another arrive in the order sent"))
-        }
+        (Order::Fifo, []) => rows.push(Row::new(
+            "channels",
+            "fifo: messages from one node to another arrive in the order sent",
+        )),
         (Order::Fifo, connections) => rows.extend(connections.iter().map(|connection| {
             let what = "from one node to another arrive in the order sent";
             Row::new("channels", format!("fifo: messages of {} {what}", relations(connection)))
         })),
     }
-    let serial: Vec<String> =
-        program.node_ids().filter(|&node| program.is_serial(node)).map(|node| program.show_node(node)).collect();
+    let serial: Vec<String> = program
+        .node_ids()
+        .filter(|&node| program.is_serial(node))
+        .map(|node| program.show_node(node))
+        .collect();
     if !serial.is_empty() {
-        let nodes = if serial.len() == program.nodes.len() { "each node".to_string() } else { listed(&serial, 12) };
+        let nodes = if serial.len() == program.nodes.len() {
+            "each node".to_string()
+        } else {
+            listed(&serial, 12)
+        };
         rows.push(Row::new("serial", format!("{nodes}: at most one message per step")));
     }
     if let Some(drift) = program.delivery.drift {
@@ -69,12 +82,17 @@ pub fn environment(program: &Program) -> Vec<Row> {
         format!("{} {often}", program.relation(rule.relation).name)
     });
     rows.extend(
-        Some(inputs.collect::<Vec<_>>()).filter(|all| !all.is_empty()).map(|all| Row::new("may", listed(&all, 12))),
+        Some(inputs.collect::<Vec<_>>())
+            .filter(|all| !all.is_empty())
+            .map(|all| Row::new("may", listed(&all, 12))),
     );
     let fair = program.environment.inputs.iter().filter(|rule| rule.is_fair);
     let fair: Vec<String> = fair.map(|rule| program.relation(rule.relation).name.clone()).collect();
     if !fair.is_empty() {
-        rows.push(Row::new("must", format!("{}: eventually taken if it stays enabled", listed(&fair, 12))));
+        rows.push(Row::new(
+            "must",
+            format!("{}: eventually taken if it stays enabled", listed(&fair, 12)),
+        ));
     }
     let limits = &program.faults;
     if limits.allow_any() {
@@ -90,7 +108,8 @@ pub fn environment(program: &Program) -> Vec<Row> {
 /// Returns the maximum numbers of faults in words, such as `1 omission, 2 crashes`.
 pub fn fault_limits(limits: &FaultLimits) -> String {
     let allowed = FaultKind::ALL.into_iter().filter(|&kind| limits.max(kind) > 0);
-    let allowed: Vec<String> = allowed.map(|kind| counted(limits.max(kind).into(), kind.name())).collect();
+    let allowed: Vec<String> =
+        allowed.map(|kind| counted(limits.max(kind).into(), kind.name())).collect();
     if allowed.is_empty() { "0 faults".to_string() } else { allowed.join(", ") }
 }
 
@@ -105,14 +124,22 @@ pub fn theorem(theorem: &Theorem) -> String {
 
 /// Returns the commands that replay schedules, each with its label.
 ///
-/// Long schedules do not fit into a command. Then `finder`, the command that found them, has to write them to a file.
-pub fn replays(shell_words: &[String], finder: Option<&str>, schedules: &[String]) -> Vec<(String, String)> {
+/// Long schedules do not fit into a command. Then `finder`, the command that found them, has to
+/// write them to a file.
+pub fn replays(
+    shell_words: &[String],
+    finder: Option<&str>,
+    schedules: &[String],
+) -> Vec<(String, String)> {
     let program = shell_words.join(" ");
     if let Some(finder) = finder
         && schedules.iter().any(|schedule| schedule.len() > MAX_SCHEDULE)
     {
         return vec![
-            ("Save the runs".to_string(), format!("watershed {finder} {program} --witness witness.json")),
+            (
+                "Save the runs".to_string(),
+                format!("watershed {finder} {program} --witness witness.json"),
+            ),
             ("Replay".to_string(), format!("watershed replay {program} --schedule witness.json")),
         ];
     }
@@ -121,15 +148,25 @@ pub fn replays(shell_words: &[String], finder: Option<&str>, schedules: &[String
         2 => format!("Replay run {}", ["A", "B"][number]),
         _ => format!("Replay run {}", number + 1),
     };
-    let command = |schedule| format!("watershed replay {program} --schedule {}", escape::shell(schedule));
-    schedules.iter().enumerate().map(|(number, schedule)| (label(number), command(schedule))).collect()
+    let command =
+        |schedule| format!("watershed replay {program} --schedule {}", escape::shell(schedule));
+    schedules
+        .iter()
+        .enumerate()
+        .map(|(number, schedule)| (label(number), command(schedule)))
+        .collect()
 }
 
-/// Returns the options that allow the faults of a program, each after a space, such as ` --omissions 1 --faulty a`.
+/// Returns the options that allow the faults of a program, each after a space, such as
+/// ` --omissions 1 --faulty a`.
 pub fn fault_options(program: &Program) -> String {
     let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
-    let limits =
-        [("omissions", omissions), ("crashes", crashes), ("restarts", restarts), ("duplications", duplications)];
+    let limits = [
+        ("omissions", omissions),
+        ("crashes", crashes),
+        ("restarts", restarts),
+        ("duplications", duplications),
+    ];
     let given = limits.into_iter().filter(|&(_, limit)| limit > 0);
     let mut options: String = given.map(|(name, limit)| format!(" --{name} {limit}")).collect();
     if let Some(nodes) = nodes {
@@ -148,7 +185,10 @@ pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> Part<'a> {
     match steps {
         [] => {}
         [step] => blocks.push(Block::Text(format!("Next: {step}.").into())),
-        _ => blocks.extend([Block::Text("Next:".into()), Block::List(steps.iter().cloned().map(Text::from).collect())]),
+        _ => blocks.extend([
+            Block::Text("Next:".into()),
+            Block::List(steps.iter().cloned().map(Text::from).collect()),
+        ]),
     }
     Part::new(NEXT, blocks)
 }
@@ -165,7 +205,8 @@ pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) ->
     parts.join(", ")
 }
 
-/// Returns the details of a search: its steps, what the reductions left out, and how this was verified.
+/// Returns the details of a search: its steps, what the reductions left out, and how this was
+/// verified.
 pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
     if search.searches == 0 {
         return Vec::new();
@@ -176,13 +217,20 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
     let components = counted(statistics.schedules as u64, "fair component");
     let loops = match (search.tables.map(|savings| savings.level), search.loop_states) {
         (Some(0), _) => None,
-        (Some(level), 0) => Some(format!("level {level}: none found that could affect the verdict")),
-        (Some(level), states) => Some(format!("level {level}: {components} among {}", counted(states as u64, "state"))),
-        (None, _) => Some(format!("level 3 (reference search): {components}")).filter(|_| statistics.schedules > 0),
+        (Some(level), 0) => {
+            Some(format!("level {level}: none found that could affect the verdict"))
+        }
+        (Some(level), states) => {
+            Some(format!("level {level}: {components} among {}", counted(states as u64, "state")))
+        }
+        (None, _) => Some(format!("level 3 (reference search): {components}"))
+            .filter(|_| statistics.schedules > 0),
     };
     rows.extend(loops.map(|loops| Row::new("loops", loops)));
     let mut reductions = Vec::new();
-    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) = search.tables {
+    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) =
+        search.tables
+    {
         let counts = [
             (covered, "covered state", ""),
             (dead, "dead message", ""),
@@ -194,7 +242,8 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
         let used = counts.into_iter().filter(|&(count, ..)| count > 0);
         reductions.push("silent steps merged".to_string());
         reductions.extend(used.map(|(count, noun, rest)| counted(count as u64, noun) + rest));
-        reductions.extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
+        reductions
+            .extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
     }
     if search.cap > 0 {
         reductions.push(format!("message counts capped at {}", search.cap));
@@ -208,8 +257,13 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
 /// Returns what each job did and decided, for `-v`.
 pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
     let item = |job: &JobSummary| {
-        let goals: Vec<String> = job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).collect();
-        let mut text = if goals.is_empty() { "no result".to_string() } else { format!("decided {}", goals.join(", ")) };
+        let goals: Vec<String> =
+            job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).collect();
+        let mut text = if goals.is_empty() {
+            "no result".to_string()
+        } else {
+            format!("decided {}", goals.join(", "))
+        };
         if job.work > 0 {
             text += &format!(" after {} of work", counted(job.work as u64, "unit"));
         }
@@ -226,12 +280,17 @@ pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
 pub fn instances(searched: Searched, instance: Option<&str>) -> Vec<Row> {
     let failing = match searched.erring {
         0 => String::new(),
-        failing => format!("; a rule fails with a runtime error in {failing} of them, which are left out"),
+        failing => {
+            format!("; a rule fails with a runtime error in {failing} of them, which are left out")
+        }
     };
     let excluded = match searched.excluded {
         0 => String::new(),
         excluded => {
-            format!("; {} left out, because their facts break an assumption", counted(excluded as u64, "instance"))
+            format!(
+                "; {} left out, because their facts break an assumption",
+                counted(excluded as u64, "instance")
+            )
         }
     };
     let count = counted(searched.instances as u64, "instance");
@@ -254,21 +313,33 @@ pub fn rows<'a>(name: &'static str, rows: Vec<Row>) -> Part<'a> {
 }
 
 /// Returns a row for each text. Only the first one has the label.
-pub fn labeled(label: &'static str, texts: impl IntoIterator<Item = Text>) -> impl Iterator<Item = Row> {
-    std::iter::once(label).chain(std::iter::repeat("")).zip(texts).map(|(label, text)| Row::new(label, text))
+pub fn labeled(
+    label: &'static str,
+    texts: impl IntoIterator<Item = Text>,
+) -> impl Iterator<Item = Row> {
+    std::iter::once(label)
+        .chain(std::iter::repeat(""))
+        .zip(texts)
+        .map(|(label, text)| Row::new(label, text))
 }
 
 /// Returns facts with what is known about them.
 pub fn facts(facts: Vec<String>, what: &str) -> Text {
-    if facts.is_empty() { format!("no fact is {what}").into() } else { Text::facts(facts).and(format!(": {what}")) }
+    if facts.is_empty() {
+        format!("no fact is {what}").into()
+    } else {
+        Text::facts(facts).and(format!(": {what}"))
+    }
 }
 
 /// Returns a next step if a run violates a lemma.
 pub fn wrong_lemma(case: &crate::check::Case<'_>) -> Option<String> {
-    let is_lemma = |property: &&Property| property.promise == Some(dedalus::program::Promise::Lemma);
+    let is_lemma =
+        |property: &&Property| property.promise == Some(dedalus::program::Promise::Lemma);
     let lemma = case.answer.violations.iter().map(|found| &found.property).find(is_lemma)?;
     let (name, place) = (case.program.show_property(lemma), case.sources.place(lemma.span));
-    let advice = format!("correct or remove {name} at {place}, which is only a hint for the prover");
+    let advice =
+        format!("correct or remove {name} at {place}, which is only a hint for the prover");
     let mut rules = case.program.rules.iter().chain(&case.program.observers);
     if rules.any(|rule| rule.head.relation == lemma.relation && rule.reads().count() > 1) {
         return Some(format!(

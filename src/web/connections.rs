@@ -32,7 +32,8 @@ impl Connection {
 pub struct Connections(Vec<Weak<Connection>>);
 
 impl Connections {
-    /// Adds a connection. If there is no room, it evicts the oldest idle one, or waits if all are busy.
+    /// Adds a connection. If there is no room, it evicts the oldest idle one, or waits if all are
+    /// busy.
     pub fn admit(&mut self, stream: TcpStream) -> Arc<Connection> {
         while !self.make_room() {
             thread::sleep(Duration::from_millis(10));
@@ -48,10 +49,13 @@ impl Connections {
         if self.0.len() < MAX_CONNECTIONS {
             return true;
         }
-        let is_idle = |one: &Weak<Connection>| one.upgrade().is_none_or(|one| one.is_idle.load(Ordering::Relaxed));
+        let is_idle = |one: &Weak<Connection>| {
+            one.upgrade().is_none_or(|one| one.is_idle.load(Ordering::Relaxed))
+        };
         let Some(oldest) = self.0.iter().position(is_idle) else { return false };
         if let Some(evicted) = self.0.remove(oldest).upgrade() {
-            // This wakes its thread, but lets a response go out. It fails only if the client is gone.
+            // This wakes its thread, but lets a response go out. It fails only if the client is
+            // gone.
             let _ = evicted.stream.shutdown(Shutdown::Read);
         }
         true

@@ -4,7 +4,8 @@ use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpStream};
 use std::time::{Duration, Instant};
 
-/// The maximum size of the headers, in bytes. Browsers also send the cookies of other local servers.
+/// The maximum size of the headers, in bytes. Browsers also send the cookies of other local
+/// servers.
 const MAX_HEAD: usize = 64 << 10;
 
 /// The maximum size of a body, in bytes.
@@ -72,14 +73,23 @@ impl Request {
             receive(stream, &mut bytes, deadline)?;
             let mut headers = [httparse::EMPTY_HEADER; 64];
             let mut head = httparse::Request::new(&mut headers);
-            let status = head.parse(&bytes).map_err(|error| Response::refusal(INVALID, &error.to_string()))?;
+            let status = head
+                .parse(&bytes)
+                .map_err(|error| Response::refusal(INVALID, &error.to_string()))?;
             let httparse::Status::Complete(end) = status else { continue };
             let owned = |header: &httparse::Header<'_>| {
-                (header.name.to_ascii_lowercase(), String::from_utf8_lossy(header.value).into_owned())
+                (
+                    header.name.to_ascii_lowercase(),
+                    String::from_utf8_lossy(header.value).into_owned(),
+                )
             };
             return Ok(Request {
                 method: head.method.unwrap_or_default().to_string(),
-                path: head.path.and_then(|path| path.split('?').next()).unwrap_or_default().to_string(),
+                path: head
+                    .path
+                    .and_then(|path| path.split('?').next())
+                    .unwrap_or_default()
+                    .to_string(),
                 headers: head.headers.iter().map(owned).collect(),
                 body: bytes[end..].to_vec(),
                 deadline,
@@ -88,18 +98,24 @@ impl Request {
         Err(Response::refusal(INVALID, "the headers are too long"))
     }
 
-    /// Returns the value of a header, whose name is in lower case. Several values are joined by commas.
+    /// Returns the value of a header, whose name is in lower case. Several values are joined by
+    /// commas.
     pub fn header(&self, name: &str) -> Option<String> {
-        let values: Vec<&str> = self.headers.iter().filter(|(of, _)| of == name).map(|(_, value)| &**value).collect();
+        let values: Vec<&str> =
+            self.headers.iter().filter(|(of, _)| of == name).map(|(_, value)| &**value).collect();
         (!values.is_empty()).then(|| values.join(", "))
     }
 
     /// Reads the body.
     pub fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, Response> {
         let length = self.header("content-length").and_then(|length| length.parse::<usize>().ok());
-        let length = length.ok_or_else(|| Response::refusal(INVALID, "the request has no valid length"))?;
+        let length =
+            length.ok_or_else(|| Response::refusal(INVALID, "the request has no valid length"))?;
         if length > MAX_BODY {
-            return Err(Response::refusal("413 Content Too Large", "the program and the run are larger than 4 MiB"));
+            return Err(Response::refusal(
+                "413 Content Too Large",
+                "the program and the run are larger than 4 MiB",
+            ));
         }
         while self.body.len() < length {
             receive(stream, &mut self.body, self.deadline)?;
@@ -115,7 +131,9 @@ fn receive(mut stream: &TcpStream, bytes: &mut Vec<u8>, deadline: Instant) -> Re
     // A timeout of zero is an error, so reading ends at the deadline.
     let left = deadline.saturating_duration_since(Instant::now());
     match stream.set_read_timeout(Some(left)).and_then(|()| stream.read(&mut piece)) {
-        Ok(0) | Err(_) => Err(Response::refusal("408 Request Timeout", "the request is incomplete")),
+        Ok(0) | Err(_) => {
+            Err(Response::refusal("408 Request Timeout", "the request is incomplete"))
+        }
         Ok(count) => {
             bytes.extend_from_slice(&piece[..count]);
             Ok(())
@@ -125,8 +143,13 @@ fn receive(mut stream: &TcpStream, bytes: &mut Vec<u8>, deadline: Instant) -> Re
 
 /// Waits a moment, and returns whether the client still waits for its response.
 pub fn is_awaited(stream: &TcpStream) -> bool {
-    let next = stream.set_read_timeout(Some(Duration::from_millis(5))).and_then(|()| stream.peek(&mut [0]));
+    let next = stream
+        .set_read_timeout(Some(Duration::from_millis(5)))
+        .and_then(|()| stream.peek(&mut [0]));
     next.is_err_and(|error| {
-        matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::Interrupted)
+        matches!(
+            error.kind(),
+            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::Interrupted
+        )
     })
 }

@@ -1,8 +1,8 @@
 //! The page of `watershed serve`, on which people edit a program and step through its runs.
 //!
-//! The [`server`] keeps no state. Each request of the [`page`] contains the whole program and schedule, and a new
-//! process answers it. [`walk`] changes and replays the schedule with the reference evaluator, and [`reach`] finds
-//! steps that make a fact true.
+//! The [`server`] keeps no state. Each request of the [`page`] contains the whole program and
+//! schedule, and a new process answers it. [`walk`] changes and replays the schedule with the
+//! reference evaluator, and [`reach`] finds steps that make a fact true.
 
 mod connections;
 mod http;

@@ -10,11 +10,16 @@ pub const EXAMPLE: &str = include_str!("page/example.ded");
 
 /// Returns the page with its styles and its script.
 pub(crate) fn html() -> String {
-    format!(include_str!("page/explorer.html"), shared = page::STYLE, style = STYLE, script = SCRIPT)
+    format!(
+        include_str!("page/explorer.html"),
+        shared = page::STYLE,
+        style = STYLE,
+        script = SCRIPT
+    )
 }
 
-/// Returns the content security policy. It allows only the style and script of this page, and the style of the report of
-/// `check`, which the page can open.
+/// Returns the content security policy. It allows only the style and script of this page, and the
+/// style of the report of `check`, which the page can open.
 pub(crate) fn policy() -> String {
     let [style, report_style, script] = [STYLE, page::STYLE, SCRIPT].map(hash);
     format!(

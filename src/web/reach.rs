@@ -1,15 +1,19 @@
-//! What would have to arrive for a fact to hold? Finds steps without faults that make it true, from a given state.
+//! What would have to arrive for a fact to hold? Finds steps without faults that make it true, from
+//! a given state.
 //!
-//! The search is breadth-first. Each step and each delivered message counts as 1, so it finds a shortest way. If the
-//! search grows, random runs are tried too. Every way that is returned was replayed with exact message counts.
+//! The search is breadth-first. Each step and each delivered message counts as 1, so it finds a
+//! shortest way. If the search grows, random runs are tried too. Every way that is returned was
+//! replayed with exact message counts.
 //!
-//! **Why [`Reach::Impossible`] is right.** It is returned only if the search has taken every step in every state, and
-//! no step has failed. Three things make the search smaller, and none loses a sequence of local steps:
+//! **Why [`Reach::Impossible`] is right.** It is returned only if the search has taken every step
+//! in every state, and no step has failed. Three things make the search smaller, and none loses a
+//! sequence of local steps:
 //!
-//! - A step receives at most one copy of an unordered message. A node sees a set of messages, and the copies that stay
-//!   in flight prevent no later step.
-//! - More copies of an unordered message than a cap count as any number. This only adds runs. If the way that is found
-//!   needs copies that were never sent, the search starts over with a higher cap.
+//! - A step receives at most one copy of an unordered message. A node sees a set of messages, and
+//!   the copies that stay in flight prevent no later step.
+//! - More copies of an unordered message than a cap count as any number. This only adds runs. If
+//!   the way that is found needs copies that were never sent, the search starts over with a higher
+//!   cap.
 //! - States are equal if they differ only in what no later step reads: see `GoalSearch::is_new`.
 
 use crate::offers::{Offer, offers, step};
@@ -29,7 +33,8 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
 use std::rc::Rc;
 
-/// Random runs are tried when the search has taken this many steps, and each time this number doubles.
+/// Random runs are tried when the search has taken this many steps, and each time this number
+/// doubles.
 const LARGE: usize = 1 << 13;
 
 /// The number of steps of a random run, for each node.
@@ -54,43 +59,62 @@ impl Goal {
         }
         let name = text.split('(').next().unwrap_or(text).trim();
         let Some(relation) = program.relation_named(name) else {
-            let similar = nearest(name, program.relations.iter().map(|relation| relation.name.as_str()));
-            let help = similar
-                .map_or("write a fact, or the name of a relation".into(), |name| format!("did you mean `{name}`?"));
+            let similar =
+                nearest(name, program.relations.iter().map(|relation| relation.name.as_str()));
+            let help = similar.map_or("write a fact, or the name of a relation".into(), |name| {
+                format!("did you mean `{name}`?")
+            });
             let message = format!("the program has no relation `{name}`");
             return Err(vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message).help(help)]);
         };
         let mut fact = parse_global_fact(program, "fact", text).map_err(|(_, mistakes)| {
             let node = if program.spelling == Spelling::Hash { "#node" } else { "node" };
             let columns = ", constant".repeat(program.relation(relation).arity);
-            let help = vec![format!("write `{name}({node}{columns})` for one fact, or `{name}` for any fact")];
-            Vec::from_iter(mistakes.into_iter().next().map(|mistake| Diagnostic { help, ..mistake }))
+            let help = vec![format!(
+                "write `{name}({node}{columns})` for one fact, or `{name}` for any fact"
+            )];
+            Vec::from_iter(
+                mistakes.into_iter().next().map(|mistake| Diagnostic { help, ..mistake }),
+            )
         })?;
-        if let Some((lattice, value)) = program.relation(fact.relation).lattice.as_ref().zip(fact.values.last_mut()) {
-            let wrong = |message: &str| vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message)];
+        if let Some((lattice, value)) =
+            program.relation(fact.relation).lattice.as_ref().zip(fact.values.last_mut())
+        {
+            let wrong =
+                |message: &str| vec![Diagnostic::new(codes::UNKNOWN_FACT_IN_SCHEDULE, message)];
             let stored = lattice.admit(*value).map_err(|_| wrong(lattice.expected()))?;
-            *value = stored.ok_or_else(|| wrong("an empty value in a column that merges is not a fact"))?;
+            *value = stored
+                .ok_or_else(|| wrong("an empty value in a column that merges is not a fact"))?;
         }
         Ok(Goal { relation: fact.relation, fact: Some(fact) })
     }
 
     fn holds(&self, simulation: &mut Simulation<'_>) -> Result<bool, EvalError> {
         let program = simulation.program();
-        let matches = |fact: &Fact| self.fact.as_ref().is_none_or(|wanted| program.is_below(wanted, fact));
+        let matches =
+            |fact: &Fact| self.fact.as_ref().is_none_or(|wanted| program.is_below(wanted, fact));
         Ok(current(simulation, self.relation)?.iter().any(matches))
     }
 }
 
-/// Returns the facts of a relation that hold in the latest steps, each with its location as first value.
-pub(crate) fn current(simulation: &mut Simulation<'_>, relation: RelationId) -> Result<Vec<Fact>, EvalError> {
+/// Returns the facts of a relation that hold in the latest steps, each with its location as first
+/// value.
+pub(crate) fn current(
+    simulation: &mut Simulation<'_>,
+    relation: RelationId,
+) -> Result<Vec<Fact>, EvalError> {
     let program = simulation.program();
     if program.relation(relation).observer {
         return Ok(simulation.snapshot(relation, false)?.unwrap_or_default());
     }
     let mut facts = Vec::new();
     for node in program.node_ids() {
-        for fact in simulation.latest(node).into_iter().flatten().filter(|fact| fact.relation == relation) {
-            let values = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
+        for fact in
+            simulation.latest(node).into_iter().flatten().filter(|fact| fact.relation == relation)
+        {
+            let values = std::iter::once(program.node_value(node))
+                .chain(fact.values.iter().copied())
+                .collect();
             facts.push(Fact { relation, values });
         }
     }
@@ -114,16 +138,30 @@ pub enum Reach {
     },
 }
 
-/// Searches for steps that make a goal true. Afterwards, the simulation is in the same state as before.
+/// Searches for steps that make a goal true. Afterwards, the simulation is in the same state as
+/// before.
 ///
 /// # Errors
-/// Returns an error if a limit is reached, or if a rule fails. Then nothing is known about the goal.
-pub fn reach(simulation: &mut Simulation<'_>, goal: &Goal, budget: &Budget) -> Result<Reach, EvalError> {
+/// Returns an error if a limit is reached, or if a rule fails. Then nothing is known about the
+/// goal.
+pub fn reach(
+    simulation: &mut Simulation<'_>,
+    goal: &Goal,
+    budget: &Budget,
+) -> Result<Reach, EvalError> {
     if goal.holds(simulation)? {
         return Ok(Reach::Possible { steps: Vec::new(), is_shortest: true });
     }
     let (start, generator) = (simulation.moment(), ChaCha8Rng::seed_from_u64(0));
-    let mut search = GoalSearch { simulation, start, goal, budget, generator, transitions: 0, seen: Seen::default() };
+    let mut search = GoalSearch {
+        simulation,
+        start,
+        goal,
+        budget,
+        generator,
+        transitions: 0,
+        seen: Seen::default(),
+    };
     let found = search.run();
     search.simulation.rewind(search.start);
     found
@@ -214,9 +252,13 @@ impl GoalSearch<'_, '_> {
             }
             if chosen.iter().all(|&index| !program.is_serial(node) && !offers[index].is_input) {
                 let later = chosen.last().map_or(0, |last| last + 1)..offers.len();
-                let ready = later.filter(|&next| offers[next].ahead.clone().all(|ahead| chosen.contains(&ahead)));
+                let ready = later.filter(|&next| {
+                    offers[next].ahead.clone().all(|ahead| chosen.contains(&ahead))
+                });
                 let ready = ready.filter(|&next| chosen.is_empty() || !offers[next].is_input);
-                queue.extend(ready.map(|next| (state.clone(), node, [&chosen[..], &[next]].concat())));
+                queue.extend(
+                    ready.map(|next| (state.clone(), node, [&chosen[..], &[next]].concat())),
+                );
             }
         }
         Ok(Reach::Impossible { states: self.seen.states.len() })
@@ -232,15 +274,17 @@ impl GoalSearch<'_, '_> {
 
     /// Applies the cap to the current state, remembers the state, and returns whether it is new.
     ///
-    /// The number of steps of a node matters only up to its last event, and for `drift`. Only observer rules read
-    /// snapshots. The same nodes have crashed in all states.
+    /// The number of steps of a node matters only up to its last event, and for `drift`. Only
+    /// observer rules read snapshots. The same nodes have crashed in all states.
     fn is_new(&mut self, cap: u64) -> bool {
         self.simulation.saturate(cap);
         let GoalSearch { simulation, seen, .. } = self;
         let program = simulation.program();
-        let live: Vec<_> = program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
+        let live: Vec<_> =
+            program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
         let least = live.iter().map(|&node| simulation.steps_taken(node)).min().unwrap_or(0);
-        let mut state = vec![number(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
+        let mut state =
+            vec![number(&mut seen.networks, (simulation.buffer().clone(), simulation.channels()))];
         state.push(number(&mut seen.facts, simulation.history().iter().cloned().collect()));
         state.extend(simulation.inputs_taken().iter().copied().map(u64::from));
         for node in live {
@@ -252,7 +296,9 @@ impl GoalSearch<'_, '_> {
                 program.delivery.drift.map_or(0, |_| steps - least),
                 u64::from(simulation.boots(node)),
                 number(&mut seen.facts, simulation.carried(node).iter().cloned().collect()),
-                shown.map_or(u64::MAX, |facts| number(&mut seen.facts, facts.iter().cloned().collect())),
+                shown.map_or(u64::MAX, |facts| {
+                    number(&mut seen.facts, facts.iter().cloned().collect())
+                }),
             ]);
         }
         seen.states.insert(state)
@@ -289,7 +335,8 @@ impl GoalSearch<'_, '_> {
                 let node = NodeId(self.generator.random_range(0..program.nodes.len() as u32));
                 let offers = offers(self.simulation, node);
                 let most = if program.is_serial(node) { 1 } else { offers.len() };
-                let chosen = (0..offers.len()).filter(|_| self.generator.random_bool(share)).take(most);
+                let chosen =
+                    (0..offers.len()).filter(|_| self.generator.random_bool(share)).take(most);
                 let step = step(node, &offers, &chosen.collect::<Vec<_>>());
                 if self.take(&step)? {
                     steps.push(step);

@@ -1,4 +1,5 @@
-//! Shows a state of a run: the facts of each node with their reasons, and the steps that can follow.
+//! Shows a state of a run: the facts of each node with their reasons, and the steps that can
+//! follow.
 
 use crate::offers::{faults, offers, step};
 use crate::reach::current;
@@ -20,7 +21,11 @@ pub const MAX_LISTED: usize = 200;
 const MAX_PREVIEWS: usize = 16;
 
 /// Returns the state of a simulation that has taken the steps in `records`.
-pub fn show(simulation: &mut Simulation<'_>, sources: &SourceMap, records: &[StepRecord]) -> Markup {
+pub fn show(
+    simulation: &mut Simulation<'_>,
+    sources: &SourceMap,
+    records: &[StepRecord],
+) -> Markup {
     let program = simulation.program();
     html! {
         @for property in program.properties.iter().filter(|property| property.kind == PropertyKind::Never) {
@@ -53,11 +58,18 @@ pub fn show(simulation: &mut Simulation<'_>, sources: &SourceMap, records: &[Ste
 
 /// Returns whether a fact can change, and belongs to a relation that the user wrote.
 fn is_shown(program: &Program, fact: &Fact) -> bool {
-    program.relation(fact.relation).kind != Kind::Static && !program.helpers.contains(&fact.relation)
+    program.relation(fact.relation).kind != Kind::Static
+        && !program.helpers.contains(&fact.relation)
 }
 
-/// Returns the facts of the latest step of a node, and the further facts that it carries to its next step.
-fn facts(simulation: &Simulation<'_>, sources: &SourceMap, records: &[StepRecord], node: NodeId) -> Markup {
+/// Returns the facts of the latest step of a node, and the further facts that it carries to its
+/// next step.
+fn facts(
+    simulation: &Simulation<'_>,
+    sources: &SourceMap,
+    records: &[StepRecord],
+    node: NodeId,
+) -> Markup {
     let program = simulation.program();
     let Some(at) = records.iter().rposition(|record| record.node == node) else { return html! {} };
     let (holds, carried) = (&records[at].derived, simulation.carried(node));
@@ -84,7 +96,8 @@ fn facts(simulation: &Simulation<'_>, sources: &SourceMap, records: &[StepRecord
 fn choices(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId) -> Markup {
     let program = simulation.program();
     let (offers, faults) = (offers(simulation, node), faults(program, records, node));
-    let can_batch = offers.iter().filter(|offer| !offer.is_input).count() > 1 && !program.is_serial(node);
+    let can_batch =
+        offers.iter().filter(|offer| !offer.is_input).count() > 1 && !program.is_serial(node);
     html! {
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
@@ -123,7 +136,11 @@ fn choices(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId
 
 /// Returns why a step fails, without the internal number of a rule.
 pub fn reason(error: EvalError) -> String {
-    if let EvalError::RuntimeError { error, .. } = error { format!("a rule {error}") } else { error.to_string() }
+    if let EvalError::RuntimeError { error, .. } = error {
+        format!("a rule {error}")
+    } else {
+        error.to_string()
+    }
 }
 
 /// Returns what a step would change, without taking it.
@@ -135,11 +152,16 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
         Err(Impossible::Eval(EvalError::Stopped(bound))) => {
             return format!("no preview: a limit was reached ({bound})");
         }
-        Err(Impossible::Eval(error) | Impossible::Observe(error)) => return format!("fails: {}", reason(error)),
+        Err(Impossible::Eval(error) | Impossible::Observe(error)) => {
+            return format!("fails: {}", reason(error));
+        }
         Err(_) => return "not enabled".to_string(),
     };
     let texts = |facts: &mut dyn Iterator<Item = &Fact>| -> Vec<String> {
-        facts.filter(|fact| is_shown(program, fact)).map(|fact| program.show_fact(node, fact)).collect()
+        facts
+            .filter(|fact| is_shown(program, fact))
+            .map(|fact| program.show_fact(node, fact))
+            .collect()
     };
     let is_derived = |fact: &&Fact| step.deliver.iter().all(|message| message.fact != **fact);
     let changes = [
@@ -152,5 +174,10 @@ fn effect(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
     ];
     simulation.rewind(moment);
     let changes = changes.iter().filter(|(_, facts)| !facts.is_empty());
-    visible(&changes.map(|(lead, facts)| format!("{lead} {}", listed(facts, 3))).collect::<Vec<_>>().join(" · "))
+    visible(
+        &changes
+            .map(|(lead, facts)| format!("{lead} {}", listed(facts, 3)))
+            .collect::<Vec<_>>()
+            .join(" · "),
+    )
 }

@@ -69,12 +69,17 @@ pub struct View {
     pub relations: Vec<String>,
 }
 
-/// Returns the run after the action. If a step of the schedule is impossible, the view has the steps before it.
+/// Returns the run after the action. If a step of the schedule is impossible, the view has the
+/// steps before it.
 pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Budget) -> View {
     let simulation = Simulation::remembering(program, budget);
     let mut walker = Walker { program, budget, simulation, records: Vec::new(), notes: Vec::new() };
     let (mut text, mut at) = (request.schedule.clone(), request.at.unwrap_or(usize::MAX));
-    let parsed = if text.trim().is_empty() { Ok(Schedule::default()) } else { parse(program, "schedule", &text) };
+    let parsed = if text.trim().is_empty() {
+        Ok(Schedule::default())
+    } else {
+        parse(program, "schedule", &text)
+    };
     let (mut schedule, mut mistakes) = match parsed {
         Ok(schedule) => (schedule, Vec::new()),
         Err((_, mistakes)) => (parse_prefix(program, &text), mistakes),
@@ -82,7 +87,9 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     if let Some(action) = &request.action {
         walker.replay(&schedule, at);
         match walker.act(action) {
-            Ok(Some(new)) => (text, schedule, at, mistakes) = (new.show(program), new, usize::MAX, Vec::new()),
+            Ok(Some(new)) => {
+                (text, schedule, at, mistakes) = (new.show(program), new, usize::MAX, Vec::new())
+            }
             Ok(None) => {}
             Err(more) => mistakes.extend(more),
         }
@@ -91,7 +98,8 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
     let steps = walker.records.len();
     let stem = if mistake.is_some() { steps } else { schedule.stem.len() };
     let trace = Subject::new(program, sources, [Recorded::new(&walker.records, stem)]).trace(true);
-    let picture = html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
+    let picture =
+        html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
     mistakes.extend(mistake.or(walker.replay(&schedule, at)));
     let notes = html! {
         @for mistake in mistakes.iter().take(8) {
@@ -100,7 +108,8 @@ pub fn walk(program: &Program, sources: &SourceMap, request: &Walk, budget: &Bud
         }
         @for note in &walker.notes { (note) }
     };
-    let derived = (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
+    let derived =
+        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
     let derived = derived.map(|id| program.relation(id)).filter(|relation| !relation.is_edb());
     View {
         schedule: text,
@@ -123,7 +132,8 @@ struct Walker<'p> {
 }
 
 impl Walker<'_> {
-    /// Takes the first `count` steps of a schedule from the start. Returns the reason if it has to stop earlier.
+    /// Takes the first `count` steps of a schedule from the start. Returns the reason if it has to
+    /// stop earlier.
     fn replay(&mut self, schedule: &Schedule, count: usize) -> Option<Diagnostic> {
         self.simulation.restart();
         self.records.clear();
@@ -134,10 +144,16 @@ impl Walker<'_> {
     fn take(&mut self, step: &ScheduledStep) -> Option<Diagnostic> {
         let (index, node) = (self.records.len(), step.node);
         if index == MAX_STEPS {
-            return Some(Diagnostic::new(codes::BAD_REQUEST, format!("the page shows at most {MAX_STEPS} steps")));
+            return Some(Diagnostic::new(
+                codes::BAD_REQUEST,
+                format!("the page shows at most {MAX_STEPS} steps"),
+            ));
         }
         let why = self.simulation.deliver(step).map(|record| self.records.push(record)).err()?;
-        Some(ImpossibleStep { index, node, step: self.simulation.steps_taken(node) + 1, why }.diagnostic(self.program))
+        Some(
+            ImpossibleStep { index, node, step: self.simulation.steps_taken(node) + 1, why }
+                .diagnostic(self.program),
+        )
     }
 
     /// Notes the outcome of a schedule with a loop. Returns the reason if it is not a fair run.
@@ -156,12 +172,14 @@ impl Walker<'_> {
         None
     }
 
-    /// Returns the schedule after an action in the current state, or `None` if the run stays as it is.
+    /// Returns the schedule after an action in the current state, or `None` if the run stays as it
+    /// is.
     fn act(&mut self, action: &Action) -> Result<Option<Schedule>, Vec<Diagnostic>> {
         let mut stem: Vec<ScheduledStep> = self.records.iter().map(StepRecord::scheduled).collect();
         match action {
             Action::Step { node, messages, fault } => {
-                let unknown = || vec![Diagnostic::new(codes::BAD_REQUEST, "this state has no such step")];
+                let unknown =
+                    || vec![Diagnostic::new(codes::BAD_REQUEST, "this state has no such step")];
                 let step = self.chosen(NodeId(*node), messages, *fault).ok_or_else(unknown)?;
                 if let Some(mistake) = self.take(&step) {
                     return Err(vec![mistake]);
@@ -178,11 +196,21 @@ impl Walker<'_> {
     }
 
     /// Returns the step that these indexes select, if they are valid.
-    fn chosen(&mut self, node: NodeId, messages: &[usize], fault: Option<usize>) -> Option<ScheduledStep> {
+    fn chosen(
+        &mut self,
+        node: NodeId,
+        messages: &[usize],
+        fault: Option<usize>,
+    ) -> Option<ScheduledStep> {
         self.program.nodes.get(node.0 as usize)?;
-        let (offers, possible) = (offers(&mut self.simulation, node), faults(self.program, &self.records, node));
-        let faults = fault.into_iter().map(|index| possible.get(index).cloned()).collect::<Option<_>>()?;
-        messages.iter().all(|&index| index < offers.len()).then(|| step(node, &offers, messages).with_faults(faults))
+        let (offers, possible) =
+            (offers(&mut self.simulation, node), faults(self.program, &self.records, node));
+        let faults =
+            fault.into_iter().map(|index| possible.get(index).cloned()).collect::<Option<_>>()?;
+        messages
+            .iter()
+            .all(|&index| index < offers.len())
+            .then(|| step(node, &offers, messages).with_faults(faults))
     }
 
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
@@ -245,7 +273,8 @@ impl Walker<'_> {
 
 /// Returns in words what arrives in a step.
 fn arrival(program: &Program, step: &ScheduledStep) -> Markup {
-    let messages: Vec<String> = step.deliver.iter().map(|message| show_copy(program, step.node, message)).collect();
+    let messages: Vec<String> =
+        step.deliver.iter().map(|message| show_copy(program, step.node, message)).collect();
     html! {
         (visible(&program.show_node(step.node)))
         @if let Some(offer) = &step.input { " takes the input " code { (visible(&show_input(program, step.node, offer))) } }

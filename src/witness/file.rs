@@ -1,8 +1,9 @@
 //! Witness files in JSON (interface, *JSON*).
 //!
-//! The types are also the `witness` and `invariants` fields of reports, so the output of `check --format json` is a
-//! valid witness file. A file lists what each step derives and sends, for readers. Replaying ignores `derived`, `sent`,
-//! `step` and unknown fields, and computes the results again.
+//! The types are also the `witness` and `invariants` fields of reports, so the output of
+//! `check --format json` is a valid witness file. A file lists what each step derives and sends,
+//! for readers. Replaying ignores `derived`, `sent`, `step` and unknown fields, and computes the
+//! results again.
 //!
 //! The doc comments of the types with `JsonSchema` are the descriptions in `docs/schema.json`.
 
@@ -50,7 +51,8 @@ pub struct WitnessFile {
     /// The values from `--const`, such as `n=5`. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub constants: Vec<String>,
-    /// The network and the facts that replace those of the program, if the command searched small instances.
+    /// The network and the facts that replace those of the program, if the command searched small
+    /// instances.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance: Option<String>,
     /// The values of the unknown inputs, if the program has any.
@@ -69,7 +71,8 @@ pub struct WitnessObject {
     pub fact: String,
     /// The two runs. In the first one, the fact becomes permanently true.
     pub schedules: Vec<LassoObject>,
-    /// The number of steps after which the runs first differ. Steps are counted over the stem and then the loop.
+    /// The number of steps after which the runs first differ. Steps are counted over the stem and
+    /// then the loop.
     pub critical: usize,
 }
 
@@ -96,19 +99,21 @@ pub struct InvariantObject {
     /// The role that `converge` names, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub among: Option<String>,
-    /// If the run violates `converge`: two replicas by name, each with the facts that it has and the other lacks.
+    /// If the run violates `converge`: two replicas by name, each with the facts that it has and
+    /// the other lacks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub difference: Option<BTreeMap<String, Vec<String>>>,
     /// Whether the property holds in every run. `null` if this is unknown.
     pub holds: Option<bool>,
-    /// A run that violates the property: for `never`, a finite run whose last step violates it, and otherwise the steps
-    /// before the loop. For `reachable`, a run that has a fact in its last step. Empty if there is no such run.
+    /// A run that violates the property: for `never`, a finite run whose last step violates it, and
+    /// otherwise the steps before the loop. For `reachable`, a run that has a fact in its last
+    /// step. Empty if there is no such run.
     pub schedule: Vec<StepObject>,
     /// The steps that repeat forever, in a run that violates `finally` or `finally never`.
     #[serde(rename = "loop", skip_serializing_if = "Vec::is_empty")]
     pub cycle: Vec<StepObject>,
-    /// The instance or the valuation that violates the property, if that is not the one of the answer. Then there is no
-    /// run.
+    /// The instance or the valuation that violates the property, if that is not the one of the
+    /// answer. Then there is no run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub case: Option<String>,
 }
@@ -122,17 +127,20 @@ pub struct StepObject {
     pub step: u64,
     /// The delivered messages. Several copies of a message are listed several times.
     pub deliver: Vec<String>,
-    /// The sender of each delivered message, or `null` if the message has no order. Only with ordered channels.
+    /// The sender of each delivered message, or `null` if the message has no order. Only with
+    /// ordered channels.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Vec<Option<String>>>,
-    /// The input that the step takes from a `may` or `must` rule, as in a schedule. Only if it takes one.
+    /// The input that the step takes from a `may` or `must` rule, as in a schedule. Only if it
+    /// takes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub input: Option<String>,
-    /// The faults of the step, such as `omission n2`, `duplication n2`, `restart` and `crash`. A fault that affects only
-    /// some messages lists them: `omission n2{m(#n2, a)}`.
+    /// The faults of the step, such as `omission n2`, `duplication n2`, `restart` and `crash`. A
+    /// fault that affects only some messages lists them: `omission n2{m(#n2, a)}`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
-    /// With `timely`, the loops in which a busy system could wait forever for the timers that fire, each as a schedule.
+    /// With `timely`, the loops in which a busy system could wait forever for the timers that fire,
+    /// each as a schedule.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<String>,
     /// All facts that hold in the step.
@@ -145,7 +153,8 @@ pub struct StepObject {
     /// The facts that the step adds to the history. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub history: Vec<String>,
-    /// For each fact in `deliver` and `sent` that has a `message` declaration, the value of each column by its name.
+    /// For each fact in `deliver` and `sent` that has a `message` declaration, the value of each
+    /// column by its name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub columns: BTreeMap<String, BTreeMap<String, String>>,
 }
@@ -154,7 +163,12 @@ impl StepObject {
     /// Converts a step to strings, as the program spells its facts.
     pub fn new(program: &Program, record: &StepRecord) -> Self {
         let show = |fact: &Fact| program.show_fact(record.node, fact);
-        let copies = || record.delivered.iter().flat_map(|delivered| (0..delivered.copies).map(move |_| delivered));
+        let copies = || {
+            record
+                .delivered
+                .iter()
+                .flat_map(|delivered| (0..delivered.copies).map(move |_| delivered))
+        };
         let named = |(node, fact): (_, &Fact)| {
             let names = program.columns.get(&fact.relation)?.names.iter().cloned();
             Some((
@@ -171,20 +185,29 @@ impl StepObject {
             node: program.show_node(record.node),
             step: record.step,
             deliver: copies().map(|delivered| show(&delivered.fact)).collect(),
-            from: (program.order == Order::Fifo)
-                .then(|| copies().map(|delivered| delivered.from.map(|from| program.show_node(from))).collect()),
+            from: (program.order == Order::Fifo).then(|| {
+                copies()
+                    .map(|delivered| delivered.from.map(|from| program.show_node(from)))
+                    .collect()
+            }),
             faults: record.faults.iter().map(|fault| fault.show(program)).collect(),
             input: record.input.as_ref().map(|offer| show_input(program, record.node, offer)),
             waiting: record.waiting_loops.iter().map(|steps| show_steps(program, steps)).collect(),
             derived: record
                 .derived
                 .iter()
-                .filter(|&fact| Some(fact) != record.input.as_ref() && !program.is_hidden(fact.relation))
+                .filter(|&fact| {
+                    Some(fact) != record.input.as_ref() && !program.is_hidden(fact.relation)
+                })
                 .map(show)
                 .collect(),
             cancelled: record.cancelled.iter().map(show).collect(),
             history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),
-            sent: record.sent.iter().map(|message| program.show_fact(message.node, &message.fact)).collect(),
+            sent: record
+                .sent
+                .iter()
+                .map(|message| program.show_fact(message.node, &message.fact))
+                .collect(),
         }
     }
 }
@@ -192,7 +215,8 @@ impl StepObject {
 impl LassoObject {
     /// Converts a checked run. `fact` is the contested fact.
     pub fn new(program: &Program, run: &LassoRun, fact: &LocatedFact) -> Self {
-        let steps = |records: &[StepRecord]| records.iter().map(|r| StepObject::new(program, r)).collect();
+        let steps =
+            |records: &[StepRecord]| records.iter().map(|r| StepObject::new(program, r)).collect();
         let (stem, cycle) = run.records.split_at(run.stem);
         LassoObject { holds: run.holds(fact), stem: steps(stem), cycle: steps(cycle) }
     }
@@ -217,7 +241,9 @@ impl InvariantObject {
     /// Describes a property without a violation. `holds` is `None` if no answer was found.
     pub fn new(program: &Program, property: &Property, holds: Option<bool>) -> Self {
         let (name, kind, among) = match program.convergence(property.relation) {
-            Some(convergence) => (convergence.relation.clone(), "converge", convergence.role.clone()),
+            Some(convergence) => {
+                (convergence.relation.clone(), "converge", convergence.role.clone())
+            }
             None => (program.relation(property.relation).name.clone(), property.kind.name(), None),
         };
         InvariantObject {
@@ -232,11 +258,15 @@ impl InvariantObject {
         }
     }
 
-    /// Describes a property with a checked violation, or a `reachable` property with a run that shows it.
+    /// Describes a property with a checked violation, or a `reachable` property with a run that
+    /// shows it.
     pub fn violated(program: &Program, property: &Property, violation: &Violation) -> Self {
-        let steps = |records: &[StepRecord]| records.iter().map(|record| StepObject::new(program, record)).collect();
+        let steps = |records: &[StepRecord]| {
+            records.iter().map(|record| StepObject::new(program, record)).collect()
+        };
         let (stem, cycle) = violation.records.split_at(violation.stem);
-        let object = InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
+        let object =
+            InvariantObject::new(program, property, Some(property.kind == PropertyKind::Reachable));
         let difference = violation.difference.clone().map(BTreeMap::from);
         InvariantObject { schedule: steps(stem), cycle: steps(cycle), difference, ..object }
     }
@@ -273,7 +303,8 @@ impl WitnessFile {
 
     /// Returns the content of the file as JSON.
     pub fn to_json(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).expect("strings and numbers are always JSON");
+        let mut text =
+            serde_json::to_string_pretty(self).expect("strings and numbers are always JSON");
         text.push('\n');
         text
     }
@@ -284,8 +315,8 @@ impl WitnessFile {
 pub struct Claims {
     /// The contested fact and its runs.
     pub witness: Option<ClaimedWitness>,
-    /// The properties that are violated according to the file, and the `reachable` properties that hold, each with a
-    /// schedule.
+    /// The properties that are violated according to the file, and the `reachable` properties that
+    /// hold, each with a schedule.
     pub violations: Vec<(Property, Schedule)>,
 }
 
@@ -311,16 +342,18 @@ impl ClaimedWitness {
     /// Checks that the replayed runs of this witness are a counterexample to confluence.
     ///
     /// # Errors
-    /// Returns why a run in which the fact becomes permanently true, and one in which it does not, are no counterexample.
+    /// Returns why a run in which the fact becomes permanently true, and one in which it does not,
+    /// are no counterexample.
     pub fn check_together(&self, program: &Program, runs: &[&LassoRun]) -> Result<(), ClaimError> {
-        let with = |holds: bool| runs.iter().copied().filter(move |run| run.holds(&self.fact) == holds);
+        let with =
+            |holds: bool| runs.iter().copied().filter(move |run| run.holds(&self.fact) == holds);
         let mut pairs = with(true).flat_map(|one| with(false).map(move |other| [one, other]));
         pairs.try_for_each(|pair| check_divergence(program, &self.fact, pair))
     }
 }
 
-/// Checks that the program declares a property, and that a run within the limits on faults violates it. For
-/// `reachable`, the run must show that it holds.
+/// Checks that the program declares a property, and that a run within the limits on faults violates
+/// it. For `reachable`, the run must show that it holds.
 ///
 /// # Errors
 /// Returns the first part of this claim that is wrong.
@@ -334,7 +367,8 @@ pub fn check_claimed_violation(
         return Err(ClaimError::NotDeclared(*property));
     }
     check_faults(program, schedule)?;
-    check_violation(program, schedule, &property.as_searched(), budget).map_err(|error| match error {
+    check_violation(program, schedule, &property.as_searched(), budget).map_err(|error| match error
+    {
         ClaimError::NotViolated(_) => ClaimError::NotViolated(*property),
         other => other,
     })
@@ -345,7 +379,11 @@ impl Claims {
     ///
     /// # Errors
     /// Returns the first claim that is wrong, with a name for its schedule.
-    pub fn check(&self, program: &Program, budget: &Budget) -> Result<Checked, (String, ClaimError)> {
+    pub fn check(
+        &self,
+        program: &Program,
+        budget: &Budget,
+    ) -> Result<Checked, (String, ClaimError)> {
         let mut runs = Vec::new();
         if let Some(witness) = &self.witness {
             for (i, (holds, schedule)) in witness.schedules.iter().enumerate() {
@@ -367,7 +405,8 @@ impl Claims {
     }
 }
 
-/// The parts of a witness file that replace the program's own facts and network, or its unknown inputs.
+/// The parts of a witness file that replace the program's own facts and network, or its unknown
+/// inputs.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct Given {
     /// The same as [`WitnessFile::constants`].
@@ -381,7 +420,8 @@ pub struct Given {
     pub valuation: Option<String>,
 }
 
-/// Returns the instance and the valuation that a witness file specifies. Both are empty if the text is not valid JSON.
+/// Returns the instance and the valuation that a witness file specifies. Both are empty if the text
+/// is not valid JSON.
 pub fn given(text: &str) -> Given {
     serde_json::from_str(text).unwrap_or_default()
 }

@@ -1,11 +1,12 @@
 //! Variations of a run in which a few deliveries come earlier or later.
 //!
-//! A step depends on the previous step of its node, and on the steps that sent its messages. So a delivery can move
-//! before a step if its message does not depend on that step. All steps on which it depends are then moved, too. A
-//! delivery can always move later, except that steps which depend on it may no longer be possible.
+//! A step depends on the previous step of its node, and on the steps that sent its messages. So a
+//! delivery can move before a step if its message does not depend on that step. All steps on which
+//! it depends are then moved, too. A delivery can always move later, except that steps which depend
+//! on it may no longer be possible.
 //!
-//! Correctness does not depend on this analysis. Each variation is simulated from the start, and an impossible one is
-//! discarded.
+//! Correctness does not depend on this analysis. Each variation is simulated from the start, and an
+//! impossible one is discarded.
 
 mod closest;
 
@@ -18,8 +19,8 @@ use dedalus::schedule::{Delivered, ScheduledStep};
 use semantics::simulate::StepRecord;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Returns the messages and timers that each step receives, each with the index of the step that sent it. Copies of a message are
-/// alike, so the oldest one is taken to arrive first.
+/// Returns the messages and timers that each step receives, each with the index of the step that
+/// sent it. Copies of a message are alike, so the oldest one is taken to arrive first.
 pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
     let mut in_flight: BTreeMap<(NodeId, &Fact), VecDeque<usize>> = BTreeMap::new();
     let mut all = Vec::new();
@@ -29,7 +30,9 @@ pub(crate) fn senders(records: &[StepRecord]) -> Vec<Vec<(&Fact, usize)>> {
             let waiting = in_flight.entry((record.node, fact)).or_default();
             let is_its = |sent: &usize| from.is_none_or(|from| records[*sent].node == from);
             received
-                .extend((0..*copies).map_while(|_| Some((fact, waiting.remove(waiting.iter().position(is_its)?)?))));
+                .extend((0..*copies).map_while(|_| {
+                    Some((fact, waiting.remove(waiting.iter().position(is_its)?)?))
+                }));
         }
         all.push(received);
         record.cancelled.iter().for_each(|timer| drop(in_flight.remove(&(record.node, timer))));
@@ -54,12 +57,17 @@ impl Causes {
     pub fn of(records: &[StepRecord]) -> Self {
         let mut last: BTreeMap<NodeId, usize> = BTreeMap::new();
         let causes = |(index, received): (usize, Vec<(&Fact, usize)>)| {
-            received.into_iter().map(|(_, sender)| sender).chain(last.insert(records[index].node, index)).collect()
+            received
+                .into_iter()
+                .map(|(_, sender)| sender)
+                .chain(last.insert(records[index].node, index))
+                .collect()
         };
         Causes { before: senders(records).into_iter().enumerate().map(causes).collect() }
     }
 
-    /// Returns all steps on which a step depends, directly or indirectly, including the step itself.
+    /// Returns all steps on which a step depends, directly or indirectly, including the step
+    /// itself.
     pub fn past(&self, of: usize) -> BTreeSet<usize> {
         let mut past = BTreeSet::new();
         let mut open = vec![of];
@@ -75,8 +83,8 @@ impl Causes {
 /// A sequence of steps that replaces a given run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variation {
-    /// The first steps. Each delivers only messages that are in flight, because some may depend on a delivery that is
-    /// delayed.
+    /// The first steps. Each delivers only messages that are in flight, because some may depend on
+    /// a delivery that is delayed.
     first: Vec<ScheduledStep>,
     /// The index in `first` of the step that corresponds to the step under examination.
     pub at: usize,
@@ -84,9 +92,14 @@ pub struct Variation {
     rest: Vec<ScheduledStep>,
 }
 
-/// Moves the deliveries `arrivals`, which come after `step`, into that step or into a new step just before it. Returns
-/// no variations if one of the messages depends on `step`.
-pub fn sooner(records: &[StepRecord], causes: &Causes, step: usize, arrivals: &BTreeSet<Arrival>) -> Vec<Variation> {
+/// Moves the deliveries `arrivals`, which come after `step`, into that step or into a new step just
+/// before it. Returns no variations if one of the messages depends on `step`.
+pub fn sooner(
+    records: &[StepRecord],
+    causes: &Causes,
+    step: usize,
+    arrivals: &BTreeSet<Arrival>,
+) -> Vec<Variation> {
     let mut past = BTreeSet::new();
     for arrival in arrivals {
         past.extend(causes.past(arrival.sent));
@@ -95,16 +108,25 @@ pub fn sooner(records: &[StepRecord], causes: &Causes, step: usize, arrivals: &B
         return Vec::new();
     }
     let is_first = |index: &usize| *index < step || past.contains(index);
-    let (first, rest): (Vec<usize>, Vec<usize>) = (0..records.len()).filter(|&index| index != step).partition(is_first);
-    let moved: Vec<Delivered> = arrivals.iter().flat_map(|arrival| copies_of(records, arrival)).collect();
-    let first: Vec<ScheduledStep> = first.into_iter().map(|index| records[index].scheduled()).collect();
+    let (first, rest): (Vec<usize>, Vec<usize>) =
+        (0..records.len()).filter(|&index| index != step).partition(is_first);
+    let moved: Vec<Delivered> =
+        arrivals.iter().flat_map(|arrival| copies_of(records, arrival)).collect();
+    let first: Vec<ScheduledStep> =
+        first.into_iter().map(|index| records[index].scheduled()).collect();
     let left = |index: usize| {
-        let gone = arrivals.iter().filter(|arrival| arrival.at == index).map(|arrival| &arrival.message.fact);
+        let gone = arrivals
+            .iter()
+            .filter(|arrival| arrival.at == index)
+            .map(|arrival| &arrival.message.fact);
         without(&records[index], &gone.collect())
     };
     let rest: Vec<ScheduledStep> = rest.into_iter().map(left).collect();
     let node = records[step].node;
-    let together = ScheduledStep::of(node, records[step].delivered.iter().cloned().chain(moved.iter().cloned()));
+    let together = ScheduledStep::of(
+        node,
+        records[step].delivered.iter().cloned().chain(moved.iter().cloned()),
+    );
     let before = [ScheduledStep::of(node, moved), records[step].scheduled()];
     let variation = |steps: &[ScheduledStep]| {
         let first = [&first[..], steps].concat();
@@ -122,18 +144,29 @@ pub enum Until {
     After,
 }
 
-/// Delays the messages of `arrivals`, which come in `step` or earlier, for the node of that step. Returns no variations
-/// if there is nothing to delay.
-pub fn later(records: &[StepRecord], step: usize, arrivals: &BTreeSet<Arrival>, until: Until) -> Vec<Variation> {
+/// Delays the messages of `arrivals`, which come in `step` or earlier, for the node of that step.
+/// Returns no variations if there is nothing to delay.
+pub fn later(
+    records: &[StepRecord],
+    step: usize,
+    arrivals: &BTreeSet<Arrival>,
+    until: Until,
+) -> Vec<Variation> {
     let node = records[step].node;
     let gone: BTreeSet<&Fact> = arrivals.iter().map(|arrival| &arrival.message.fact).collect();
-    let of_node = records[..=step].iter().filter(|record| record.node == node).flat_map(|record| &record.delivered);
-    let moved: Vec<Delivered> = of_node.filter(|delivered| gone.contains(&delivered.fact)).cloned().collect();
+    let of_node = records[..=step]
+        .iter()
+        .filter(|record| record.node == node)
+        .flat_map(|record| &record.delivered);
+    let moved: Vec<Delivered> =
+        of_node.filter(|delivered| gone.contains(&delivered.fact)).cloned().collect();
     if moved.is_empty() {
         return Vec::new();
     }
     let steps = |records: &[StepRecord]| -> Vec<ScheduledStep> {
-        let left = |record: &StepRecord| if record.node == node { without(record, &gone) } else { record.scheduled() };
+        let left = |record: &StepRecord| {
+            if record.node == node { without(record, &gone) } else { record.scheduled() }
+        };
         records.iter().map(left).collect()
     };
     let first = steps(&records[..step]);
@@ -154,10 +187,14 @@ pub fn later(records: &[StepRecord], step: usize, arrivals: &BTreeSet<Arrival>, 
 }
 
 /// Returns the copies that a delivery brings.
-fn copies_of<'r>(records: &'r [StepRecord], arrival: &Arrival) -> impl Iterator<Item = Delivered> + use<'r> {
+fn copies_of<'r>(
+    records: &'r [StepRecord],
+    arrival: &Arrival,
+) -> impl Iterator<Item = Delivered> + use<'r> {
     let (fact, from) = (arrival.message.fact.clone(), records[arrival.sent].node);
-    let its =
-        move |delivered: &&Delivered| delivered.fact == fact && delivered.from.is_none_or(|sender| sender == from);
+    let its = move |delivered: &&Delivered| {
+        delivered.fact == fact && delivered.from.is_none_or(|sender| sender == from)
+    };
     records[arrival.at].delivered.iter().filter(its).cloned()
 }
 
@@ -223,7 +260,10 @@ impl Chooser for Following<'_> {
             let left: u64 = of.in_flight.iter().filter(is_it).map(|copies| copies.copies).sum();
             Delivered { copies: wanted.copies.min(left), ..wanted.clone() }
         };
-        Choice::Step(ScheduledStep::of(step.node, step.deliver.iter().map(there)).with_input(step.input.clone()))
+        Choice::Step(
+            ScheduledStep::of(step.node, step.deliver.iter().map(there))
+                .with_input(step.input.clone()),
+        )
     }
 
     fn refused(&mut self) {

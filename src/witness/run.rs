@@ -1,16 +1,17 @@
 //! Simulates one fair run of a program until it repeats itself.
 //!
-//! A [`Chooser`] selects the first steps: nothing (`fifo`), a random generator, or a schedule. Then the run is finished
-//! in rounds. In each round, every node in order takes one step that delivers everything in flight to it, or several
-//! steps with one message each.
+//! A [`Chooser`] selects the first steps: nothing (`fifo`), a random generator, or a schedule. Then
+//! the run is finished in rounds. In each round, every node in order takes one step that delivers
+//! everything in flight to it, or several steps with one message each.
 //!
-//! Rounds take the steps of `must` rules, but no inputs. With `timely`, they deliver no timers. Instead, the timer that has
-//! waited longest fires after each round that leaves the system quiet, and whenever the rounds loop without it.
+//! Rounds take the steps of `must` rules, but no inputs. With `timely`, they deliver no timers.
+//! Instead, the timer that has waited longest fires after each round that leaves the system quiet,
+//! and whenever the rounds loop without it.
 //!
-//! Rounds contain no choices. So once all events are over, two round boundaries with equal carried facts and messages
-//! in flight enclose a loop. The run is fair, because every node takes a step in the loop and no message survives two
-//! rounds. [`lasso`] confirms this. If a node has infinitely many states, the run may never repeat, and a limit
-//! ends it.
+//! Rounds contain no choices. So once all events are over, two round boundaries with equal carried
+//! facts and messages in flight enclose a loop. The run is fair, because every node takes a step in
+//! the loop and no message survives two rounds. [`lasso`] confirms this. If a node has infinitely
+//! many states, the run may never repeat, and a limit ends it.
 
 use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Order, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
@@ -62,8 +63,8 @@ pub struct NodeChoices {
     pub node: NodeId,
     /// The messages in flight to the node, with the number of copies.
     pub in_flight: Vec<Delivered>,
-    /// The messages on ordered channels, by sender and connection. Each channel has one set for each step that sent
-    /// something, the oldest first.
+    /// The messages on ordered channels, by sender and connection. Each channel has one set for
+    /// each step that sent something, the oldest first.
     pub channels: Vec<(NodeId, Vec<BTreeSet<Fact>>)>,
     /// The inputs that the node can take instead of messages, as offers of `may` rules.
     pub inputs: Vec<Fact>,
@@ -74,7 +75,8 @@ pub struct NodeChoices {
 }
 
 impl NodeChoices {
-    /// One step that delivers everything, or one step for each copy if the node receives one message at a time.
+    /// One step that delivers everything, or one step for each copy if the node receives one
+    /// message at a time.
     fn together(&self) -> Vec<ScheduledStep> {
         if self.crashed {
             return Vec::new();
@@ -83,10 +85,16 @@ impl NodeChoices {
             return vec![ScheduledStep::of(self.node, self.in_flight.clone())];
         }
         let ordered = self.channels.iter().flat_map(|(from, sets)| {
-            sets.iter().flatten().map(|fact| Delivered { fact: fact.clone(), from: Some(*from), copies: 1 })
+            sets.iter().flatten().map(|fact| Delivered {
+                fact: fact.clone(),
+                from: Some(*from),
+                copies: 1,
+            })
         });
         let others = self.unordered().flat_map(|copies| {
-            (0..copies.copies).map(|_| Delivered { copies: 1, ..copies.clone() }).collect::<Vec<_>>()
+            (0..copies.copies)
+                .map(|_| Delivered { copies: 1, ..copies.clone() })
+                .collect::<Vec<_>>()
         });
         ordered.chain(others).map(|copy| ScheduledStep::of(self.node, [copy])).collect()
     }
@@ -102,7 +110,9 @@ impl NodeChoices {
             return self.together();
         }
         let one = |copies: &Delivered| ScheduledStep::of(self.node, [copies.clone()]);
-        std::iter::once(ScheduledStep::of(self.node, [])).chain(self.in_flight.iter().map(one)).collect()
+        std::iter::once(ScheduledStep::of(self.node, []))
+            .chain(self.in_flight.iter().map(one))
+            .collect()
     }
 }
 
@@ -113,10 +123,11 @@ pub enum Choice {
     Step(ScheduledStep),
     /// Continue in rounds until the run repeats itself.
     Finish,
-    /// Like [`Choice::Finish`], but with several steps in each round. Every node takes an empty step, and then one step
-    /// for each message in flight to it, with all copies.
+    /// Like [`Choice::Finish`], but with several steps in each round. Every node takes an empty
+    /// step, and then one step for each message in flight to it, with all copies.
     ///
-    /// With ordered channels, this is the same as [`Choice::Finish`], because the number of copies would grow.
+    /// With ordered channels, this is the same as [`Choice::Finish`], because the number of copies
+    /// would grow.
     FinishApart,
     /// End the run here.
     Leave,
@@ -161,7 +172,9 @@ fn follow(mut progress: Progress<'_>, chooser: &mut dyn Chooser) -> Run {
                 Err(Stop::Refused(_)) => chooser.refused(),
             },
             Choice::Finish => return progress.finish(NodeChoices::together),
-            Choice::FinishApart if program.order == Order::Any => return progress.finish(NodeChoices::apart),
+            Choice::FinishApart if program.order == Order::Any => {
+                return progress.finish(NodeChoices::apart);
+            }
             Choice::FinishApart => return progress.finish(NodeChoices::together),
             Choice::Leave => return progress.end(End::Left),
         }
@@ -174,8 +187,8 @@ struct Progress<'p> {
     simulation: Simulation<'p>,
     budget: Budget,
     records: Vec<StepRecord>,
-    /// The steps of each node that `drift` has cut from its last round. This is `None`, and each round starts afresh,
-    /// until that turns out to starve a message.
+    /// The steps of each node that `drift` has cut from its last round. This is `None`, and each
+    /// round starts afresh, until that turns out to starve a message.
     postponed: Option<BTreeMap<NodeId, Vec<ScheduledStep>>>,
 }
 
@@ -188,7 +201,13 @@ enum Stop {
 impl<'p> Progress<'p> {
     fn new(simulator: Simulator, program: &'p Program, budget: &Budget) -> Self {
         let simulation = simulator(program, budget);
-        Progress { simulator, simulation, budget: budget.clone(), records: Vec::new(), postponed: None }
+        Progress {
+            simulator,
+            simulation,
+            budget: budget.clone(),
+            records: Vec::new(),
+            postponed: None,
+        }
     }
 
     fn choices(&mut self) -> Vec<NodeChoices> {
@@ -232,7 +251,8 @@ impl<'p> Progress<'p> {
 
     fn schedule(&self, stem: usize) -> Schedule {
         let (stem, cycle) = self.records.split_at(stem);
-        let stem = stem.iter().map(|record| record.scheduled().with_waiting_loops(Vec::new())).collect();
+        let stem =
+            stem.iter().map(|record| record.scheduled().with_waiting_loops(Vec::new())).collect();
         Schedule { stem, cycle: cycle.iter().map(StepRecord::scheduled).collect() }
     }
 
@@ -240,8 +260,8 @@ impl<'p> Progress<'p> {
         Run { schedule: self.schedule(self.records.len()), records: self.records, end }
     }
 
-    /// Continues in rounds until a round boundary is equal to an earlier one. `round` returns the steps of one node in
-    /// a round; together they deliver everything in flight to it.
+    /// Continues in rounds until a round boundary is equal to an earlier one. `round` returns the
+    /// steps of one node in a round; together they deliver everything in flight to it.
     fn finish(mut self, round: fn(&NodeChoices) -> Vec<ScheduledStep>) -> Run {
         let program = self.simulation.program();
         let mut boundaries: BTreeMap<_, Vec<usize>> = BTreeMap::new();
@@ -254,12 +274,15 @@ impl<'p> Progress<'p> {
                     let schedule = self.schedule(visits[0]);
                     match lasso(&mut (self.simulator)(program, &self.budget), &schedule) {
                         Ok(run) => return closed(schedule, run),
-                        // Apart from limits, only an idle step can fail, which `must` evaluates although the run avoids it.
+                        // Apart from limits, only an idle step can fail, which `must` evaluates
+                        // although the run avoids it.
                         Err(LassoError::Impossible(step)) => {
                             return self.end(step.why.bound().map_or(End::Left, End::Stopped));
                         }
                         Err(LassoError::MessageStarved(message)) if timers.contains(&message) => {
-                            if let Err(end) = self.fire_overdue(&mut timers, visits[visits.len() - 1]) {
+                            if let Err(end) =
+                                self.fire_overdue(&mut timers, visits[visits.len() - 1])
+                            {
                                 return self.end(end);
                             }
                         }
@@ -284,12 +307,13 @@ impl<'p> Progress<'p> {
         }
     }
 
-    /// Returns how many steps each running node is ahead of the slowest one, if the program limits that. A loop must restore
-    /// these leads.
+    /// Returns how many steps each running node is ahead of the slowest one, if the program limits
+    /// that. A loop must restore these leads.
     fn leads(&self) -> Vec<u64> {
         let program = self.simulation.program();
-        let running =
-            program.node_ids().filter(|&node| program.has(Feature::Drift) && !self.simulation.has_crashed(node));
+        let running = program
+            .node_ids()
+            .filter(|&node| program.has(Feature::Drift) && !self.simulation.has_crashed(node));
         let steps: Vec<u64> = running.map(|node| self.simulation.steps_taken(node)).collect();
         let slowest = steps.iter().copied().min().unwrap_or(0);
         steps.iter().map(|steps| steps - slowest).collect()
@@ -304,14 +328,17 @@ impl<'p> Progress<'p> {
         let program = self.simulation.program();
         for node in program.node_ids() {
             let mut of = self.choices_of(node);
-            of.in_flight.retain(|copies| !(program.environment.timely && program.is_timer(copies.fact.relation)));
+            of.in_flight.retain(|copies| {
+                !(program.environment.timely && program.is_timer(copies.fact.relation))
+            });
             let resumed = self.postponed.as_mut().and_then(|postponed| postponed.remove(&node));
             let steps = resumed.unwrap_or_else(|| round(&of));
             for (at, step) in steps.iter().enumerate() {
                 match self.step(step) {
                     Ok(()) => {}
                     Err(Stop::End(end)) => return Err(end),
-                    // The node waits for the others, and takes the remaining steps in the next round.
+                    // The node waits for the others, and takes the remaining steps in the next
+                    // round.
                     Err(Stop::Refused(Impossible::TooFarAhead { .. })) => {
                         if let Some(postponed) = &mut self.postponed {
                             postponed.insert(node, steps[at..].to_vec());
@@ -319,8 +346,11 @@ impl<'p> Progress<'p> {
                         break;
                     }
                     // An earlier step of the round has cancelled the timer.
-                    Err(Stop::Refused(Impossible::NotInFlight { fact, .. })) if program.is_timer(fact.relation) => {}
-                    Err(Stop::Refused(_)) => unreachable!("internal error: what is in flight cannot be delivered"),
+                    Err(Stop::Refused(Impossible::NotInFlight { fact, .. }))
+                        if program.is_timer(fact.relation) => {}
+                    Err(Stop::Refused(_)) => {
+                        unreachable!("internal error: what is in flight cannot be delivered")
+                    }
                 }
             }
             self.take_obligations(node)?;
@@ -328,12 +358,15 @@ impl<'p> Progress<'p> {
         Ok(())
     }
 
-    /// Takes each step that the `must` rules of a node offer now, unless an earlier one makes it impossible.
+    /// Takes each step that the `must` rules of a node offer now, unless an earlier one makes it
+    /// impossible.
     fn take_obligations(&mut self, node: NodeId) -> Result<(), End> {
         let program = self.simulation.program();
         let idle = |node| ScheduledStep::of(node, []);
         // If the idle step fails, taking it reports the error.
-        let Ok(offers) = self.simulation.obligations(node) else { return self.try_step(&idle(node)).map(drop) };
+        let Ok(offers) = self.simulation.obligations(node) else {
+            return self.try_step(&idle(node)).map(drop);
+        };
         for offer in offers {
             for other in program.node_ids().filter(|_| program.has(Feature::Drift)) {
                 if self.simulation.steps_taken(other) < self.simulation.steps_taken(node) {
@@ -353,15 +386,17 @@ impl<'p> Progress<'p> {
         }
     }
 
-    /// Fires the first of `timers` that stays set in the loop from step `start` on. If a timer has fired in that loop,
-    /// it is no waiting loop, and so the rounds have to go on first.
+    /// Fires the first of `timers` that stays set in the loop from step `start` on. If a timer has
+    /// fired in that loop, it is no waiting loop, and so the rounds have to go on first.
     fn fire_overdue(&mut self, timers: &mut Vec<LocatedFact>, start: usize) -> Result<(), End> {
         let mut delivered = self.records[start..].iter().flat_map(|record| &record.delivered);
         if delivered.any(|one| self.simulation.program().is_timer(one.fact.relation)) {
             return Ok(());
         }
         let stays = |timer: &LocatedFact| {
-            !self.records[start..].iter().any(|one| one.node == timer.node && one.cancelled.contains(&timer.fact))
+            !self.records[start..]
+                .iter()
+                .any(|one| one.node == timer.node && one.cancelled.contains(&timer.fact))
         };
         let at = timers.iter().position(stays).ok_or(End::Stopped(Bound::Timely))?;
         let timer = timers.remove(at);
@@ -377,15 +412,17 @@ impl<'p> Progress<'p> {
         Err(End::Stopped(Bound::Timely))
     }
 
-    /// With `timely`, fires the first of `timers` if the system is quiet. The list has the timers that are set, in the
-    /// order in which they were set.
+    /// With `timely`, fires the first of `timers` if the system is quiet. The list has the timers
+    /// that are set, in the order in which they were set.
     fn fire_timely(&mut self, timers: &mut Vec<LocatedFact>) -> Result<(), End> {
         let (program, set) = (self.simulation.program(), self.simulation.buffer());
         if !program.environment.timely {
             return Ok(());
         }
         timers.retain(|timer| set.contains_key(timer));
-        let new = set.keys().filter(|timer| program.is_timer(timer.fact.relation) && !timers.contains(timer));
+        let new = set
+            .keys()
+            .filter(|timer| program.is_timer(timer.fact.relation) && !timers.contains(timer));
         timers.extend(new.cloned().collect::<Vec<_>>());
         if !timers.is_empty() && self.simulation.is_quiet() && self.try_step(&firing(&timers[0]))? {
             timers.remove(0);
@@ -431,8 +468,8 @@ impl Random {
     }
 
     fn deliver(&mut self, order: Order, of: &NodeChoices) -> Vec<Delivered> {
-        // One third of the steps deliver nothing, so that messages wait. The others deliver some copies of some
-        // messages.
+        // One third of the steps deliver nothing, so that messages wait. The others deliver some
+        // copies of some messages.
         if self.generator.random_range(0..3) == 0 {
             return Vec::new();
         }
@@ -445,8 +482,11 @@ impl Random {
             of.channels.iter().for_each(|(from, sets)| self.draw(*from, sets, &mut deliver));
         }
         for Delivered { fact, copies, .. } in of.unordered() {
-            let number =
-                if self.generator.random_range(0..2) == 0 { 0 } else { self.generator.random_range(1..=*copies) };
+            let number = if self.generator.random_range(0..2) == 0 {
+                0
+            } else {
+                self.generator.random_range(1..=*copies)
+            };
             if number > 0 {
                 deliver.push(Delivered { fact: fact.clone(), from: None, copies: number });
             }

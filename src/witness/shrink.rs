@@ -1,9 +1,9 @@
 //! Shortens a schedule that shows a claim, so that it still shows the claim.
 //!
-//! As in delta debugging, it removes sequences of steps, first long ones and then ever shorter ones down to single
-//! steps. Then it removes single deliveries. This repeats until nothing more can be removed. Every attempt is replayed
-//! with the reference evaluator, so the result is always checked. The loop is shortened first, because readers have to
-//! imagine that it repeats.
+//! As in delta debugging, it removes sequences of steps, first long ones and then ever shorter ones
+//! down to single steps. Then it removes single deliveries. This repeats until nothing more can be
+//! removed. Every attempt is replayed with the reference evaluator, so the result is always
+//! checked. The loop is shortened first, because readers have to imagine that it repeats.
 
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
@@ -23,7 +23,8 @@ pub enum Claim {
         /// Whether the fact becomes permanently true.
         holds: bool,
     },
-    /// The schedule is a fair run in which exactly these facts of some relations become permanently true.
+    /// The schedule is a fair run in which exactly these facts of some relations become permanently
+    /// true.
     Model {
         /// The relations.
         relations: Vec<RelationId>,
@@ -52,14 +53,25 @@ const MAX_STEPS: usize = 200_000;
 
 /// Shortens a schedule that shows `claim`. A schedule that does not show it is returned unchanged.
 ///
-/// The result is locally minimal: it no longer shows the claim if any single step or delivered copy is removed. One
-/// pass replays O(n) schedules of n steps, and passes repeat as long as they remove something. After a fixed amount of
-/// work, the shortest schedule found so far is returned; it may not be minimal.
-pub fn shrink_loop(program: &Program, schedule: &Schedule, claim: &Claim, budget: &Budget) -> Schedule {
+/// The result is locally minimal: it no longer shows the claim if any single step or delivered copy
+/// is removed. One pass replays O(n) schedules of n steps, and passes repeat as long as they remove
+/// something. After a fixed amount of work, the shortest schedule found so far is returned; it may
+/// not be minimal.
+pub fn shrink_loop(
+    program: &Program,
+    schedule: &Schedule,
+    claim: &Claim,
+    budget: &Budget,
+) -> Schedule {
     // Runs are compared only if they have the same inputs.
     let inputs = (!matches!(claim, Claim::Violation(_))).then(|| schedule.inputs(program));
-    let mut shrinker =
-        Shrinker { simulation: Simulation::remembering(program, budget), claim, inputs, budget, left: MAX_STEPS };
+    let mut shrinker = Shrinker {
+        simulation: Simulation::remembering(program, budget),
+        claim,
+        inputs,
+        budget,
+        left: MAX_STEPS,
+    };
     let mut best = schedule.clone();
     if !shrinker.shows(&best) {
         return best;
@@ -107,20 +119,24 @@ struct Shrinker<'a> {
 
 impl Shrinker<'_> {
     fn shows(&mut self, schedule: &Schedule) -> bool {
-        let cost: usize = schedule.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
+        let cost: usize =
+            schedule.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
         if cost > self.left || self.budget.check().is_err() {
             self.left = 0;
             return false;
         }
         self.left -= cost;
-        self.inputs.as_ref().is_none_or(|inputs| *inputs == schedule.inputs(self.simulation.program()))
+        self.inputs
+            .as_ref()
+            .is_none_or(|inputs| *inputs == schedule.inputs(self.simulation.program()))
             && self.claim.shown_in(&mut self.simulation, schedule)
     }
 
     fn drop_steps(&mut self, best: &mut Schedule, which: Part) {
         let mut length = part(best, which).len();
         while length > 0 {
-            // Start at the end, so that removing steps does not move those that are still to be tried.
+            // Start at the end, so that removing steps does not move those that are still to be
+            // tried.
             let mut end = part(best, which).len();
             while end > 0 {
                 let start = end.saturating_sub(length);

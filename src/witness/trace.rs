@@ -1,5 +1,5 @@
-//! Turns replayed runs into a trace that people can read: the claim, one row for each step, the final state, and a
-//! few reasons that cite steps and rules.
+//! Turns replayed runs into a trace that people can read: the claim, one row for each step, the
+//! final state, and a few reasons that cite steps and rules.
 //!
 //! | File | Part |
 //! |---|---|
@@ -11,8 +11,9 @@
 //! | `selection` | which steps get a row, and which of them two runs share |
 //! | `rows`, `words` | the text |
 //!
-//! Everything that a trace states is read from the records of a simulation. Which steps and reasons it picks is a
-//! heuristic, on which no verdict depends. In these files, the first value of a fact or pattern is always its location.
+//! Everything that a trace states is read from the records of a simulation. Which steps and reasons
+//! it picks is a heuristic, on which no verdict depends. In these files, the first value of a fact
+//! or pattern is always its location.
 
 mod claim;
 mod clauses;
@@ -41,7 +42,8 @@ pub struct Recorded<'a> {
     pub stem: usize,
     /// The fact that becomes permanently true in only one of two runs.
     pub fact: Option<&'a LocatedFact>,
-    /// The property that the run violates or reaches, with the index of the step after which it does.
+    /// The property that the run violates or reaches, with the index of the step after which it
+    /// does.
     pub property: Option<(Property, usize)>,
     /// Whether even idle steps get a row, because a headline counts them.
     pub shows_idle_steps: bool,
@@ -81,20 +83,26 @@ pub struct Subject<'a> {
     pub sources: &'a SourceMap,
     /// One or two runs.
     pub runs: Vec<Recorded<'a>>,
-    /// Whether to give all reasons instead of six, and to quote every rule between a trigger and its effect (`--why`).
+    /// Whether to give all reasons instead of six, and to quote every rule between a trigger and
+    /// its effect (`--why`).
     pub in_depth: bool,
 }
 
 impl<'a> Subject<'a> {
     /// Creates a subject with the short explanation.
-    pub fn new(program: &'a Program, sources: &'a SourceMap, runs: impl Into<Vec<Recorded<'a>>>) -> Self {
+    pub fn new(
+        program: &'a Program,
+        sources: &'a SourceMap,
+        runs: impl Into<Vec<Recorded<'a>>>,
+    ) -> Self {
         Subject { program, sources, runs: runs.into(), in_depth: false }
     }
 
     /// Returns the trace. With `all_steps`, every step gets a row, even an idle one.
     pub fn trace(&self, all_steps: bool) -> Trace {
         let clauses = clauses::Clauses::new(self.program, self.sources);
-        let runs: Vec<steps::Run<'_>> = self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
+        let runs: Vec<steps::Run<'_>> =
+            self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
         let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::state(&mut explanation);
         if claim.is_liveness {
@@ -154,8 +162,8 @@ pub struct Section {
     pub rows: Vec<Row>,
     /// Sentences about the other steps, and about the loop.
     pub ending: Vec<String>,
-    /// The final state by [`Trace::columns`], in which the conditions are marked. Empty for shared steps, and if the
-    /// loop keeps changing it.
+    /// The final state by [`Trace::columns`], in which the conditions are marked. Empty for shared
+    /// steps, and if the loop keeps changing it.
     pub last: Vec<Cell>,
 }
 
@@ -218,7 +226,8 @@ pub struct Topic {
 /// What one step contributes to a condition.
 #[derive(Debug, Clone)]
 pub struct Reason {
-    /// The index of the step among all steps of its run, or `None` if the reason is about how the run ends.
+    /// The index of the step among all steps of its run, or `None` if the reason is about how the
+    /// run ends.
     pub step: Option<usize>,
     /// The label of its row, or a dash.
     pub label: String,

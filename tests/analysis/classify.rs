@@ -3,8 +3,8 @@
 use crate::analysis::checked;
 use analysis::{Class, ReasonKind, analyse};
 
-/// Returns the class of a program, and its reasons: the largest class that each one excludes, its kind, and the text
-/// that it points to.
+/// Returns the class of a program, and its reasons: the largest class that each one excludes, its
+/// kind, and the text that it points to.
 fn classified(text: &str) -> (Class, Vec<(Class, ReasonKind, String)>) {
     let checked = checked(text);
     let found = analyse(&checked.program).classification;
@@ -31,20 +31,27 @@ fn dedalus_plus_is_guarded_and_negates_edb_relations_only() {
         Class::DedalusPlus,
         "node is built in"
     );
-    assert_eq!(class("p(X)@next :- e(X); e(#n1, a);"), Class::DedalusPlus, "inductive heads need no guard");
+    assert_eq!(
+        class("p(X)@next :- e(X); e(#n1, a);"),
+        Class::DedalusPlus,
+        "inductive heads need no guard"
+    );
 }
 
 #[test]
 fn class_names_are_those_of_reports() {
-    let names: Vec<String> =
-        [Class::DedalusPlus, Class::DedalusS, Class::Dedalus].iter().map(ToString::to_string).collect();
+    let names: Vec<String> = [Class::DedalusPlus, Class::DedalusS, Class::Dedalus]
+        .iter()
+        .map(ToString::to_string)
+        .collect();
     assert_eq!(names, ["dedalus+", "dedalus-s", "dedalus"]);
 }
 
 #[test]
 fn each_event_fact_is_a_reason() {
-    let (class, reasons) =
-        classified("nodes n1, n2; q(X) :- e(X); e(#n1, a)@1; e(#n1, b)@2; e(c)@2; f(#n1, a); r() :- f(X);");
+    let (class, reasons) = classified(
+        "nodes n1, n2; q(X) :- e(X); e(#n1, a)@1; e(#n1, b)@2; e(c)@2; f(#n1, a); r() :- f(X);",
+    );
     assert_eq!(class, Class::Dedalus);
     assert_eq!(reasons.len(), 3, "one for each fact, those at every node once: {reasons:?}");
     assert!(reasons.iter().all(|r| r.0 == Class::DedalusS && r.1 == ReasonKind::EventFact));
@@ -60,12 +67,18 @@ fn an_event_fact_of_an_idb_relation_is_a_reason() {
 
 #[test]
 fn facts_at_one_with_exact_persistence_are_static() {
-    assert_eq!(class("e(X)@next :- e(X); e(#n1, a)@1; q(X) :- e(X), notin e(b);"), Class::DedalusPlus);
+    assert_eq!(
+        class("e(X)@next :- e(X); e(#n1, a)@1; q(X) :- e(X), notin e(b);"),
+        Class::DedalusPlus
+    );
     let not_at_one = "e(X)@next :- e(X); e(#n1, a)@2; q(X) :- e(X), notin e(b);";
     let (class, reasons) = classified(not_at_one);
     assert_eq!(class, Class::Dedalus);
     let kinds: Vec<ReasonKind> = reasons.iter().map(|r| r.1).collect();
-    assert!(kinds.contains(&ReasonKind::EventFact) && kinds.contains(&ReasonKind::NegatedIdb), "{kinds:?}");
+    assert!(
+        kinds.contains(&ReasonKind::EventFact) && kinds.contains(&ReasonKind::NegatedIdb),
+        "{kinds:?}"
+    );
 }
 
 #[test]
@@ -122,7 +135,11 @@ fn rules_that_do_not_guard() {
         let (class, reasons) = classified(&format!("{base} {rule}"));
         assert_eq!(class, Class::Dedalus, "{rule}");
         let unguarded = reasons.iter().filter(|r| r.1 == ReasonKind::UnguardedAsync).count();
-        assert_eq!(unguarded, 1 + usize::from(rule.contains("@async")), "one for each async rule: {rule}");
+        assert_eq!(
+            unguarded,
+            1 + usize::from(rule.contains("@async")),
+            "one for each async rule: {rule}"
+        );
     }
 }
 
@@ -158,7 +175,8 @@ fn cycles_through_negation_count_temporal_edges() {
     let (class, reasons) = classified(inductive);
     assert_eq!(class, Class::Dedalus);
     assert_eq!((reasons[0].0, reasons[0].1), (Class::DedalusS, ReasonKind::NegatedCycle));
-    let through_a_message = "nodes n1; e(#n1); a()@async :- e(), notin b(); a()@next :- a(); b() :- a();";
+    let through_a_message =
+        "nodes n1; e(#n1); a()@async :- e(), notin b(); a()@next :- a(); b() :- a();";
     let checked = checked(through_a_message);
     let found = analyse(&checked.program).classification;
     assert_eq!(found.class, Class::Dedalus);
@@ -171,7 +189,10 @@ fn cycles_through_negation_count_temporal_edges() {
 
 #[test]
 fn acyclic_negation_through_time_stays_in_dedalus_s() {
-    assert_eq!(class("nodes n1; e(#n1); a()@next :- e(); b()@next :- e(), notin a();"), Class::DedalusS);
+    assert_eq!(
+        class("nodes n1; e(#n1); a()@next :- e(); b()@next :- e(), notin a();"),
+        Class::DedalusS
+    );
 }
 
 /// Semantics §6, erratum 6: an async rule derives `addr`, and no rule persists it.

@@ -1,4 +1,5 @@
-//! The ultimate model of a Dedalus+ program, computed as one fixpoint (Corollary 1 and Lemma 4 of the paper).
+//! The ultimate model of a Dedalus+ program, computed as one fixpoint (Corollary 1 and Lemma 4 of
+//! the paper).
 
 use crate::analysis::checked;
 use semantics::budget::Budget;
@@ -7,7 +8,9 @@ use verify::datalog_model::ultimate_model;
 
 fn model(text: &str) -> Vec<String> {
     let checked = checked(text);
-    let facts = ultimate_model(&checked.program, &Budget::default()).expect("in Dedalus+").expect("no fault");
+    let facts = ultimate_model(&checked.program, &Budget::default())
+        .expect("in Dedalus+")
+        .expect("no fault");
     facts.iter().map(|f| checked.program.show_fact(f.node, &f.fact)).collect()
 }
 
@@ -27,7 +30,9 @@ fn reachability_over_nodes() {
 #[test]
 fn nonlinear_recursion_meets_each_pair() {
     let chain: String = (0..12).map(|i| format!("e(n, {i}, {}); ", i + 1)).collect();
-    let text = format!("{chain} t(N, X, Y) :- e(N, X, Y); t(N, X, Z)@next :- t(N, X, Y), t(N, Y, Z); output t;");
+    let text = format!(
+        "{chain} t(N, X, Y) :- e(N, X, Y); t(N, X, Z)@next :- t(N, X, Y), t(N, Y, Z); output t;"
+    );
     assert_eq!(model(&text).len(), 13 * 12 / 2);
 }
 
@@ -40,7 +45,13 @@ fn negation_conditions_and_aggregates() {
         output total, odd, same;";
     assert_eq!(
         model(text),
-        ["total(#n1, a, 3, 2, 1, 2)", "total(#n1, b, 5, 1, 5, 5)", "odd(#n1, 1, 1)", "same(#n1, a)", "same(#n1, b)"]
+        [
+            "total(#n1, a, 3, 2, 1, 2)",
+            "total(#n1, b, 5, 1, 5, 5)",
+            "odd(#n1, 1, 1)",
+            "same(#n1, a)",
+            "same(#n1, b)"
+        ]
     );
 }
 

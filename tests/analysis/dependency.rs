@@ -13,7 +13,9 @@ fn each_literal_is_an_edge_with_its_kind_and_sign() {
     let graph = Dependencies::of(&checked.program);
     let edges: Vec<(&str, &str, RuleKind, Sign, &str)> = graph
         .edges()
-        .map(|(from, to, e)| (checked.name(from), checked.name(to), e.kind, e.sign, checked.text(e.span)))
+        .map(|(from, to, e)| {
+            (checked.name(from), checked.name(to), e.kind, e.sign, checked.text(e.span))
+        })
         .collect();
     let short: Vec<_> = edges.iter().map(|e| (e.0, e.1, e.2, e.3)).collect();
     assert_eq!(
@@ -30,7 +32,9 @@ fn each_literal_is_an_edge_with_its_kind_and_sign() {
     let p = checked.program.relation_named("p").expect("p is there");
     let names = |reached: Vec<bool>| -> Vec<&str> {
         let ids = (0..reached.len()).filter(|&i| reached[i]);
-        ids.map(|i| checked.program.relations[i].name.as_str()).filter(|name| *name != "node").collect()
+        ids.map(|i| checked.program.relations[i].name.as_str())
+            .filter(|name| *name != "node")
+            .collect()
     };
     assert_eq!(names(graph.depending_on([p])), ["p", "q", "m"]);
     assert_eq!(names(graph.read_by([p])), ["e", "p", "f"]);
@@ -53,14 +57,19 @@ fn a_shortest_cycle_is_found_and_what_is_read_comes_first() {
 
 #[test]
 fn strata_of_all_rules_exist_exactly_without_cycles_through_negation() {
-    let checked_ =
-        checked("nodes n1; e(#n1); a()@next :- e(); b()@next :- e(), notin a(); c() :- b(), a(); c()@next :- c();");
+    let checked_ = checked(
+        "nodes n1; e(#n1); a()@next :- e(); b()@next :- e(), notin a(); c() :- b(), a(); c()@next :- c();",
+    );
     let strata = strata::of_all_rules(&Dependencies::of(&checked_.program)).expect("stratified");
-    let of = |name: &str| strata[checked_.program.relation_named(name).expect("it is there").0 as usize];
+    let of =
+        |name: &str| strata[checked_.program.relation_named(name).expect("it is there").0 as usize];
     assert_eq!([of("e"), of("a"), of("b"), of("c")], [0, 0, 1, 1]);
     let cyclic = checked("nodes n1; e(#n1); on()@next :- e(), notin on();");
     assert_eq!(strata::of_all_rules(&Dependencies::of(&cyclic.program)), None);
-    assert!(analysis::strata::by_stratum(&cyclic.program).len() == 1, "deductive rules alone have one stratum");
+    assert!(
+        analysis::strata::by_stratum(&cyclic.program).len() == 1,
+        "deductive rules alone have one stratum"
+    );
 }
 
 #[test]
@@ -79,7 +88,9 @@ fn the_drawing_tells_edges_by_style_and_label() {
         format!("r{e} -> r{m} [style=dotted, label=\"async\", arrowhead=normal];"),
         format!("r{m} -> r{m} [style=dashed, label=\"next\", arrowhead=normal];"),
         format!("r{e} -> r{p} [style=solid, label=\"\", arrowhead=normal];"),
-        format!("r{m} -> r{p} [style=solid, label=\"not\\npoint of order\", arrowhead=dot, color=red, penwidth=2];"),
+        format!(
+            "r{m} -> r{p} [style=solid, label=\"not\\npoint of order\", arrowhead=dot, color=red, penwidth=2];"
+        ),
     ];
     for line in &lines {
         assert_eq!(dot.matches(line.as_str()).count(), 1, "{line}\n{dot}");

@@ -10,7 +10,13 @@ fn points(checked: &Checked) -> Vec<(String, Sign, Vec<String>)> {
     analyse(&checked.program)
         .points_of_order
         .iter()
-        .map(|p| (checked.text(p.span).to_string(), p.sign, p.channels.rules.iter().map(channel).collect()))
+        .map(|p| {
+            (
+                checked.text(p.span).to_string(),
+                p.sign,
+                p.channels.rules.iter().map(channel).collect(),
+            )
+        })
         .collect()
 }
 
@@ -18,9 +24,15 @@ fn meetings(text: &str) -> Vec<(MeetingKind, Vec<String>, bool)> {
     let checked = checked(text);
     let meetings = analyse(&checked.program).meetings;
     for meeting in &meetings {
-        assert!(!meeting.channels.is_empty() && !meeting.message.is_empty() && meeting.guard.contains("@next"));
+        assert!(
+            !meeting.channels.is_empty()
+                && !meeting.message.is_empty()
+                && meeting.guard.contains("@next")
+        );
     }
-    let texts = |spans: &[dedalus::source::Span]| spans.iter().map(|s| checked.text(*s).to_string()).collect();
+    let texts = |spans: &[dedalus::source::Span]| {
+        spans.iter().map(|s| checked.text(*s).to_string()).collect()
+    };
     meetings.iter().map(|m| (m.kind, texts(&m.literals), m.remembered)).collect()
 }
 
@@ -50,17 +62,24 @@ const SENDS: &str = "nodes n1; qe(#n1, a); re(#n1, b); q(X)@async :- qe(X); r(X)
 /// Semantics §6, erratum 2: order can matter without any negation.
 #[test]
 fn a_transient_and_a_growing_relation_meet() {
-    let found = meetings(&format!("{SENDS} q(X)@next :- q(X); p(X) :- q(X), r(Y); p(X)@next :- p(X);"));
+    let found =
+        meetings(&format!("{SENDS} q(X)@next :- q(X); p(X) :- q(X), r(Y); p(X)@next :- p(X);"));
     assert_eq!(found, [(MeetingKind::Growing, vec!["q(X)".to_string(), "r(Y)".to_string()], true)]);
-    let guarded =
-        meetings(&format!("{SENDS} q(X)@next :- q(X); r(X)@next :- r(X); p(X) :- q(X), r(Y); p(X)@next :- p(X);"));
+    let guarded = meetings(&format!(
+        "{SENDS} q(X)@next :- q(X); r(X)@next :- r(X); p(X) :- q(X), r(Y); p(X)@next :- p(X);"
+    ));
     assert_eq!(guarded, []);
 }
 
 #[test]
 fn two_scratches_meet_under_a_persisted_head() {
-    let found = meetings(&format!("{SENDS} s(X) :- q(X); t(X) :- r(X); p(X) :- s(X), t(Y), qe(X); p(X)@next :- p(X);"));
-    assert_eq!(found, [(MeetingKind::Scratches, vec!["s(X)".to_string(), "t(Y)".to_string()], true)]);
+    let found = meetings(&format!(
+        "{SENDS} s(X) :- q(X); t(X) :- r(X); p(X) :- s(X), t(Y), qe(X); p(X)@next :- p(X);"
+    ));
+    assert_eq!(
+        found,
+        [(MeetingKind::Scratches, vec!["s(X)".to_string(), "t(Y)".to_string()], true)]
+    );
     let not_kept = meetings(&format!("{SENDS} p(X) :- q(X), r(Y);"));
     assert_eq!(not_kept.len(), 1);
     assert!(!not_kept[0].2, "the head is a scratch too");
@@ -71,8 +90,15 @@ fn two_scratches_meet_under_a_persisted_head() {
 #[test]
 fn two_messages_of_one_channel_meet() {
     let found = meetings(&format!("{SENDS} p(X, Y)@next :- q(X), q(Y);"));
-    assert_eq!(found, [(MeetingKind::SameChannel, vec!["q(X)".to_string(), "q(Y)".to_string()], true)]);
-    assert_eq!(meetings(&format!("{SENDS} p(X)@next :- q(X), q(X);")), [], "one atom written twice is one message");
+    assert_eq!(
+        found,
+        [(MeetingKind::SameChannel, vec!["q(X)".to_string(), "q(Y)".to_string()], true)]
+    );
+    assert_eq!(
+        meetings(&format!("{SENDS} p(X)@next :- q(X), q(X);")),
+        [],
+        "one atom written twice is one message"
+    );
     let negated = meetings(&format!("{SENDS} p(X)@next :- q(X), notin q(b);"));
     assert_eq!(negated.len(), 1);
 }
@@ -84,6 +110,7 @@ fn a_join_with_static_facts_is_no_meeting() {
 
 #[test]
 fn mutable_persistence_is_not_transient() {
-    let kept = "q(X)@next :- q(X), notin q_del(X); r(X)@next :- r(X), notin q_del(X); q_del(#n1, z)@3;";
+    let kept =
+        "q(X)@next :- q(X), notin q_del(X); r(X)@next :- r(X), notin q_del(X); q_del(#n1, z)@3;";
     assert_eq!(meetings(&format!("{SENDS} {kept} p(X) :- q(X), r(Y);")), []);
 }

@@ -24,10 +24,9 @@ fn says(text: &str, relation: &str, flags: &str, standing: &str) {
     assert_eq!(of(text, relation), (flags.to_string(), standing), "{relation} in {text}");
 }
 
-/// Facts and rules that most tests share: the relation `m` of persisted messages, the relation `k` of messages that are
-/// not persisted, the static relation `s`, and the event `e`.
-const BASE: &str =
-    "nodes a, b; s(#a, x); e(#a, x)@1; m(#b, X)@async :- e(X); m(X)@next :- m(X); k(#b, X)@async :- e(X);";
+/// Facts and rules that most tests share: the relation `m` of persisted messages, the relation `k`
+/// of messages that are not persisted, the static relation `s`, and the event `e`.
+const BASE: &str = "nodes a, b; s(#a, x); e(#a, x)@1; m(#b, X)@async :- e(X); m(X)@next :- m(X); k(#b, X)@async :- e(X);";
 
 fn base(rules: &str, relation: &str, flags: &str, standing: &str) {
     says(&format!("{BASE} {rules}"), relation, flags, standing);
@@ -60,7 +59,12 @@ fn a_test_of_absence_settles_and_must_not_be_kept() {
     base(&format!("{lag} p(X)@next :- p(X);"), "p", "", "latch");
     base(&format!("{lag} o(X)@next :- p(X);"), "o", "", "settles");
     base(&format!("{lag} o(#a, X)@async :- p(X);"), "o", "", "unkept");
-    base(&format!("{lag} o() :- z(X); z(X)@next :- p(X); z(X)@next :- z(X), notin n(X);"), "o", "", "cycle");
+    base(
+        &format!("{lag} o() :- z(X); z(X)@next :- p(X); z(X)@next :- z(X), notin n(X);"),
+        "o",
+        "",
+        "cycle",
+    );
 }
 
 #[test]
@@ -71,7 +75,12 @@ fn what_is_kept_remembers_messages_and_clocks() {
     base("p(X) :- m(X), e(X); p(X)@next :- p(X);", "p", "", "latch");
     base("f()@next :- s(X), notin f();", "f", "timed occurs", "flagged");
     base("f()@next :- s(X), notin f(); p(#b)@async :- f();", "p", "occurs", "unkept");
-    base("f()@next :- s(X), notin f(); p(#b)@async :- f(); p()@next :- p();", "p", "up occurs", "flagged");
+    base(
+        "f()@next :- s(X), notin f(); p(#b)@async :- f(); p()@next :- p();",
+        "p",
+        "up occurs",
+        "flagged",
+    );
 }
 
 #[test]
@@ -81,7 +90,12 @@ fn a_set_that_only_loses_members_is_down() {
     base(&format!("{wearing} w(X) :- k(X);"), "w", "", "cycle");
     base("w(#b, x)@2; w(X)@next :- w(X), notin m(X);", "w", "", "cycle");
     base("w(#b, x)@1; w(X)@next :- w(X), m(X);", "w", "", "cycle");
-    base(&format!("{wearing} p(X) :- s(X), notin w(X); p(X)@next :- p(X);"), "p", "up occurs", "flagged");
+    base(
+        &format!("{wearing} p(X) :- s(X), notin w(X); p(X)@next :- p(X);"),
+        "p",
+        "up occurs",
+        "flagged",
+    );
     // The message may or may not arrive in the first step. `w` remembers that forever.
     base("w(X) :- s(X), notin m(X); w(X)@next :- w(X);", "w", "", "latch");
 }
@@ -117,8 +131,8 @@ fn thresholds_on_what_only_grows() {
     base(&format!("{count} p(N) :- c(N), N >= 2;"), "p", "", "settles");
 }
 
-/// One node sends a counter to another, which computes how far it lags behind. The lag never settles, and there are
-/// infinitely many states.
+/// One node sends a counter to another, which computes how far it lags behind. The lag never
+/// settles, and there are infinitely many states.
 #[test]
 fn a_counter_never_settles() {
     let text = "nodes a, b; s(#a, 0)@1; s(#N, T + 1)@next :- s(#N, T); r(#b, T)@async :- s(#a, T); r(T)@next :- r(T);
@@ -130,7 +144,13 @@ fn a_counter_never_settles() {
     let dependencies = Dependencies::of(&program);
     let recurrence = Recurrence::of(&program, &dependencies);
     let counters = analyse(&program).counters;
-    let mutated = Polarity::mutated(&program, &dependencies, &recurrence, &counters, Some(Mutation::Counters));
+    let mutated = Polarity::mutated(
+        &program,
+        &dependencies,
+        &recurrence,
+        &counters,
+        Some(Mutation::Counters),
+    );
     assert!(mutated.is_confluent(&program), "the mistake would be noticed");
     let flagged = checked(&text.replace("output lag;", "output r;")).program;
     assert_eq!(analyse(&flagged).theorem.map(|theorem| theorem.name), Some("temporal-polarity"));
@@ -141,7 +161,10 @@ fn outputs_decide_and_latches_elsewhere_do_not_matter() {
     let text = format!("{BASE} p(X) :- k(X), m(X); p(X)@next :- p(X);");
     assert_eq!(analyse(&checked(&text).program).theorem, None);
     let text = format!("{text} output m;");
-    assert_eq!(analyse(&checked(&text).program).theorem.map(|theorem| theorem.name), Some("temporal-polarity"));
+    assert_eq!(
+        analyse(&checked(&text).program).theorem.map(|theorem| theorem.name),
+        Some("temporal-polarity")
+    );
 }
 
 #[test]
@@ -162,16 +185,26 @@ fn names_of_flags_are_those_of_the_reports() {
 
 #[test]
 fn messages_that_are_repeated_until_they_are_acknowledged_occur() {
-    let rules = "nodes a, b; peer(#a, b); peer(#b, a); put(#a, x)@1; log(V) :- put(V); log(V) :- msg(_, V);
+    let rules =
+        "nodes a, b; peer(#a, b); peer(#b, a); put(#a, x)@1; log(V) :- put(V); log(V) :- msg(_, V);
         log(V)@next :- log(V); ack(B, V)@next :- ack(B, V);";
     let with = |msg: &str, ack: &str, relation: &str, flags: &str| {
-        assert_eq!(of(&format!("{rules} {msg} {ack}"), relation).0, flags, "{relation}: {msg} {ack}");
+        assert_eq!(
+            of(&format!("{rules} {msg} {ack}"), relation).0,
+            flags,
+            "{relation}: {msg} {ack}"
+        );
     };
     let msg = "msg(#B, A, V)@async :- log(#A, V), peer(#A, B), notin ack(#A, B, V);";
     let ack = "ack(#A, B, V)@async :- msg(#B, A, V);";
     with(msg, ack, "log", "up occurs");
     with(msg, ack, "ack", "up occurs");
-    with(msg, "ack(#A, B, V)@async :- log(#B, V), seen(#B, A, V); seen(A, V)@next :- msg(A, V);", "log", "up occurs");
+    with(
+        msg,
+        "ack(#A, B, V)@async :- log(#B, V), seen(#B, A, V); seen(A, V)@next :- msg(A, V);",
+        "log",
+        "up occurs",
+    );
     // The acknowledgement has fewer columns than the message, or it does not depend on the message.
     with(msg, "ack(#A, B, x)@async :- msg(#B, A, _);", "log", "");
     with(msg, "ack(#A, B, V)@async :- log(#B, V), peer(#B, A);", "log", "");

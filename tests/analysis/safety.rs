@@ -57,8 +57,12 @@ fn messages_sent_for_ever_need_persistence() {
     assert_eq!(warned(sends), ["W0702"]);
     assert_eq!(warned(&format!("{sends} m(X)@next :- m(X);")), [""; 0]);
     assert_eq!(warned(&format!("{sends} m(X)@next :- m(X), notin d(X); d(#n1, a)@3;")), ["W0702"]);
-    assert_eq!(warned("e(#n1, a)@1; k(X)@next :- e(X); k(X)@next :- k(X); m(X)@async :- k(X);"), ["W0702"]);
-    let symmetric = "e(#n1, a, b)@1; s(X, Y) :- e(X, Y); s(X, Y) :- s(Y, X); m(X)@async :- s(X, Y);";
+    assert_eq!(
+        warned("e(#n1, a)@1; k(X)@next :- e(X); k(X)@next :- k(X); m(X)@async :- k(X);"),
+        ["W0702"]
+    );
+    let symmetric =
+        "e(#n1, a, b)@1; s(X, Y) :- e(X, Y); s(X, Y) :- s(Y, X); m(X)@async :- s(X, Y);";
     assert_eq!(warned(symmetric), [""; 0], "a deductive cycle does not feed itself");
 }
 
@@ -72,7 +76,10 @@ fn counters_are_told_by_where_their_cycle_runs() {
         ["W0704"],
         "the arithmetic is deductive, the cycle is not"
     );
-    assert_eq!(warned("p(0) :- e(); p(count<X>)@next :- p(X); p(X)@next :- p(X); e(#n1);"), ["W0704"]);
+    assert_eq!(
+        warned("p(0) :- e(); p(count<X>)@next :- p(X); p(X)@next :- p(X); e(#n1);"),
+        ["W0704"]
+    );
     assert_eq!(warned("s(N + 1)@async :- s(N); s(N)@next :- s(N); s(#n1, 0);"), ["W0704"]);
 }
 
@@ -95,7 +102,8 @@ fn bounded_counters_are_finite() {
     for text in finite {
         assert_eq!(warned(text), [""; 0], "{text}");
     }
-    let wrong_way = ["p(N + 1) :- p(N), N > 10; p(#n1, 0);", "p(N * 2) :- p(N), N < 10; p(#n1, 0);"];
+    let wrong_way =
+        ["p(N + 1) :- p(N), N > 10; p(#n1, 0);", "p(N * 2) :- p(N), N < 10; p(#n1, 0);"];
     for text in wrong_way {
         assert_eq!(warned(text), ["W0703"], "{text}");
     }
@@ -103,18 +111,24 @@ fn bounded_counters_are_finite() {
 
 #[test]
 fn a_counter_that_starts_over_is_finite_but_never_quiet() {
-    assert_eq!(warned("c(N + 1)@next :- c(N), N < 10; c(0)@next :- c(N), N >= 10; c(#n1, 0)@1;"), ["W0701"]);
+    assert_eq!(
+        warned("c(N + 1)@next :- c(N), N < 10; c(0)@next :- c(N), N >= 10; c(#n1, 0)@1;"),
+        ["W0701"]
+    );
 }
 
 #[test]
 fn a_merged_value_can_grow_only_through_new_cells() {
     let edges = "link(#n, a, b, 1); link(#n, b, a, 1);";
-    let paths = "lattice far(N, D: min); far(#n, a, 0); far(M, D + W) :- far(N, D), link(N, M, W), W >= 0;";
+    let paths =
+        "lattice far(N, D: min); far(#n, a, 0); far(M, D + W) :- far(N, D), link(N, M, W), W >= 0;";
     assert_eq!(warned(&format!("nodes n; {edges} {paths}")), [""; 0]);
     let kept = "nodes n; lattice far(K, D: min); far(#n, 0, 1)@1; far(K, D)@next :- far(K, D);";
     assert_eq!(warned(&format!("{kept} far(K, D + 1)@next :- far(K, D);")), [""; 0]);
-    let new_keys =
-        ["far(D, D + 1)@next :- exact far(_, D);", "next(D) :- exact far(_, D); far(D, D + 1)@next :- next(D);"];
+    let new_keys = [
+        "far(D, D + 1)@next :- exact far(_, D);",
+        "next(D) :- exact far(_, D); far(D, D + 1)@next :- next(D);",
+    ];
     for rules in new_keys {
         assert_eq!(warned(&format!("{kept} {rules}")), ["W0704"], "{rules}");
     }
@@ -134,10 +148,12 @@ fn a_threshold_needs_values_that_are_kept() {
     assert_eq!(warned("votes(S)@next :- votes(S);", "size(S) >= 2"), [""; 0]);
 }
 
-/// A proof covers any number of inputs, so it must still know of a counter about which nothing warns.
+/// A proof covers any number of inputs, so it must still know of a counter about which nothing
+/// warns.
 #[test]
 fn the_limit_of_an_input_silences_the_warning_but_keeps_the_counter() {
-    let checked = checked("nodes n1; table c(-> n); c(#n1, 0)@1; may 2 add(); c(N + 1)@next :- add(), c(N);");
+    let checked =
+        checked("nodes n1; table c(-> n); c(#n1, 0)@1; may 2 add(); c(N + 1)@next :- add(), c(N);");
     let analysis = analyse(&checked.program);
     assert_eq!(analysis.warnings(&checked.program), []);
     assert_eq!(analysis.counters.len(), 1);

@@ -6,8 +6,8 @@ use analysis::analyse;
 use cpu_time::ThreadTime;
 use std::fmt::Write as _;
 
-/// Returns a program with messages, negation, aggregates and timers. Its rules form long chains, so that components and
-/// cycles are long.
+/// Returns a program with messages, negation, aggregates and timers. Its rules form long chains, so
+/// that components and cycles are long.
 fn program(rules: usize) -> String {
     let mut text = String::from("nodes n1, n2;\ne0(#n1, a);\n");
     for i in 0..rules / 5 {
@@ -35,11 +35,13 @@ fn a_hundred_thousand_rules_in_a_chain_do_not_overflow_the_stack() {
     }
     let checked = checked(&text);
     let small_stack = std::thread::Builder::new().stack_size(256 * 1024);
-    let handle = small_stack.spawn(move || analyse(&checked.program).dependencies.components().len());
+    let handle =
+        small_stack.spawn(move || analyse(&checked.program).dependencies.components().len());
     assert!(handle.expect("a thread starts").join().expect("it does not overflow") > rules);
 }
 
-/// Prints a table of times, and checks that the processor time per rule does not grow with the program.
+/// Prints a table of times, and checks that the processor time per rule does not grow with the
+/// program.
 #[test]
 fn time_is_linear_in_the_rules() {
     let mut per_rule = Vec::new();
@@ -58,9 +60,13 @@ fn time_is_linear_in_the_rules() {
             .min()
             .expect("several runs");
         per_rule.push(best.as_secs_f64() / count as f64);
-        println!("{count:>8} {:>9.2} ms {:>11.0} ns", best.as_secs_f64() * 1e3, per_rule.last().unwrap_or(&0.0) * 1e9);
+        println!(
+            "{count:>8} {:>9.2} ms {:>11.0} ns",
+            best.as_secs_f64() * 1e3,
+            per_rule.last().unwrap_or(&0.0) * 1e9
+        );
     }
-    // With a quadratic analysis, the time per rule would grow by a factor of 30. Caches and other programs on the
-    // machine cause less than half of that.
+    // With a quadratic analysis, the time per rule would grow by a factor of 30. Caches and other
+    // programs on the machine cause less than half of that.
     assert!(per_rule[per_rule.len() - 1] < 15.0 * per_rule[0], "time per rule grows: {per_rule:?}");
 }

@@ -7,7 +7,9 @@ use verify::datalog_model::stratified_model;
 
 fn model(text: &str) -> Vec<String> {
     let checked = checked(text);
-    let facts = stratified_model(&checked.program, &Budget::default()).expect("in DedalusS").expect("no fault");
+    let facts = stratified_model(&checked.program, &Budget::default())
+        .expect("in DedalusS")
+        .expect("no fault");
     facts.iter().map(|f| checked.program.show_fact(f.node, &f.fact)).collect()
 }
 
@@ -21,7 +23,8 @@ fn a_stratum_waits_for_the_messages_of_those_below() {
     assert_eq!(model(&one), ["i_do(#n, bride)", "runaway(#n)"]);
 }
 
-/// Semantics §6, item 5: the recursion through `@next` is complete before a higher stratum negates its facts.
+/// Semantics §6, item 5: the recursion through `@next` is complete before a higher stratum negates
+/// its facts.
 #[test]
 fn inductive_recursion_is_closed_before_it_is_negated() {
     let text = "nodes n; p(#n, 1); p(X + 1)@next :- p(X), X < 7; p(X)@next :- p(X);
@@ -47,7 +50,9 @@ fn four_strata_of_aggregates_and_negation_over_nodes() {
 fn faults_are_of_the_lowest_stratum_that_has_one() {
     let text = "nodes n; e(#n, 0); f(#n, 1); late(1 / X) :- e(X), notin f(X), notin early(_); early(2 % X) :- e(X); output late;";
     let checked = checked(text);
-    let error = stratified_model(&checked.program, &Budget::default()).expect("in DedalusS").expect_err("it errs");
+    let error = stratified_model(&checked.program, &Budget::default())
+        .expect("in DedalusS")
+        .expect_err("it errs");
     let EvalError::RuntimeError { rule, error } = error else { panic!("{error}") };
     assert_eq!((rule.0, error), (1, RuntimeError::DivisionByZero));
 }

@@ -7,8 +7,11 @@ pub const FIRST_COLUMN: &str = "r(n1, x)@1; s(n2, 1); r(S, X)@async :- r(L, X), 
 pub const HASH: &str = "unused(#L) :- absent(#L);\n";
 
 /// The relations that hold in no run of a case, with the name of the case.
-pub const NEVER_HOLD: [(&str, &str); 3] =
-    [("nothing happens", "p"), ("nothing happens", "q"), ("counts and sums of distinct values", "none")];
+pub const NEVER_HOLD: [(&str, &str); 3] = [
+    ("nothing happens", "p"),
+    ("nothing happens", "q"),
+    ("counts and sums of distinct values", "none"),
+];
 
 /// The name and the text of each case, in the hash spelling.
 pub const CASES: [(&str, &str); 39] = [

@@ -1,5 +1,5 @@
-//! Checks that the comparison detects mistakes: if a rule of the translation is changed or removed, some program has
-//! other runs.
+//! Checks that the comparison detects mistakes: if a rule of the translation is changed or removed,
+//! some program has other runs.
 
 use super::program;
 use super::solver::Solver;
@@ -9,13 +9,21 @@ use std::collections::BTreeSet;
 
 const HORIZON: usize = 4;
 
-/// Returns the runs of a program before and after a part of the translation is replaced. The part can be in the theory
-/// or in the program's own rules.
-fn runs(solver: &mut Solver, text: &str, part: &str, replacement: &str) -> (BTreeSet<Trace>, BTreeSet<Trace>) {
+/// Returns the runs of a program before and after a part of the translation is replaced. The part
+/// can be in the theory or in the program's own rules.
+fn runs(
+    solver: &mut Solver,
+    text: &str,
+    part: &str,
+    replacement: &str,
+) -> (BTreeSet<Trace>, BTreeSet<Trace>) {
     let asp = to_asp(&program(text)).expect("small values");
     let (theory, mutant) = (THEORY.replace(part, replacement), asp.replace(part, replacement));
     let changed = [theory != THEORY, mutant != asp];
-    assert!(changed == [true, false] || changed == [false, true], "`{part}` is in one of\n{THEORY}\n{asp}");
+    assert!(
+        changed == [true, false] || changed == [false, true],
+        "`{part}` is in one of\n{THEORY}\n{asp}"
+    );
     (solver.runs(&asp, HORIZON), solver.runs_under(&theory, &mutant, HORIZON))
 }
 
@@ -56,7 +64,8 @@ fn every_other_rule_matters_to_some_program() {
     let Some(mut solver) = Solver::find() else { return };
     let carried = "nodes a, b; e(#a)@1; p()@next :- e();";
     let event = "nodes a, b; e(#a)@2;";
-    let vows = "nodes a; go(#a, x)@1; go(#a, y)@1; m(X)@async :- go(X); late() :- m(x), notin m(y);";
+    let vows =
+        "nodes a; go(#a, x)@1; go(#a, y)@1; m(X)@async :- go(X); late() :- m(x), notin m(y);";
     for (text, part, replacement) in [
         (carried, "carried(N,T+1,F) :- carried(N,T,F), T < horizon, not steps(T,N).", ""),
         (

@@ -1,5 +1,6 @@
-//! Random small programs from a pool of rules and facts. The pool has messages that are sent once, at every step or at
-//! every second step, broadcasts, replies, persistence, latches, timers, negation, aggregates and arithmetic.
+//! Random small programs from a pool of rules and facts. The pool has messages that are sent once,
+//! at every step or at every second step, broadcasts, replies, persistence, latches, timers,
+//! negation, aggregates and arithmetic.
 
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -63,8 +64,9 @@ const FACTS: [&str; 9] = [
 pub fn program(seed: u64) -> String {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let percent = rng.random_range(25..70);
-    let mut text =
-        String::from("nodes a, b;\nnode(#a, a); node(#a, b); node(#b, b); node(#b, a);\nevent go, tick, none;\n");
+    let mut text = String::from(
+        "nodes a, b;\nnode(#a, a); node(#a, b); node(#b, b); node(#b, a);\nevent go, tick, none;\n",
+    );
     text.push_str(HEADS);
     for line in RULES.iter().chain(&FACTS) {
         if rng.random_range(0..100) < percent {

@@ -1,5 +1,5 @@
-//! Checks programs that the translation to answer sets does not support. They are refused, or the answer sets contain
-//! `beyond`. The result is never silently wrong.
+//! Checks programs that the translation to answer sets does not support. They are refused, or the
+//! answer sets contain `beyond`. The result is never silently wrong.
 
 use super::solver::Solver;
 use super::{Trace, program};
@@ -27,7 +27,9 @@ fn constants_that_solvers_would_change_are_refused() {
 #[test]
 fn values_that_leave_the_range_are_marked() {
     let Some(mut solver) = Solver::find() else { return };
-    let mut runs = |text: &str| -> BTreeSet<Trace> { solver.runs(&to_asp(&program(text)).expect("in range"), 3) };
+    let mut runs = |text: &str| -> BTreeSet<Trace> {
+        solver.runs(&to_asp(&program(text)).expect("in range"), 3)
+    };
     for (text, marks) in [
         ("nodes a; n(#a, 999999999)@1; n(N + 1)@next :- n(N);", vec![2]),
         ("nodes a; n(#a, -999999999)@1; n(N - 1)@next :- n(N);", vec![2]),
@@ -38,9 +40,11 @@ fn values_that_leave_the_range_are_marked() {
         ("nodes a; n(#a, 2000000)@3; n(#a, x); s(max<N>) :- n(N);", vec![]),
     ] {
         let found = runs(text);
-        let expected: BTreeSet<String> = marks.iter().map(|step| format!("beyond({step})")).collect();
+        let expected: BTreeSet<String> =
+            marks.iter().map(|step| format!("beyond({step})")).collect();
         assert_eq!(found.len(), 1, "{text}");
-        let marked = found.iter().flatten().filter(|atom| atom.starts_with("beyond(")).cloned().collect();
+        let marked =
+            found.iter().flatten().filter(|atom| atom.starts_with("beyond(")).cloned().collect();
         assert_eq!(expected, marked, "{text}");
     }
 }

@@ -8,8 +8,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-/// If this variable is set, a missing solver is a failure. Continuous integration sets it, because it installs the
-/// solver.
+/// If this variable is set, a missing solver is a failure. Continuous integration sets it, because
+/// it installs the solver.
 const REQUIRE: &str = "WATERSHED_REQUIRE_CLINGO";
 
 pub struct Solver {
@@ -19,7 +19,8 @@ pub struct Solver {
 }
 
 impl Solver {
-    /// Starts the solver. Returns `None` and prints a message if no Python has the package `clingo`.
+    /// Starts the solver. Returns `None` and prints a message if no Python has the package
+    /// `clingo`.
     pub fn find() -> Option<Solver> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
         let candidates = [root.join(".venv/bin/python"), PathBuf::from("python3")];
@@ -29,7 +30,10 @@ impl Solver {
             command.status().is_ok_and(|status| status.success())
         };
         let Some(python) = candidates.iter().find(has_clingo) else {
-            assert!(std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set and no Python with clingo was found");
+            assert!(
+                std::env::var_os(REQUIRE).is_none(),
+                "{REQUIRE} is set and no Python with clingo was found"
+            );
             eprintln!(
                 "skipped: no Python with the package clingo (`python3 -m venv .venv && .venv/bin/pip install clingo`)"
             );
@@ -53,12 +57,16 @@ impl Solver {
 
     /// Returns the answer sets of a program with another theory.
     pub fn runs_under(&mut self, theory: &str, program: &str, horizon: usize) -> BTreeSet<Trace> {
-        let job = json!({ "program": format!("{theory}\n{program}"), "horizon": horizon, "most": 5000 });
+        let job =
+            json!({ "program": format!("{theory}\n{program}"), "horizon": horizon, "most": 5000 });
         writeln!(self.jobs, "{job}").expect("the solver listens");
         let mut line = String::new();
         self.answers.read_line(&mut line).expect("the solver answers");
-        let answer: Value = serde_json::from_str(&line).unwrap_or_else(|error| panic!("{error}: {line}\n{program}"));
-        let Some(sets) = answer["answer_sets"].as_array() else { panic!("{}\n{program}", answer["error"]) };
+        let answer: Value = serde_json::from_str(&line)
+            .unwrap_or_else(|error| panic!("{error}: {line}\n{program}"));
+        let Some(sets) = answer["answer_sets"].as_array() else {
+            panic!("{}\n{program}", answer["error"])
+        };
         let atoms = |set: &Value| -> Trace {
             let list = set.as_array().expect("a list of atoms");
             list.iter().map(|atom| atom.as_str().expect("text").to_string()).collect()

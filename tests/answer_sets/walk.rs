@@ -1,5 +1,6 @@
-//! Lists all runs with a given number of transitions, as sets of the atoms that an answer set shows. One function uses
-//! exact buffers and the naive evaluator, and the other one the transition system that Watershed searches.
+//! Lists all runs with a given number of transitions, as sets of the atoms that an answer set
+//! shows. One function uses exact buffers and the naive evaluator, and the other one the transition
+//! system that Watershed searches.
 
 use crate::answer_sets::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
@@ -26,14 +27,15 @@ impl Shown {
         let node = value_term(program, program.node_value(self.node)).expect("a small value");
         let term = |fact| fact_term(program, fact).expect("small values");
         let at = format!("at({transition},{node},{})", self.step);
-        let delivered = self.delivered.iter().map(|fact| format!("delivered({transition},{})", term(fact)));
+        let delivered =
+            self.delivered.iter().map(|fact| format!("delivered({transition},{})", term(fact)));
         let holds = self.derived.iter().map(|fact| format!("holds({transition},{})", term(fact)));
         std::iter::once(at).chain(delivered).chain(holds).collect()
     }
 }
 
-/// Returns the runs with the greatest possible length, and this length. The length is at most `horizon`, and there are
-/// at most `most` runs.
+/// Returns the runs with the greatest possible length, and this length. The length is at most
+/// `horizon`, and there are at most `most` runs.
 fn walk<S: Ord>(
     program: &Program,
     start: S,
@@ -67,7 +69,11 @@ pub fn by_definition(program: &Program, limits: (usize, usize)) -> (usize, BTree
         buffer: BTreeMap<LocatedFact, u64>,
     }
     let nodes = program.nodes.len();
-    let start = State { taken: vec![0; nodes], carried: vec![BTreeSet::new(); nodes], buffer: BTreeMap::new() };
+    let start = State {
+        taken: vec![0; nodes],
+        carried: vec![BTreeSet::new(); nodes],
+        buffer: BTreeMap::new(),
+    };
     let mut naive = Naive::new(program, 1000);
     let mut known: BTreeMap<(NodeId, BTreeSet<Fact>), Option<StepResult>> = BTreeMap::new();
     walk(program, start, limits, |state| {
@@ -77,7 +83,13 @@ pub fn by_definition(program: &Program, limits: (usize, usize)) -> (usize, BTree
             let step = state.taken[at] + 1;
             let due = |when| when == When::Always || when == When::Step(step);
             let mut own = state.carried[at].clone();
-            own.extend(program.facts.iter().filter(|f| f.node == node && due(f.when)).map(|f| f.fact.clone()));
+            own.extend(
+                program
+                    .facts
+                    .iter()
+                    .filter(|f| f.node == node && due(f.when))
+                    .map(|f| f.fact.clone()),
+            );
             for buffer in sub_multisets(&state.buffer, node) {
                 let left = |message: &LocatedFact| buffer.get(message).copied().unwrap_or(0);
                 let delivered: BTreeSet<Fact> = (state.buffer.iter())
@@ -85,7 +97,9 @@ pub fn by_definition(program: &Program, limits: (usize, usize)) -> (usize, BTree
                     .map(|(message, _)| message.fact.clone())
                     .collect();
                 let input: BTreeSet<Fact> = own.union(&delivered).cloned().collect();
-                let outcome = known.entry((node, input.clone())).or_insert_with(|| naive.step(node, &input).ok());
+                let outcome = known
+                    .entry((node, input.clone()))
+                    .or_insert_with(|| naive.step(node, &input).ok());
                 let Some(outcome) = outcome.clone() else { continue };
                 let mut after = State { buffer, ..state.clone() };
                 after.taken[at] = step;
@@ -101,7 +115,10 @@ pub fn by_definition(program: &Program, limits: (usize, usize)) -> (usize, BTree
 }
 
 /// Returns what can remain in a buffer after a step of the node.
-fn sub_multisets(buffer: &BTreeMap<LocatedFact, u64>, node: NodeId) -> Vec<BTreeMap<LocatedFact, u64>> {
+fn sub_multisets(
+    buffer: &BTreeMap<LocatedFact, u64>,
+    node: NodeId,
+) -> Vec<BTreeMap<LocatedFact, u64>> {
     let mut lefts = vec![BTreeMap::new()];
     for (message, &copies) in buffer {
         let least = if message.node == node { 0 } else { copies };
@@ -121,7 +138,8 @@ fn sub_multisets(buffer: &BTreeMap<LocatedFact, u64>, node: NodeId) -> Vec<BTree
     lefts
 }
 
-/// Returns the runs of the transition system that Watershed searches. All copies are counted exactly.
+/// Returns the runs of the transition system that Watershed searches. All copies are counted
+/// exactly.
 pub fn by_explorer(program: &Program, limits: (usize, usize)) -> (usize, BTreeSet<Trace>) {
     let mut all = program.clone();
     all.outputs = (0..program.relations.len() as u32).map(RelationId).collect();
@@ -130,27 +148,38 @@ pub fn by_explorer(program: &Program, limits: (usize, usize)) -> (usize, BTreeSe
     let (mut words, mut choices, mut effect) = (Vec::new(), Vec::new(), Effect::default());
     let mut derived = Vec::new();
     system.initial(&mut words);
-    walk(program, (words, vec![0; program.nodes.len()]), limits, |(words, taken): &(Vec<u32>, Vec<u64>)| {
-        let mut found = Vec::new();
-        system.enabled(words, &mut choices).expect("few deliveries");
-        for &choice in &choices {
-            let mut next = Vec::new();
-            if system.step(words, choice, &mut next).is_err() {
-                continue;
+    walk(
+        program,
+        (words, vec![0; program.nodes.len()]),
+        limits,
+        |(words, taken): &(Vec<u32>, Vec<u64>)| {
+            let mut found = Vec::new();
+            system.enabled(words, &mut choices).expect("few deliveries");
+            for &choice in &choices {
+                let mut next = Vec::new();
+                if system.step(words, choice, &mut next).is_err() {
+                    continue;
+                }
+                system
+                    .effect(words, choice, &mut effect)
+                    .expect("a step that was taken has an effect");
+                derived.clear();
+                system.members(choice.node, effect.outputs, &mut derived);
+                let mut taken = taken.clone();
+                taken[choice.node] += 1;
+                let shown = Shown {
+                    node: choice.node,
+                    step: taken[choice.node],
+                    delivered: effect
+                        .delivered
+                        .iter()
+                        .map(|&message| system.message(message).fact)
+                        .collect(),
+                    derived: derived.iter().map(|&output| system.output(output).fact).collect(),
+                };
+                found.push((shown, (next, taken)));
             }
-            system.effect(words, choice, &mut effect).expect("a step that was taken has an effect");
-            derived.clear();
-            system.members(choice.node, effect.outputs, &mut derived);
-            let mut taken = taken.clone();
-            taken[choice.node] += 1;
-            let shown = Shown {
-                node: choice.node,
-                step: taken[choice.node],
-                delivered: effect.delivered.iter().map(|&message| system.message(message).fact).collect(),
-                derived: derived.iter().map(|&output| system.output(output).fact).collect(),
-            };
-            found.push((shown, (next, taken)));
-        }
-        found
-    })
+            found
+        },
+    )
 }

@@ -36,7 +36,9 @@ fn the_marriage_ceremony_is_diffluent() {
     let critical = json["witness"]["critical"].as_u64().expect("an index") as usize;
     let step = |run: usize| {
         let lasso = &json["witness"]["schedules"][run];
-        let steps = [&lasso["stem"], &lasso["loop"]].map(|part| part.as_array().expect("steps").clone()).concat();
+        let steps = [&lasso["stem"], &lasso["loop"]]
+            .map(|part| part.as_array().expect("steps").clone())
+            .concat();
         (steps[..critical].iter().map(delivery).collect::<Vec<_>>(), delivery(&steps[critical]))
     };
     assert_eq!(step(0).0, step(1).0, "the schedules agree before the critical step");
@@ -69,13 +71,17 @@ fn the_fields_of_the_interface_come_first_and_in_its_order() {
         "diagnostics",
         "statistics",
     ];
-    for (file, code) in [(MARRIAGE, 1), ("broadcast/best-effort-resend.ded", 0), ("papers/errors/entangled.ded", 2)] {
+    for (file, code) in
+        [(MARRIAGE, 1), ("broadcast/best-effort-resend.ded", 0), ("papers/errors/entangled.ded", 2)]
+    {
         let output = watershed(&["check", &corpus(file), "--format", "json"]);
         assert_eq!(output.code, Some(code), "{file}");
         let json = output.json();
-        let keys: Vec<&String> = json.as_object().expect("an object").keys().take(fixed.len()).collect();
+        let keys: Vec<&String> =
+            json.as_object().expect("an object").keys().take(fixed.len()).collect();
         assert_eq!(keys, fixed, "{file}");
-        let statistics: Vec<&String> = json["statistics"].as_object().expect("an object").keys().collect();
+        let statistics: Vec<&String> =
+            json["statistics"].as_object().expect("an object").keys().collect();
         assert_eq!(
             statistics,
             [
@@ -98,9 +104,10 @@ fn a_theorem_answers_for_all_instances_and_exploring_for_this_one() {
     let by_theorem = watershed(&["check", &file, "--format", "json"]).json();
     assert_eq!(by_theorem["basis"], "theorem:dedalus+");
     assert_eq!(by_theorem["scope"], "all-instances");
-    for arguments in
-        [&["explore", &file, "--format", "json"][..], &["check", &file, "--no-theorems", "--format", "json"]]
-    {
+    for arguments in [
+        &["explore", &file, "--format", "json"][..],
+        &["check", &file, "--no-theorems", "--format", "json"],
+    ] {
         let output = watershed(arguments);
         assert_eq!(output.code, Some(0));
         let json = output.json();
@@ -120,9 +127,16 @@ fn a_violation_has_a_schedule_and_goes_before_a_divergence() {
     assert_eq!(json["verdict"], "violated");
     assert_eq!(json["invariants"][0]["name"], "split");
     assert_eq!(json["invariants"][0]["holds"], false);
-    let last = json["invariants"][0]["schedule"].as_array().and_then(|steps| steps.last()).expect("steps").clone();
+    let last = json["invariants"][0]["schedule"]
+        .as_array()
+        .and_then(|steps| steps.last())
+        .expect("steps")
+        .clone();
     assert!(!strings(&last["derived"]).is_empty());
-    assert!(json["contested"].as_array().is_some_and(|facts| !facts.is_empty()), "the rest is still said");
+    assert!(
+        json["contested"].as_array().is_some_and(|facts| !facts.is_empty()),
+        "the rest is still said"
+    );
     let text = watershed(&["check", &file]).stdout;
     assert!(text.starts_with("violated: `split` is reachable in "), "{text}");
 }
@@ -131,9 +145,14 @@ fn a_violation_has_a_schedule_and_goes_before_a_divergence() {
 fn text_starts_with_the_verdict_and_ends_with_figures() {
     let text = watershed(&["check", &corpus(MARRIAGE)]).stdout;
     assert!(text.starts_with("diffluent: "), "{text}");
-    assert!(text.contains("watershed replay benchmarks/programs/papers/marriage.ded --schedule 'n1"), "{text}");
     assert!(
-        text.lines().last().is_some_and(|line| line.contains(" states, ") && line.ends_with(" peak memory")),
+        text.contains("watershed replay benchmarks/programs/papers/marriage.ded --schedule 'n1"),
+        "{text}"
+    );
+    assert!(
+        text.lines()
+            .last()
+            .is_some_and(|line| line.contains(" states, ") && line.ends_with(" peak memory")),
         "{text}"
     );
     assert!(!text.contains('\u{1b}'), "no colour without a terminal");
@@ -148,8 +167,11 @@ fn text_starts_with_the_verdict_and_ends_with_figures() {
 #[test]
 fn the_printed_commands_replay() {
     let text = watershed(&["check", &corpus(MARRIAGE)]).stdout;
-    let commands: Vec<&str> =
-        text.lines().filter_map(|line| line.split_once(": watershed replay ")).map(|(_, rest)| rest).collect();
+    let commands: Vec<&str> = text
+        .lines()
+        .filter_map(|line| line.split_once(": watershed replay "))
+        .map(|(_, rest)| rest)
+        .collect();
     assert_eq!(commands.len(), 2, "{text}");
     for command in commands {
         let (file, schedule) = command.split_once(" --schedule ").expect("a schedule");
@@ -164,7 +186,9 @@ fn same_input_same_bytes() {
         for format in ["json", "sarif"] {
             let ask = || {
                 let text = watershed(&["check", &corpus(file), "--format", format]).stdout;
-                let lines = text.lines().filter(|l| !l.contains("wall_seconds") && !l.contains("peak_bytes"));
+                let lines = text
+                    .lines()
+                    .filter(|l| !l.contains("wall_seconds") && !l.contains("peak_bytes"));
                 lines.collect::<Vec<_>>().join("\n")
             };
             assert_eq!(ask(), ask(), "{file}");
@@ -180,7 +204,11 @@ fn classify_names_class_and_reasons() {
     assert_eq!((&json["command"], &json["class"]), (&"classify".into(), &"dedalus-s".into()));
     let reasons = json["reasons"].as_array().expect("reasons");
     assert_eq!(reasons.len(), 2);
-    assert!(reasons.iter().all(|reason| reason["kind"] == "negated-idb" && reason["keeps_out_of"] == "dedalus+"));
+    assert!(
+        reasons
+            .iter()
+            .all(|reason| reason["kind"] == "negated-idb" && reason["keeps_out_of"] == "dedalus+")
+    );
     assert_eq!(json["points_of_order"].as_array().map(Vec::len), Some(2));
     let dot = watershed(&["classify", &corpus(MARRIAGE), "--format", "dot"]).stdout;
     assert!(dot.starts_with("digraph"), "{dot}");
@@ -202,14 +230,19 @@ fn sarif_points_at_the_point_of_order_and_at_the_never() {
     assert!(text.lines().nth(line - 1).is_some_and(|line| line.contains("notin i_do")));
     let index = result["ruleIndex"].as_u64().expect("an index") as usize;
     assert_eq!(run["tool"]["driver"]["rules"][index]["id"], "diffluent");
-    let violated = watershed(&["check", &corpus("commit/2pc-mutant-hasty.ded"), "--format", "sarif"]).stdout;
+    let violated =
+        watershed(&["check", &corpus("commit/2pc-mutant-hasty.ded"), "--format", "sarif"]).stdout;
     assert!(violated.contains("\"ruleId\": \"violated\""), "{violated}");
 }
 
 #[test]
 fn options_replace_network_and_outputs() {
     let program = "output p; p(#X) :- q(#X); r(#X)@next :- p(#X); q(#a);";
-    let json = with_input(&["check", "-", "--compare", "r", "--nodes", "a,b", "--format", "json"], program).json();
+    let json = with_input(
+        &["check", "-", "--compare", "r", "--nodes", "a,b", "--format", "json"],
+        program,
+    )
+    .json();
     assert_eq!(strings(&json["outputs"]), ["r"]);
     assert_eq!(strings(&json["nodes"]), ["a", "b"]);
     assert_eq!(strings(&json["program"]), ["<stdin>"]);
@@ -239,9 +272,16 @@ fn quiet_is_one_line_and_no_warning() {
     ] {
         let (command, rest) = arguments.split_first().expect("a command");
         let loud = watershed(arguments);
-        assert!(loud.stderr.contains("warning[") || ["test", "flow"].contains(command), "{arguments:?}: {loud:#?}");
+        assert!(
+            loud.stderr.contains("warning[") || ["test", "flow"].contains(command),
+            "{arguments:?}: {loud:#?}"
+        );
         let quiet = watershed(&[&[command, "-q"], rest].concat());
-        assert_eq!((quiet.code, quiet.stderr.as_str()), (loud.code, ""), "{arguments:?}: {quiet:#?}");
+        assert_eq!(
+            (quiet.code, quiet.stderr.as_str()),
+            (loud.code, ""),
+            "{arguments:?}: {quiet:#?}"
+        );
         assert_eq!(quiet.stdout.lines().count(), 1, "{arguments:?}: {quiet:#?}");
     }
 }

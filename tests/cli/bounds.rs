@@ -1,4 +1,5 @@
-//! Limits: the answer is inconclusive, names the limit and the progress, and suggests what to try. Also tests signals.
+//! Limits: the answer is inconclusive, names the limit and the progress, and suggests what to try.
+//! Also tests signals.
 
 use crate::cli::invocation::{binary, corpus, signal_after, watershed, with_input};
 use crate::seeds;
@@ -63,9 +64,15 @@ fn too_many_messages_at_one_node_are_named() {
     let output = with_input(&["check", "-", "--format", "json", "--max-transitions", "30"], &text);
     assert_eq!(output.code, Some(3), "{output:#?}");
     let advice = output.json()["bound_advice"][0].to_string();
-    assert!(advice.contains("fewer than 24 messages in flight to `s` at the same time"), "{advice}");
+    assert!(
+        advice.contains("fewer than 24 messages in flight to `s` at the same time"),
+        "{advice}"
+    );
     let output = with_input(&["check", "-", "--max-transitions", "30"], &text);
-    assert!(output.stdout.starts_with("inconclusive: 24 messages are in flight to `s` at once"), "{output:#?}");
+    assert!(
+        output.stdout.starts_with("inconclusive: 24 messages are in flight to `s` at once"),
+        "{output:#?}"
+    );
 }
 
 #[test]
@@ -80,7 +87,14 @@ fn a_signal_ends_a_search_with_a_report() {
     let program = crate::cli::invocation::file(directory.path(), "counter.ded", COUNTER);
     for signal in ["-INT", "-TERM"] {
         let child = binary()
-            .args(["check", program.to_str().expect("UTF-8"), "--format", "json", "--timeout", "600"])
+            .args([
+                "check",
+                program.to_str().expect("UTF-8"),
+                "--format",
+                "json",
+                "--timeout",
+                "600",
+            ])
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
@@ -88,34 +102,50 @@ fn a_signal_ends_a_search_with_a_report() {
         signal_after(&child, signal, Duration::from_millis(300));
         let output = child.wait_with_output().expect("it ends");
         assert_eq!(output.status.code(), Some(130), "{signal}: {output:?}");
-        let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("the report so far");
+        let json: serde_json::Value =
+            serde_json::from_slice(&output.stdout).expect("the report so far");
         assert_eq!(json["verdict"], "inconclusive");
         assert_eq!(json["basis"], "bound:interrupt");
     }
 }
 
-/// The search continues because `other` is undecided. It must report the known violation after a signal.
+/// The search continues because `other` is undecided. It must report the known violation after a
+/// signal.
 #[test]
 fn a_signal_keeps_violations_that_are_known() {
     let directory = crate::cli::invocation::directory();
-    let text = format!("never bad, other; {COUNTER} bad(#a) :- s(#a, 3); other(#a) :- s(#a, 3), s(#a, 4);");
+    let text = format!(
+        "never bad, other; {COUNTER} bad(#a) :- s(#a, 3); other(#a) :- s(#a, 3), s(#a, 4);"
+    );
     let program = crate::cli::invocation::file(directory.path(), "bad.ded", &text);
     let child = binary()
-        .args(["check", program.to_str().expect("UTF-8"), "--format", "json", "--timeout", "600", "--all"])
+        .args([
+            "check",
+            program.to_str().expect("UTF-8"),
+            "--format",
+            "json",
+            "--timeout",
+            "600",
+            "--all",
+        ])
         .stdout(Stdio::piped())
         .spawn()
         .expect("the binary starts");
     signal_after(&child, "-INT", Duration::from_millis(300));
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("the report so far");
+    let json: serde_json::Value =
+        serde_json::from_slice(&output.stdout).expect("the report so far");
     assert_eq!(json["verdict"], "violated");
-    assert_eq!((&json["invariants"][0]["holds"], &json["invariants"][1]["holds"]), (&false.into(), &().into()));
+    assert_eq!(
+        (&json["invariants"][0]["holds"], &json["invariants"][1]["holds"]),
+        (&false.into(), &().into())
+    );
 }
 
-/// Two messages go to one node. There are three runs: either message first, or both in one step. These are the F = 3
-/// ordered partitions of the messages. Without reductions, there are 2F + 1 states and 6F + 1 transitions. All
-/// transitions except 2F lead to a known state.
+/// Two messages go to one node. There are three runs: either message first, or both in one step.
+/// These are the F = 3 ordered partitions of the messages. Without reductions, there are 2F + 1
+/// states and 6F + 1 transitions. All transitions except 2F lead to a known state.
 #[test]
 fn schedules_and_duplicates_are_counted() {
     let program = "nodes c, s; e(#c, x)@1; e(#c, y)@1; r(#s, X)@async :- e(#c, X); seen(X)@next :- r(X); seen(X)@next :- seen(X);
@@ -123,21 +153,30 @@ fn schedules_and_duplicates_are_counted() {
     let whole = with_input(&["explore", "-", "--no-reduction", "--format", "json"], program).json();
     let statistics = &whole["statistics"];
     let [states, transitions, schedules, duplicates] =
-        ["states", "transitions", "schedules", "duplicates"].map(|name| statistics[name].as_u64().unwrap_or_default());
+        ["states", "transitions", "schedules", "duplicates"]
+            .map(|name| statistics[name].as_u64().unwrap_or_default());
     assert_eq!((states, transitions, schedules, duplicates), (7, 19, 3, 19 - 6), "{statistics}");
     let verbose = with_input(&["explore", "-", "--no-reduction", "--verbose"], program).stdout;
-    assert!(verbose.contains("13 transitions to known states") && verbose.contains(": 3 fair components"), "{verbose}");
+    assert!(
+        verbose.contains("13 transitions to known states")
+            && verbose.contains(": 3 fair components"),
+        "{verbose}"
+    );
 }
 
-/// `coordinate` generates clocks that stop after the last event of their node. No single rule shows that, so the
-/// analysis expects infinitely many states. A search that ends refutes the warning.
+/// `coordinate` generates clocks that stop after the last event of their node. No single rule shows
+/// that, so the analysis expects infinitely many states. A search that ends refutes the warning.
 #[test]
 fn a_search_that_ends_refutes_infinitely_many_states() {
     let stopped = "nodes a; clock(#a, 1)@1; over(#a)@30; over(#X)@next :- over(#X);
         clock(#X, N + 1)@next :- clock(#X, N), notin over(#X); clock(#X, N)@next :- clock(#X, N), over(#X); output clock;";
     for command in [&["check", "--no-theorems"][..], &["explore"]] {
         let output = with_input(&[command, &["-", "--no-reduction"]].concat(), stopped);
-        assert_eq!((output.code, output.stderr.as_str()), (Some(0), ""), "{command:?}: {output:#?}");
+        assert_eq!(
+            (output.code, output.stderr.as_str()),
+            (Some(0), ""),
+            "{command:?}: {output:#?}"
+        );
         let cut = with_input(
             &[command, &["-", "--no-reduction", "--max-states", "20", "--format", "json"]].concat(),
             stopped,
@@ -146,5 +185,8 @@ fn a_search_that_ends_refutes_infinitely_many_states() {
         assert!(cut.stderr.contains("W0704"), "{command:?}: {}", cut.stderr);
         assert_eq!(cut.json()["diagnostics"][0]["code"], "W0704");
     }
-    assert!(with_input(&["classify", "-"], stopped).stderr.contains("W0704"), "nothing was searched");
+    assert!(
+        with_input(&["classify", "-"], stopped).stderr.contains("W0704"),
+        "nothing was searched"
+    );
 }

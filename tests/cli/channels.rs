@@ -13,13 +13,20 @@ fn the_network_decides_the_verdict_and_is_named() {
         (&["--network", "fifo"], 0, "confluent", "fifo"),
     ] {
         for command in ["check", "explore"] {
-            let output = watershed(&[&[command, &corpus(SHIPPING), "--format", "json"], options].concat());
+            let output =
+                watershed(&[&[command, &corpus(SHIPPING), "--format", "json"], options].concat());
             assert_eq!(output.code, Some(code), "{options:?}");
-            assert_eq!((&output.json()["verdict"], &output.json()["network"]), (&verdict.into(), &network.into()));
+            assert_eq!(
+                (&output.json()["verdict"], &output.json()["network"]),
+                (&verdict.into(), &network.into())
+            );
         }
     }
     let output = watershed(&["check", &corpus(SHIPPING), "--network", "fifo"]);
-    assert!(output.code == Some(0) && output.stdout.contains("arrive in the order sent"), "{output:#?}");
+    assert!(
+        output.code == Some(0) && output.stdout.contains("arrive in the order sent"),
+        "{output:#?}"
+    );
     assert_eq!(watershed(&["check", &corpus(SHIPPING), "--network", "lifo"]).code, Some(2));
 }
 
@@ -29,13 +36,25 @@ fn a_witness_names_its_network_and_the_senders() {
     let path = directory.path().join("w.json").to_str().expect("UTF-8").to_string();
     let output = watershed(&["check", &corpus(TWO), "--network", "fifo", "--witness", &path]);
     assert_eq!(output.code, Some(1));
-    assert!(output.stdout.contains(" from p") && output.stdout.contains("--network fifo"), "{}", output.stdout);
+    assert!(
+        output.stdout.contains(" from p") && output.stdout.contains("--network fifo"),
+        "{}",
+        output.stdout
+    );
     let text = std::fs::read_to_string(&path).expect("a witness");
     let json: serde_json::Value = serde_json::from_str(&text).expect("JSON");
     assert_eq!(json["network"], "fifo");
-    for (options, network) in [(&[][..], "fifo"), (&["--network", "fifo"], "fifo"), (&["--network", "any"], "any")] {
-        let output = watershed(&[&["replay", &corpus(TWO), "--schedule", &path, "--format", "json"], options].concat());
-        assert_eq!((output.code, &output.json()["network"]), (Some(0), &network.into()), "{output:#?}");
+    for (options, network) in
+        [(&[][..], "fifo"), (&["--network", "fifo"], "fifo"), (&["--network", "any"], "any")]
+    {
+        let output = watershed(
+            &[&["replay", &corpus(TWO), "--schedule", &path, "--format", "json"], options].concat(),
+        );
+        assert_eq!(
+            (output.code, &output.json()["network"]),
+            (Some(0), &network.into()),
+            "{output:#?}"
+        );
     }
     let mut edited = json;
     let steps = edited["witness"]["schedules"][0]["stem"].as_array_mut().expect("a stem");
@@ -59,8 +78,14 @@ fn deliveries_out_of_order_have_their_code() {
     let directory = directory();
     let text = "nodes a, b, s; go(#a, s)@1; go(#b, s)@1; m(#S)@async :- go(#A, S); n() :- m();";
     let path = file(directory.path(), "same.ded", text);
-    let output =
-        watershed(&["replay", path.to_str().expect("UTF-8"), "--network", "fifo", "--schedule", "a ; b ; s{m()}"]);
+    let output = watershed(&[
+        "replay",
+        path.to_str().expect("UTF-8"),
+        "--network",
+        "fifo",
+        "--schedule",
+        "a ; b ; s{m()}",
+    ]);
     assert!(output.code == Some(2) && output.stderr.contains("error[E0711]"), "{output:#?}");
 }
 
@@ -70,14 +95,27 @@ fn runs_keep_the_order() {
         let options = ["--seed", &seed.to_string(), "--network", "fifo", "--format", "json"];
         let output = watershed(&[&["run", &corpus(SHIPPING)][..], &options].concat());
         assert_eq!(output.code, Some(0));
-        assert_eq!(output.json()["ultimate_model"], serde_json::json!(["value(#r, z)"]), "seed {seed}");
+        assert_eq!(
+            output.json()["ultimate_model"],
+            serde_json::json!(["value(#r, z)"]),
+            "seed {seed}"
+        );
     }
 }
 
 #[test]
 fn a_step_lists_its_deliveries_in_order_with_their_senders() {
     let schedule = "p ; p ; r{ship(#r, 1, x), ship(#r, 2, y)}";
-    let options = ["replay", "--schedule", schedule, "--network", "fifo", "--format", "json", &corpus(SHIPPING)];
+    let options = [
+        "replay",
+        "--schedule",
+        schedule,
+        "--network",
+        "fifo",
+        "--format",
+        "json",
+        &corpus(SHIPPING),
+    ];
     let json = watershed(&options).json();
     let step = &json["runs"][0]["stem"][2];
     assert_eq!(strings(&step["deliver"]), ["ship(#r, 1, x)", "ship(#r, 2, y)"]);

@@ -5,8 +5,8 @@ use crate::seeds;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-/// Returns a program that records the order in which messages arrive. The messages are symmetric, so the search renames
-/// states.
+/// Returns a program that records the order in which messages arrive. The messages are symmetric,
+/// so the search renames states.
 pub fn order_recording(messages: usize) -> String {
     let mut text = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);\
         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"
@@ -15,7 +15,8 @@ pub fn order_recording(messages: usize) -> String {
     text
 }
 
-/// Symmetric nodes announce themselves, and each node remembers the first announcement that it receives.
+/// Symmetric nodes announce themselves, and each node remembers the first announcement that it
+/// receives.
 const ALIKE: &str = "m(#M, N)@async :- up(#N), all(#N, M); first(X)@next :- m(X), notin heard(); heard()@next :- m(X);\
     heard()@next :- heard(); first(X)@next :- first(X); output first; up(#a)@1; up(#b)@1; up(#c)@1;\
     all(#a, a); all(#a, b); all(#a, c); all(#b, a); all(#b, b); all(#b, c); all(#c, a); all(#c, b); all(#c, c);";
@@ -64,7 +65,8 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
         for reductions in seeds::sample(choices.into_iter().skip(seeds::size(number % 2, 0)), 2) {
             let whole = [&["explore", &program, "--format", "json"], reductions].concat();
             let expected = watershed(&whole);
-            let kept = [&whole[..], &["--checkpoint", &checkpoint, "--checkpoint-every", "0"]].concat();
+            let kept =
+                [&whole[..], &["--checkpoint", &checkpoint, "--checkpoint-every", "0"]].concat();
             for round in 1..=seeds::size(2usize, 3) {
                 let mut child = binary()
                     .args(&kept)
@@ -73,12 +75,22 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
                     .stderr(Stdio::null())
                     .spawn()
                     .expect("a process");
-                kill_after(&mut child, Duration::from_millis(seeds::size(1u64, 2) * wait * round as u64));
+                kill_after(
+                    &mut child,
+                    Duration::from_millis(seeds::size(1u64, 2) * wait * round as u64),
+                );
                 kills += usize::from(!child.wait().expect("ended").success());
             }
             let resumed = watershed(&kept);
-            assert_eq!((resumed.code, answer(&resumed.stdout)), (expected.code, answer(&expected.stdout)), "{name}");
-            assert!(!std::path::Path::new(&checkpoint).exists(), "a finished search leaves no file");
+            assert_eq!(
+                (resumed.code, answer(&resumed.stdout)),
+                (expected.code, answer(&expected.stdout)),
+                "{name}"
+            );
+            assert!(
+                !std::path::Path::new(&checkpoint).exists(),
+                "a finished search leaves no file"
+            );
         }
     }
     assert!(kills >= 3, "{kills} were killed before they ended");
@@ -92,12 +104,18 @@ fn a_search_that_is_cut_goes_on_with_more() {
     let ask = ["explore", &program, "--format", "json", "--no-reduction"];
     let expected = watershed(&ask);
     let kept = [&ask[..], &["--checkpoint", &checkpoint, "--checkpoint-every", "0"]].concat();
-    for (option, value) in
-        [("--max-states", "20000"), ("--max-transitions", "90000"), ("--max-states", "60000"), ("--timeout", "1")]
-    {
+    for (option, value) in [
+        ("--max-states", "20000"),
+        ("--max-transitions", "90000"),
+        ("--max-states", "60000"),
+        ("--timeout", "1"),
+    ] {
         let cut = watershed(&[&kept[..], &[option, value]].concat());
         if option != "--timeout" {
-            assert_eq!(answer(&cut.stdout), answer(&watershed(&[&ask[..], &[option, value]].concat()).stdout));
+            assert_eq!(
+                answer(&cut.stdout),
+                answer(&watershed(&[&ask[..], &[option, value]].concat()).stdout)
+            );
             assert!(std::path::Path::new(&checkpoint).exists());
         }
     }
@@ -113,11 +131,16 @@ fn check_ends_early_with_a_checkpoint() {
     let named = checkpoint.display().to_string();
     let race = order_recording(9);
     let with_invariant = format!("{race} never lost; lost() :- seen(X), notin all(X);");
-    for (text, cuts) in seeds::sample([(race, ["10000", "50000"]), (with_invariant, ["1000", "50000"])], 2) {
+    for (text, cuts) in
+        seeds::sample([(race, ["10000", "50000"]), (with_invariant, ["1000", "50000"])], 2)
+    {
         let program = file(directory.path(), "order.ded", &text).display().to_string();
         let ask = ["check", &program, "--format", "json", "--no-reduction"];
         let expected = answer(&watershed(&ask).stdout);
-        assert_eq!((&expected["verdict"], &expected["basis"]), (&"diffluent".into(), &"runs".into()));
+        assert_eq!(
+            (&expected["verdict"], &expected["basis"]),
+            (&"diffluent".into(), &"runs".into())
+        );
         let kept = [&ask[..], &["--checkpoint", &named]].concat();
         for transitions in cuts {
             watershed(&[&kept[..], &["--max-transitions", transitions]].concat());
@@ -190,13 +213,17 @@ fn a_search_that_is_cut_early_leaves_a_file() {
         assert!(matches!(cut.code, Some(1 | 3)), "{option} {value}: {cut:#?}");
         assert!(checkpoint.exists(), "{option} {value} leaves nothing");
         let resumed = watershed(&[&ask[..], &["--checkpoint", &named]].concat());
-        assert_eq!((resumed.code, answer(&resumed.stdout)), (expected.code, answer(&expected.stdout)), "{option}");
+        assert_eq!(
+            (resumed.code, answer(&resumed.stdout)),
+            (expected.code, answer(&expected.stdout)),
+            "{option}"
+        );
         assert!(!checkpoint.exists(), "a finished search leaves no file");
     }
 }
 
-/// An infinite search is interrupted before the first regular checkpoint. It still leaves a file, from which it can
-/// resume.
+/// An infinite search is interrupted before the first regular checkpoint. It still leaves a file,
+/// from which it can resume.
 #[test]
 fn a_search_that_is_interrupted_leaves_a_file() {
     let directory = directory();
@@ -206,7 +233,8 @@ fn a_search_that_is_interrupted_leaves_a_file() {
     let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1;";
     let program = file(directory.path(), "endless.ded", endless).display().to_string();
     let ask = ["explore", &program, "--no-reduction", "--checkpoint", &named, "--format", "json"];
-    let child = binary().args(ask).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("a process");
+    let child =
+        binary().args(ask).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("a process");
     signal_after(&child, "-INT", Duration::from_millis(400));
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(130), "{output:#?}");
@@ -214,12 +242,14 @@ fn a_search_that_is_interrupted_leaves_a_file() {
     let before = answer(&String::from_utf8(output.stdout).expect("UTF-8"));
     let resumed = watershed(&[&ask[..], &["--max-states", "1"]].concat());
     assert_eq!(resumed.code, Some(3), "{resumed:#?}");
-    let states = |answer: &serde_json::Value| answer["statistics"]["states"].as_u64().expect("a number");
+    let states =
+        |answer: &serde_json::Value| answer["statistics"]["states"].as_u64().expect("a number");
     let (found, kept) = (states(&before), states(&answer(&resumed.stdout)));
     assert!(kept > 1 && kept <= found, "{kept} of {found} states are kept");
 }
 
-/// A limit may stop the answer after the search, while the models are listed. Then the file must stay.
+/// A limit may stop the answer after the search, while the models are listed. Then the file must
+/// stay.
 #[test]
 fn a_file_is_deleted_only_when_the_answer_is_complete() {
     let directory = directory();
@@ -227,11 +257,13 @@ fn a_file_is_deleted_only_when_the_answer_is_complete() {
     let named = checkpoint.display().to_string();
     let program = file(directory.path(), "order.ded", &order_recording(6)).display().to_string();
     let every_model = ["--max-models", "5000", "--format", "json"];
-    let ask = [&["explore", &program, "--no-reduction", "--checkpoint", &named], &every_model[..]].concat();
+    let ask = [&["explore", &program, "--no-reduction", "--checkpoint", &named], &every_model[..]]
+        .concat();
     let mut incomplete = 0;
     for hundredths in (3..60).step_by(4) {
         let timeout = format!("0.{hundredths:02}");
-        let cut = watershed(&[&ask[..], &["--checkpoint-every", "0", "--timeout", &timeout]].concat());
+        let cut =
+            watershed(&[&ask[..], &["--checkpoint-every", "0", "--timeout", &timeout]].concat());
         let found = answer(&cut.stdout);
         if found["models_complete"].is_null() || found["statistics"]["states"] == 0 {
             // The machine was so busy that the time limit was reached during the search.
@@ -261,19 +293,29 @@ fn a_checkpoint_is_not_written_through_a_link_beside_it() {
     }
     let program = file(at, "order.ded", &order_recording(6)).display().to_string();
     let named = at.join("kept").display().to_string();
-    let cut = watershed(&["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named]);
+    let cut = watershed(&[
+        "explore",
+        &program,
+        "--no-reduction",
+        "--max-states",
+        "3000",
+        "--checkpoint",
+        &named,
+    ]);
     assert!(cut.code == Some(1) && at.join("kept").exists(), "{cut:#?}");
     assert_eq!(std::fs::read_to_string(&mine).expect("a file"), "not yours");
 }
 
-/// The hash of the executable identifies a build. One additional byte makes it another build of the same version.
+/// The hash of the executable identifies a build. One additional byte makes it another build of the
+/// same version.
 #[test]
 fn another_build_does_not_resume() {
     let directory = directory();
     let at = directory.path();
     let program = file(at, "order.ded", &order_recording(6)).display().to_string();
     let named = at.join("kept").display().to_string();
-    let ask = ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
+    let ask =
+        ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
     assert_eq!(watershed(&ask).code, Some(1));
     let other = at.join("watershed");
     std::fs::copy(env!("CARGO_BIN_EXE_watershed"), &other).expect("copied");

@@ -1,4 +1,5 @@
-//! Tests `conform` as a command: runs that replay, exit codes, errors with their places, and the JSON object.
+//! Tests `conform` as a command: runs that replay, exit codes, errors with their places, and the
+//! JSON object.
 
 use crate::cli::invocation::{Output, binary, directory, file, watershed, with_input};
 use crate::cli::schemas::{errors, strict};
@@ -35,11 +36,16 @@ fn the_run_of_an_accepted_log_replays() {
     let lines = json["run"]["lines"].as_array().expect("a list").iter().filter_map(Value::as_u64);
     assert_eq!(lines.collect::<Vec<_>>(), [2, 1, 4]);
     let text = |field: &str| json["run"][field].as_str().expect("a string").to_string();
-    let replayed = ["replay", program, "--instance", &text("instance"), "--schedule", &text("schedule")];
+    let replayed =
+        ["replay", program, "--instance", &text("instance"), "--schedule", &text("schedule")];
     assert_eq!(watershed(&replayed).code, Some(0), "{replayed:?}");
     // The printed command does the same.
     let output = watershed(&["conform", program, log]);
-    let command = output.stdout.lines().find_map(|line| line.strip_prefix("Replay: watershed ")).expect("a command");
+    let command = output
+        .stdout
+        .lines()
+        .find_map(|line| line.strip_prefix("Replay: watershed "))
+        .expect("a command");
     let shell = format!("{} {command}", binary().get_program().to_str().expect("UTF-8"));
     let status = std::process::Command::new("sh").args(["-c", &shell]).output().expect("sh runs");
     assert!(status.status.success(), "{shell}: {status:?}");
@@ -49,19 +55,32 @@ fn the_run_of_an_accepted_log_replays() {
 
 #[test]
 fn a_refusal_says_what_the_program_would_do() {
-    let again = "{\"node\": \"s\", \"received\": \"req(#s, first)\", \"sent\": \"answer(#c, first)\"}\n".repeat(2);
+    let again =
+        "{\"node\": \"s\", \"received\": \"req(#s, first)\", \"sent\": \"answer(#c, first)\"}\n"
+            .repeat(2);
     let output = checked("", &again, &["--format", "json"]);
     assert_eq!(output.code, Some(1), "{output:?}");
     let json = output.json();
     assert_eq!(errors(&strict("conform"), &json), [""; 0]);
     let refused = &json["refused"];
-    assert_eq!((&refused["line"], &refused["attempts"][0]["absent"][0]), (&2.into(), &"req(#s, first)".into()));
+    assert_eq!(
+        (&refused["line"], &refused["attempts"][0]["absent"][0]),
+        (&2.into(), &"req(#s, first)".into())
+    );
     // Now the request arrives twice, but the server does not answer again.
     let output = checked("req(#s, X)@async :- again(#c, X); again(X)@next :- ask(X);", &again, &[]);
     assert_eq!(output.code, Some(1), "{output:?}");
     let text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.starts_with("refused: no run of the program explains line 2 of <stdin>"), "{text}");
-    assert!(text.contains("s gets req(#s, first), but does not send answer(#c, first); it sends nothing"), "{text}");
+    assert!(
+        text.starts_with("refused: no run of the program explains line 2 of <stdin>"),
+        "{text}"
+    );
+    assert!(
+        text.contains(
+            "s gets req(#s, first), but does not send answer(#c, first); it sends nothing"
+        ),
+        "{text}"
+    );
     let quiet = checked("", &again, &["--quiet"]);
     assert_eq!(quiet.stdout.lines().count(), 1, "{quiet:?}");
 }
@@ -80,7 +99,9 @@ fn lines_with_the_same_step_describe_one_step() {
     for (first, second) in [("1", "1"), ("[1.5, 2]", "[1.5,2]"), objects, (&deep, &deep)] {
         assert_eq!(checked("", &lines(first, second), &[]).code, Some(0), "{first:.50}");
     }
-    for (first, second) in [("1", "2"), ("1", "\"1\""), ("[18446744073709551616]", "[18446744073709551617]")] {
+    for (first, second) in
+        [("1", "2"), ("1", "\"1\""), ("[18446744073709551616]", "[18446744073709551617]")]
+    {
         let apart = checked("", &lines(first, second), &["--format", "json"]);
         assert_eq!((apart.code, &apart.json()["refused"]["line"]), (Some(1), &3.into()), "{first}");
     }
@@ -88,27 +109,42 @@ fn lines_with_the_same_step_describe_one_step() {
 
 #[test]
 fn a_refusal_shows_all_lines_of_the_step() {
-    let lines = [r#"{"node": "s", "step": 1, "holds": "seen(x)"}"#, r#"{"node": "s", "step": 1, "received": []}"#];
+    let lines = [
+        r#"{"node": "s", "step": 1, "holds": "seen(x)"}"#,
+        r#"{"node": "s", "step": 1, "received": []}"#,
+    ];
     // Some programs start a file with a byte order mark.
     let output = checked("", &format!("\u{feff}{}", lines.join("\n")), &[]);
-    assert!(output.code == Some(1) && lines.iter().all(|line| output.stdout.contains(line)), "{output:?}");
+    assert!(
+        output.code == Some(1) && lines.iter().all(|line| output.stdout.contains(line)),
+        "{output:?}"
+    );
 }
 
 #[test]
 fn a_refusal_says_if_a_limit_hides_the_first_wrong_line() {
-    // Seven copies are sent, so line 8 is wrong. A search that counts only four copies fails at line 9.
+    // Seven copies are sent, so line 8 is wrong. A search that counts only four copies fails at
+    // line 9.
     let rules = "clock(#c, 0)@1; clock(N + 1)@next :- clock(N), N < 6; beat(#s)@async :- clock(_);";
-    let log = "{\"node\": \"s\", \"received\": \"beat()\"}\n".repeat(8) + r#"{"node": "s", "holds": "clock(1)"}"#;
-    let answer =
-        |states: usize, format| checked(rules, &log, &["--max-states", &states.to_string(), "--format", format]);
+    let log = "{\"node\": \"s\", \"received\": \"beat()\"}\n".repeat(8)
+        + r#"{"node": "s", "holds": "clock(1)"}"#;
+    let answer = |states: usize, format| {
+        checked(rules, &log, &["--max-states", &states.to_string(), "--format", format])
+    };
     let all = answer(100_000, "json").json();
     assert_eq!((&all["refused"]["line"], &all["refused"]["limit"]), (&8.into(), &Value::Null));
     let states = all["statistics"]["states"].as_u64().expect("a number") as usize * 3 / 4;
     let cut = answer(states, "json").json();
     assert_eq!(errors(&strict("conform"), &cut), [""; 0]);
-    assert_eq!((&cut["verdict"], &cut["refused"]["limit"]), (&"refused".into(), &"bound:states".into()));
+    assert_eq!(
+        (&cut["verdict"], &cut["refused"]["limit"]),
+        (&"refused".into(), &"bound:states".into())
+    );
     let text = answer(states, "text").stdout;
-    assert!(text.contains("explains lines 1 to 9") && text.contains("may be an earlier one"), "{text}");
+    assert!(
+        text.contains("explains lines 1 to 9") && text.contains("may be an earlier one"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -119,9 +155,14 @@ fn a_failing_rule_is_an_error_only_if_no_run_explains_the_log() {
         {"node": "s", "received": "req(first)"}"#;
     assert_eq!(checked(rules, log, &[]).code, Some(0));
     // The rule fails if the input comes in the first step.
-    let rules = "up(#s); size(2)@next :- up(); size(0) :- up(), notin later(); later()@next :- up();
+    let rules =
+        "up(#s); size(2)@next :- up(); size(0) :- up(), notin later(); later()@next :- up();
         event cake; share(Y / X) :- cake(Y), size(X);";
-    let output = checked(rules, r#"{"node": "s", "input": "cake(6)", "holds": "share(3)"}"#, &["--complete"]);
+    let output = checked(
+        rules,
+        r#"{"node": "s", "input": "cake(6)", "holds": "share(3)"}"#,
+        &["--complete"],
+    );
     assert_eq!(output.code, Some(0), "{output:?}");
 }
 
@@ -130,9 +171,14 @@ fn the_error_of_a_rule_replays_with_the_inputs_of_the_log() {
     let directory = directory();
     let program = file(directory.path(), "p.ded", "nodes a; event e; r(#a, 10 / X) :- e(#a, X);");
     let program = program.to_str().expect("UTF-8");
-    let output = with_input(&["conform", program, "-"], "{\"node\": \"a\"}\n{\"node\": \"a\", \"input\": \"e(0)\"}");
+    let output = with_input(
+        &["conform", program, "-"],
+        "{\"node\": \"a\"}\n{\"node\": \"a\", \"input\": \"e(0)\"}",
+    );
     let instance = "nodes a; e(#a, 0)@2;";
-    for part in ["E0801", "schedule: a ; a\n", "line 2 of <stdin>", &format!("--instance '{instance}'")] {
+    for part in
+        ["E0801", "schedule: a ; a\n", "line 2 of <stdin>", &format!("--instance '{instance}'")]
+    {
         assert!(output.code == Some(2) && output.stderr.contains(part), "{part}: {output:?}");
     }
     let replayed = watershed(&["replay", program, "--schedule", "a ; a", "--instance", instance]);
@@ -141,8 +187,10 @@ fn the_error_of_a_rule_replays_with_the_inputs_of_the_log() {
 
 #[test]
 fn a_step_happens_between_its_first_and_its_last_line() {
-    let (sends, gets) =
-        (r#"{"node": "c", "step": 1, "sent": "req(#s, first)"}"#, r#"{"node": "s", "received": "req(first)"}"#);
+    let (sends, gets) = (
+        r#"{"node": "c", "step": 1, "sent": "req(#s, first)"}"#,
+        r#"{"node": "s", "received": "req(first)"}"#,
+    );
     let holds = r#"{"node": "c", "step": 1, "holds": "ask(first)"}"#;
     assert_eq!(checked("", &[sends, gets, holds].join("\n"), &["--ordered"]).code, Some(0));
     assert_eq!(checked("", &[gets, sends, holds].join("\n"), &["--ordered"]).code, Some(1));
@@ -151,11 +199,14 @@ fn a_step_happens_between_its_first_and_its_last_line() {
 #[test]
 fn each_received_copy_must_have_been_sent() {
     let line = r#"{"node": "s", "step": 1, "received": "req(first)"}"#;
-    for log in [r#"{"node": "s", "received": ["req(first)", "req(first)"]}"#, &[line, line].join("\n")] {
+    for log in
+        [r#"{"node": "s", "received": ["req(first)", "req(first)"]}"#, &[line, line].join("\n")]
+    {
         assert_eq!(checked("ask(#c, first)@2;", log, &[]).code, Some(0));
-        for (rules, reason) in
-            [("", "too few copies in flight"), ("ask(#c, first)@2; serial;", "one message at a time")]
-        {
+        for (rules, reason) in [
+            ("", "too few copies in flight"),
+            ("ask(#c, first)@2; serial;", "one message at a time"),
+        ] {
             let output = checked(rules, log, &[]);
             assert!(output.code == Some(1) && output.stdout.contains(reason), "{output:?}");
         }
@@ -167,7 +218,10 @@ fn a_refusal_names_the_later_line_that_holds_a_message_back() {
     let log = r#"{"node": "s", "received": "req(x)"}
         {"node": "c", "received": "answer(y)"}
         {"node": "c", "input": "ask(x)"}"#;
-    assert_eq!(checked("", log, &["--format", "json"]).json()["refused"]["suspects"], serde_json::json!([2]));
+    assert_eq!(
+        checked("", log, &["--format", "json"]).json()["refused"]["suspects"],
+        serde_json::json!([2])
+    );
     assert!(checked("", log, &[]).stdout.contains("line 2"));
     let log = r#"{"node": "c", "step": 1, "input": "ask(x)"}
         {"node": "s", "received": "req(x)"}
@@ -186,19 +240,26 @@ fn inputs_of_one_step_merge() {
 fn messages_that_were_not_sent_cause_no_errors_and_explain_no_lines() {
     let refused = |rules: &str, lines: &[&str], options: &[&str]| {
         let log = [&[r#"{"node": "c", "input": "ask(1)"}"#; 5], lines].concat().join("\n");
-        checked(rules, &log, &[options, &["--format", "json"]].concat()).json()["refused"]["line"].clone()
+        checked(rules, &log, &[options, &["--format", "json"]].concat()).json()["refused"]["line"]
+            .clone()
     };
-    let (one, zero) = (r#"{"node": "s", "received": "req(1)"}"#, r#"{"node": "s", "received": "req(0)"}"#);
+    let (one, zero) =
+        (r#"{"node": "s", "received": "req(1)"}"#, r#"{"node": "s", "received": "req(0)"}"#);
     assert_eq!(refused("share(6 / X) :- req(X);", &[zero], &[]), 6);
     assert_eq!(refused("", &[one, one, one, one, one, one, zero], &["--complete"]), 11);
-    let countdown = "left(#s, 6)@1; left(N - 1)@next :- left(N), req(_); left(N)@next :- left(N), notin req(_);
+    let countdown =
+        "left(#s, 6)@1; left(N - 1)@next :- left(N), req(_); left(N)@next :- left(N), notin req(_);
         share(6 / N) :- left(N);";
     assert_eq!(refused(countdown, &[r#"{"node": "s", "holds": "left(9)"}"#], &[]), 6);
 }
 
 #[test]
 fn an_observer_fact_is_an_error_and_an_empty_log_a_warning() {
-    let output = checked("never bad; bad(#A) :- seen(#A, X), ask(#B, X);", r#"{"node": "s", "holds": "bad()"}"#, &[]);
+    let output = checked(
+        "never bad; bad(#A) :- seen(#A, X), ask(#B, X);",
+        r#"{"node": "s", "holds": "bad()"}"#,
+        &[],
+    );
     assert!(output.code == Some(2) && output.stderr.contains("E1901"), "{output:?}");
     let output = checked("", "\n", &[]);
     assert!(output.code == Some(0) && output.stderr.contains("W1904"), "{output:?}");
@@ -221,8 +282,7 @@ fn a_complete_log_can_lack_steps_without_messages() {
 
 #[test]
 fn facts_can_have_sets_and_names_that_the_program_does_not_have() {
-    let rules =
-        "lattice all(v: set); all({X}) :- req(X); all(V)@next :- all(V); event more; req(#s, X)@async :- more(X);";
+    let rules = "lattice all(v: set); all({X}) :- req(X); all(V)@next :- all(V); event more; req(#s, X)@async :- more(X);";
     let lines = |last: &str| {
         format!(
             "{{\"node\": \"c\", \"input\": [\"more(\\\"New York\\\")\", \"more(oslo)\"]}}\n\
@@ -254,7 +314,10 @@ fn mistakes_have_a_place_in_the_log() {
         let found = &output.json()["diagnostics"][0];
         let is_code = found["code"].as_str().is_some_and(|found| found.starts_with(code));
         let place = (found["line"].as_u64(), found["column"].as_u64());
-        assert!(is_code && found["message"].as_str().is_some_and(|text| text.contains(message)), "{line}: {found:#}");
+        assert!(
+            is_code && found["message"].as_str().is_some_and(|text| text.contains(message)),
+            "{line}: {found:#}"
+        );
         assert_eq!(place, (Some(2), Some(column)), "{line}: {found:#}");
     }
     assert_eq!(watershed(&["conform", "p.ded"]).code, Some(2));
@@ -266,9 +329,15 @@ fn mistakes_have_a_place_in_the_log() {
 fn limits_end_a_search_that_has_no_end() {
     let counts = "tick(#s, 1)@1; tick(N + 1)@next :- tick(N);";
     let line = "{\"node\": \"s\", \"holds\": \"tick(-1)\"}\n";
-    for (limit, basis) in [("--max-states", "bound:states"), ("--max-transitions", "bound:transitions")] {
+    for (limit, basis) in
+        [("--max-states", "bound:states"), ("--max-transitions", "bound:transitions")]
+    {
         let output = checked(counts, line, &[limit, "1000", "--format", "json"]);
-        assert_eq!((output.code, &output.json()["basis"]), (Some(3), &Value::from(basis)), "{output:?}");
+        assert_eq!(
+            (output.code, &output.json()["basis"]),
+            (Some(3), &Value::from(basis)),
+            "{output:?}"
+        );
     }
     let failing = "half(#s, 1)@1; half(1 / N)@next :- half(N), M = N - 1, M != 5; bad(1 / (N - 1)) :- half(N);";
     let output = checked(failing, line.replace("tick(-1)", "seen(a)").as_str(), &[]);
@@ -279,14 +348,23 @@ fn limits_end_a_search_that_has_no_end() {
 fn an_invariant_across_nodes_is_checked_while_a_node_is_silent() {
     let line = r#"{"node": "c"}"#;
     assert!(
-        checked("never both; both() :- ask(#c, X), seen(#s, X), old(#s, y);", line, &[]).stdout.contains("satisfies ")
+        checked("never both; both() :- ask(#c, X), seen(#s, X), old(#s, y);", line, &[])
+            .stdout
+            .contains("satisfies ")
     );
-    assert!(checked("never both; up(); both() :- up(#c), up(#s);", line, &[]).stdout.starts_with("violated"));
+    assert!(
+        checked("never both; up(); both() :- up(#c), up(#s);", line, &[])
+            .stdout
+            .starts_with("violated")
+    );
 }
 
 #[test]
 fn a_node_can_crash_while_a_timer_waits() {
     let log = r#"{"node": "c", "sent": "t(#c)"}
         {"node": "c", "sent": "t(#c)", "crash": true}"#;
-    assert_eq!(checked("timer t; t(#c)@async :- ask(#c, _); seen(late) :- t();", log, &[]).code, Some(0));
+    assert_eq!(
+        checked("timer t; t(#c)@async :- ask(#c, _); seen(late) :- t();", log, &[]).code,
+        Some(0)
+    );
 }

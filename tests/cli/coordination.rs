@@ -1,4 +1,5 @@
-//! Tests `watershed coordinate`: its programs are confluent, and its JSON objects and exit codes are as documented.
+//! Tests `watershed coordinate`: its programs are confluent, and its JSON objects and exit codes
+//! are as documented.
 
 use crate::cli::invocation::{corpus, directory, file, watershed};
 use crate::seeds;
@@ -8,12 +9,21 @@ fn printed_programs_are_confluent() {
     let directory = directory();
     // The solver spends seconds on the plan for the cart.
     let slow = seeds::is_full().then_some("cart/destructive.ded");
-    for program in ["papers/marriage.ded", "papers/dequeue-static.ded", "gc/racing.ded"].into_iter().chain(slow) {
+    for program in ["papers/marriage.ded", "papers/dequeue-static.ded", "gc/racing.ded"]
+        .into_iter()
+        .chain(slow)
+    {
         let output = watershed(&["coordinate", &corpus(program)]);
         assert_eq!(output.code, Some(0), "{program}: {}", output.stderr);
         assert!(output.stdout.starts_with("// found: "), "{program}: {}", output.stdout);
         let path = file(directory.path(), "coordinated.ded", &output.stdout);
-        let checked = watershed(&["check", path.to_str().expect("UTF-8"), "--no-theorems", "--format", "json"]);
+        let checked = watershed(&[
+            "check",
+            path.to_str().expect("UTF-8"),
+            "--no-theorems",
+            "--format",
+            "json",
+        ]);
         assert_eq!(checked.json()["verdict"], "confluent", "{program}: {}", checked.stderr);
         let laid_out = watershed(&["fmt", "--check", path.to_str().expect("UTF-8")]);
         assert_eq!(laid_out.code, Some(0), "{program}: {}{}", laid_out.stdout, laid_out.stderr);
@@ -31,7 +41,11 @@ fn locations_stay_in_the_first_column() {
     for option in [&[][..], &["--full"]] {
         let output = watershed(&[&["coordinate", path][..], option].concat());
         assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
-        assert!(output.stdout.contains("i_do_done(N") && !output.stdout.contains("(#"), "{}", output.stdout);
+        assert!(
+            output.stdout.contains("i_do_done(N") && !output.stdout.contains("(#"),
+            "{}",
+            output.stdout
+        );
         let printed = file(directory.path(), "sealed.ded", &output.stdout);
         let checked = watershed(&["check", printed.to_str().expect("UTF-8"), "--format", "json"]);
         assert_eq!(checked.json()["verdict"], "confluent", "{}", output.stdout);
@@ -47,17 +61,23 @@ fn json_has_the_plan_and_the_rejected_plans() {
     let output = watershed(&["coordinate", &corpus(program), "--format", "json", "-o", written]);
     assert_eq!(output.code, Some(0), "{}", output.stderr);
     let json = output.json();
-    assert_eq!((&json["verdict"], &json["before"], &json["aim"]), (&"found".into(), &"diffluent".into(), &aim.into()));
+    assert_eq!(
+        (&json["verdict"], &json["before"], &json["aim"]),
+        (&"found".into(), &"diffluent".into(), &aim.into())
+    );
     let (plan, rejected) = (&json["plan"], json["rejected"].as_array().expect("a list"));
     assert_eq!(plan["recheck"], "confluent");
     assert!(plan["states"].as_u64() > Some(1), "{plan}");
     assert!(
         !rejected.is_empty()
-            && rejected.iter().all(|other| other["price"]["total"].as_u64() <= plan["price"]["total"].as_u64())
+            && rejected
+                .iter()
+                .all(|other| other["price"]["total"].as_u64() <= plan["price"]["total"].as_u64())
     );
     let text = std::fs::read_to_string(written).expect("the program");
     assert_eq!(json["text"], text);
-    let unneeded = watershed(&["coordinate", &corpus("papers/reachability.ded"), "--format", "json"]);
+    let unneeded =
+        watershed(&["coordinate", &corpus("papers/reachability.ded"), "--format", "json"]);
     assert_eq!((unneeded.code, &unneeded.json()["verdict"]), (Some(0), &"unneeded".into()));
     let none = watershed(&["coordinate", &corpus("paxos/one-silent.ded"), "--format", "json"]);
     assert_eq!(
@@ -72,8 +92,14 @@ fn prices_change_plans() {
     let marriage = corpus("papers/marriage.ded");
     let total = |text: &str| {
         let prices = file(directory.path(), "prices.toml", text);
-        let output =
-            watershed(&["coordinate", &marriage, "--prices", prices.to_str().expect("UTF-8"), "--format", "json"]);
+        let output = watershed(&[
+            "coordinate",
+            &marriage,
+            "--prices",
+            prices.to_str().expect("UTF-8"),
+            "--format",
+            "json",
+        ]);
         output.json()["plan"]["price"]["total"].as_u64().expect("a plan")
     };
     assert_eq!(total("messages = 100\nrounds = 0\nwaits = 0\n"), 100);
@@ -91,20 +117,27 @@ fn unsupported_options_are_refused() {
     let output = watershed(&["coordinate", &corpus("cart/destructive.ded"), "--full"]);
     assert!(output.code == Some(2) && output.stderr.contains("E1401"), "{}", output.stderr);
     for option in ["--instance", "--valuation"] {
-        let output = watershed(&["coordinate", &corpus("papers/marriage.ded"), option, "nodes n1;"]);
-        assert!(output.code == Some(2) && output.stderr.contains("does not accept `--instance`"), "{}", output.stderr);
+        let output =
+            watershed(&["coordinate", &corpus("papers/marriage.ded"), option, "nodes n1;"]);
+        assert!(
+            output.code == Some(2) && output.stderr.contains("does not accept `--instance`"),
+            "{}",
+            output.stderr
+        );
     }
 }
 
 fn coordinated(text: &str, options: &[&str]) -> (Option<i32>, serde_json::Value) {
     let directory = directory();
     let path = file(directory.path(), "program.ded", text);
-    let arguments = [&["coordinate", path.to_str().expect("UTF-8"), "--format", "json"][..], options].concat();
+    let arguments =
+        [&["coordinate", path.to_str().expect("UTF-8"), "--format", "json"][..], options].concat();
     let output = watershed(&arguments);
     (output.code, output.json())
 }
 
-/// The two events are given in different steps, so they never hold together. If events were permanent, they would.
+/// The two events are given in different steps, so they never hold together. If events were
+/// permanent, they would.
 #[test]
 fn the_published_rewrite_may_have_a_new_outcome() {
     let text = "nodes a; output r, s; e(#a, x)@1; e(#a, y)@2; r() :- e(x), e(y); r()@next :- r(); \
@@ -129,6 +162,10 @@ fn generated_names_are_unique() {
                 r(1) :- notin m.x(y), u(_); r(2) :- notin m_x(x, _), u(_); r(X)@next :- r(X);";
     for options in [&[][..], &["--full"]] {
         let (_, json) = coordinated(text, options);
-        assert_eq!((&json["verdict"], &json["plan"]["silenced"]), (&"found".into(), &serde_json::json!([])), "{json}");
+        assert_eq!(
+            (&json["verdict"], &json["plan"]["silenced"]),
+            (&"found".into(), &serde_json::json!([])),
+            "{json}"
+        );
     }
 }

@@ -1,6 +1,6 @@
-//! Validates the JSON output of each command for each program of the corpus. It must match the schema, and must not
-//! have other fields. Limits keep each command short, and an answer that reached a limit has the same schema.
-//! `make test` takes one program in 17.
+//! Validates the JSON output of each command for each program of the corpus. It must match the
+//! schema, and must not have other fields. Limits keep each command short, and an answer that
+//! reached a limit has the same schema. `make test` takes one program in 17.
 
 use crate::cli::invocation::{corpus, directory, watershed};
 use crate::cli::schemas::{errors, strict};
@@ -13,7 +13,8 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has written one.
+/// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has
+/// written one.
 const COMMANDS: [&str; 11] = [
     "classify F",
     "check F --max-states 50 --timeout 0.1 --witness W",
@@ -37,14 +38,17 @@ const FURTHER: &[&str] = &[
 ];
 
 /// Further commands for programs with a fault specification.
-const FAULTS: [&str; 2] =
-    ["faults F --sweep --eot 3 --crashes 1 --timeout 0.2", "faults F --eot 4 --eff 2 --crashes 1 --all --timeout 0.2"];
+const FAULTS: [&str; 2] = [
+    "faults F --sweep --eot 3 --crashes 1 --timeout 0.2",
+    "faults F --eot 4 --eff 2 --crashes 1 --all --timeout 0.2",
+];
 
 struct Seen {
     validators: BTreeMap<&'static str, Validator>,
     /// The verdicts that occurred, with their commands.
     verdicts: Mutex<BTreeSet<String>>,
-    /// The number of commands without `replay`, which runs only if `check` has found a witness in time.
+    /// The number of commands without `replay`, which runs only if `check` has found a witness in
+    /// time.
     printed: AtomicUsize,
     /// The validation errors.
     wrong: Mutex<Vec<String>>,
@@ -67,8 +71,15 @@ impl Seen {
         assert!(output.code.is_some_and(|code| accepted.contains(&code)), "{words:?}: {output:#?}");
         let json = output.json();
         let command = words[0];
-        self.validate(if command == "explore" { "check" } else { command }, &json, &words.join(" "));
-        self.verdicts.lock().expect("no test panics here").insert(format!("{command} {}", json["verdict"]));
+        self.validate(
+            if command == "explore" { "check" } else { command },
+            &json,
+            &words.join(" "),
+        );
+        self.verdicts
+            .lock()
+            .expect("no test panics here")
+            .insert(format!("{command} {}", json["verdict"]));
         self.printed.fetch_add(usize::from(command != "replay"), Ordering::Relaxed);
     }
 
@@ -85,10 +96,10 @@ impl Seen {
             return self.run("flow F --max-states 200", program, witness);
         }
         let faulty = program.contains("/faults/");
-        let further =
-            std::iter::once(FURTHER[at % FURTHER.len()]).chain(faulty.then_some(FAULTS).into_iter().flatten());
-        // The first three commands run for every program, because they find and replay runs. Of the others, each
-        // program gets two.
+        let further = std::iter::once(FURTHER[at % FURTHER.len()])
+            .chain(faulty.then_some(FAULTS).into_iter().flatten());
+        // The first three commands run for every program, because they find and replay runs. Of the
+        // others, each program gets two.
         let others = &COMMANDS[3..];
         let others = [others[at % others.len()], others[(at + 3) % others.len()]];
         for line in COMMANDS[..3].iter().copied().chain(others).chain(further) {
@@ -148,11 +159,13 @@ fn what_the_corpus_prints_validates() {
             });
         }
     });
-    // On a busy machine, each `check` above may reach its time limit, so these verdicts come from commands without one.
+    // On a busy machine, each `check` above may reach its time limit, so these verdicts come from
+    // commands without one.
     for program in ["papers/flip-flop.ded", "papers/errors/aggregate-cycle.ded"] {
         seen.run("check F", &corpus(program), Path::new("unused"));
     }
-    // The sample changes as the corpus grows, so it may lack a program with one of the verdicts below.
+    // The sample changes as the corpus grows, so it may lack a program with one of the verdicts
+    // below.
     if !seeds::is_full() {
         for (line, program) in [
             ("explore F --max-states 5", "paxos/duel.ded"),
@@ -163,14 +176,23 @@ fn what_the_corpus_prints_validates() {
         }
     }
     let wrong = seen.wrong.into_inner().expect("no test panics here");
-    assert!(wrong.is_empty(), "{} are not as their schemas say:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(
+        wrong.is_empty(),
+        "{} are not as their schemas say:\n{}",
+        wrong.len(),
+        wrong.join("\n")
+    );
     let printed = seen.printed.into_inner();
     let verdicts = seen.verdicts.into_inner().expect("no test panics here");
     println!("{printed} objects");
     assert!(printed >= seeds::size(100, 1200), "{printed} objects");
-    for verdict in
-        ["check \"confluent\"", "check null", "explore \"inconclusive\"", "flow \"anomaly\"", "run \"ended\""]
-    {
+    for verdict in [
+        "check \"confluent\"",
+        "check null",
+        "explore \"inconclusive\"",
+        "flow \"anomaly\"",
+        "run \"ended\"",
+    ] {
         assert!(verdicts.contains(verdict), "{verdict} is not among {verdicts:#?}");
     }
 }

@@ -13,7 +13,14 @@ fn a_counterexample_names_its_faults_and_shows_both_runs() {
     let output = faults("retry", &options);
     assert_eq!(output.code, Some(1), "{}", output.stderr);
     assert!(output.stdout.starts_with("counterexample: post("), "{}", output.stdout);
-    for part in ["lost in round 1", "a crashed in round 2", "With a to b lost", "Without faults", "LOST", "# crash"] {
+    for part in [
+        "lost in round 1",
+        "a crashed in round 2",
+        "With a to b lost",
+        "Without faults",
+        "LOST",
+        "# crash",
+    ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
     }
     let json = faults("retry", &[&options[..], &["--format", "json"]].concat()).json();
@@ -21,10 +28,15 @@ fn a_counterexample_names_its_faults_and_shows_both_runs() {
     assert_eq!(json["counterexample"]["omissions"][0]["from"], "a");
     assert_eq!(json["counterexample"]["omissions"][0]["time"], 1);
     assert_eq!(json["counterexample"]["crashes"][0]["node"], "a");
-    assert!(json["counterexample"]["lost"][0].as_str().is_some_and(|lost| lost.starts_with("post(")));
+    assert!(
+        json["counterexample"]["lost"][0].as_str().is_some_and(|lost| lost.starts_with("post("))
+    );
     assert!(json["runs"].as_u64().is_some_and(|runs| runs > 1));
     let all = faults("retry", &[&options[..], &["--all", "--format", "json"]].concat()).json();
-    assert_eq!((all["counterexamples"].as_array().map(Vec::len), &all["complete"]), (Some(2), &true.into()));
+    assert_eq!(
+        (all["counterexamples"].as_array().map(Vec::len), &all["complete"]),
+        (Some(2), &true.into())
+    );
 }
 
 #[test]
@@ -33,14 +45,21 @@ fn verdicts_have_exit_codes() {
     assert_eq!((certified.code, certified.stdout.starts_with("certified: ")), (Some(0), true));
     let vacuous = faults("redundant", &["--eot", "1"]);
     assert_eq!(vacuous.code, Some(3));
-    assert!(vacuous.stdout.starts_with("vacuous: ") && vacuous.stderr.contains("W0901"), "{vacuous:?}");
+    assert!(
+        vacuous.stdout.starts_with("vacuous: ") && vacuous.stderr.contains("W0901"),
+        "{vacuous:?}"
+    );
     let bad = with_input(
         &["faults", "-", "--eot", "2"],
         "nodes a; p(a, x); pre(N, X) :- p(N, X); post(N, X) :- p(N, X), X != x; post(a, y);",
     );
     assert_eq!(bad.code, Some(1));
-    assert!(bad.stdout.contains("is missing without any fault") && bad.stderr.contains("W0902"), "{bad:?}");
-    let timed = faults("redundant", &["--eot", "11", "--eff", "10", "--timeout", "0", "--format", "json"]);
+    assert!(
+        bad.stdout.contains("is missing without any fault") && bad.stderr.contains("W0902"),
+        "{bad:?}"
+    );
+    let timed =
+        faults("redundant", &["--eot", "11", "--eff", "10", "--timeout", "0", "--format", "json"]);
     assert_eq!((timed.code, &timed.json()["basis"]), (Some(3), &"bound:time".into()));
 }
 
@@ -63,20 +82,35 @@ fn invalid_questions_are_refused() {
                 pre(Y) :- at(Y, _)@2; post(Y) :- at(Y, _)@2, notin bad(Y)@2;";
     let output = with_input(&["faults", "-", "--eot", "3", "--eff", "2"], errs);
     assert_eq!(output.code, Some(2), "{output:?}");
-    assert!(output.stderr.contains("E0801") && output.stderr.contains("a to b lost in round 1"), "{}", output.stderr);
+    assert!(
+        output.stderr.contains("E0801") && output.stderr.contains("a to b lost in round 1"),
+        "{}",
+        output.stderr
+    );
 }
 
 #[test]
 fn a_sweep_widens_until_a_counterexample() {
-    let swept =
-        |program: &str, options: &[&str]| faults(program, &[&["--sweep", "--format", "json"], options].concat());
+    let swept = |program: &str, options: &[&str]| {
+        faults(program, &[&["--sweep", "--format", "json"], options].concat())
+    };
     let found = swept("retry", &["--eot", "6", "--crashes", "1"]);
     let json = found.json();
-    assert_eq!((found.code, &json["verdict"]), (Some(1), &"counterexample".into()), "{}", found.stderr);
+    assert_eq!(
+        (found.code, &json["verdict"]),
+        (Some(1), &"counterexample".into()),
+        "{}",
+        found.stderr
+    );
     let stages = json["sweep"].as_array().expect("stages");
     let row = |stage: &serde_json::Value| {
         let number = |name: &str| stage[name].as_u64().expect("a number");
-        (number("eot"), number("eff"), number("crashes"), stage["verdict"].as_str().expect("a verdict").to_string())
+        (
+            number("eot"),
+            number("eff"),
+            number("crashes"),
+            stage["verdict"].as_str().expect("a verdict").to_string(),
+        )
     };
     let rows: Vec<_> = stages.iter().map(row).collect();
     let certified = |eot, eff, crashes| (eot, eff, crashes, "certified".to_string());
@@ -99,8 +133,10 @@ fn a_sweep_widens_until_a_counterexample() {
     assert_eq!(swept("redundant", &["--eot", "1"]).json()["verdict"], "vacuous");
     let timed = swept("redundant", &["--timeout", "0"]);
     assert_eq!((timed.code, &timed.json()["basis"]), (Some(3), &"bound:time".into()));
-    let bad =
-        with_input(&["faults", "-", "--sweep", "--eot", "3"], "nodes a; p(a, x); pre(N, X) :- p(N, X); post(a, y);");
+    let bad = with_input(
+        &["faults", "-", "--sweep", "--eot", "3"],
+        "nodes a; p(a, x); pre(N, X) :- p(N, X); post(a, y);",
+    );
     assert!(
         bad.stdout.starts_with("counterexample: ")
             && bad.stdout.contains("  too few rounds for the run without faults\n"),
@@ -112,21 +148,31 @@ fn a_sweep_widens_until_a_counterexample() {
 fn a_fact_is_explained_in_the_run_in_which_it_matters() {
     let options = ["--eot", "4", "--eff", "2", "--crashes", "1", "--why"];
     let lost = faults("retry", &[&options[..], &["post(c, hello)"]].concat());
-    assert!(lost.stdout.contains("Why post(c, hello) is not true with these faults\n"), "{}", lost.stdout);
+    assert!(
+        lost.stdout.contains("Why post(c, hello) is not true with these faults\n"),
+        "{}",
+        lost.stdout
+    );
     assert!(lost.stdout.contains("sent by a in round 3, is lost"), "{}", lost.stdout);
-    let held = faults("redundant", &["--eot", "4", "--why", "post(c, hello)", "--format", "json"]).json();
+    let held =
+        faults("redundant", &["--eot", "4", "--why", "post(c, hello)", "--format", "json"]).json();
     let why = &held["why"];
     assert_eq!((&why["run"], &why["holds"]), (&"failure-free".into(), &true.into()));
     assert_eq!(why["reasons"][0]["claim"], "holds");
     let none = faults("retry", &[&options[..], &["post(hello, b)"]].concat());
-    assert!(none.stderr.contains("W0903") && none.stdout.contains("Why post(hello, b) is not true without faults"));
+    assert!(
+        none.stderr.contains("W0903")
+            && none.stdout.contains("Why post(hello, b) is not true without faults")
+    );
     // With `#`, `post` is a relation of a node, not of observers.
-    let text = "nodes a, b; go(#a)@1; m(#b)@async :- go(#a); done()@next :- m(); done()@next :- done();
+    let text =
+        "nodes a, b; go(#a)@1; m(#b)@async :- go(#a); done()@next :- m(); done()@next :- done();
         alive(#b); pre(#b) :- alive(#b); post(#b) :- done(#b);";
     for fact in ["post(#b)", "done(#b)"] {
         let lost = with_input(&["faults", "-", "--eot", "4", "--why", fact], text).stdout;
         assert!(
-            lost.contains("with these faults\n") && lost.contains("m(#b), sent by a in round 1, is lost"),
+            lost.contains("with these faults\n")
+                && lost.contains("m(#b), sent by a in round 1, is lost"),
             "{lost}"
         );
     }
@@ -139,7 +185,8 @@ fn a_fact_is_explained_in_the_run_in_which_it_matters() {
 
 #[test]
 fn options_of_check_are_usage_errors() {
-    let of_runs = ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
+    let of_runs =
+        ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
     let of_searches = ["--max-transitions=9", "--threads=1", "--no-reduction", "--reduce=eager"];
     for option in of_runs.into_iter().chain(of_searches) {
         let output = faults("retry", &[option]);
@@ -151,7 +198,8 @@ fn options_of_check_are_usage_errors() {
     assert!(words.join(" ").contains("watershed check --omissions 1"), "{help}");
 }
 
-/// Without an explicit location, `pre` is at the client and `post` at a replica. So their tuples are never equal.
+/// Without an explicit location, `pre` is at the client and `post` at a replica. So their tuples
+/// are never equal.
 #[test]
 fn a_specification_at_two_nodes_is_explained() {
     let program = |pre: &str, post: &str| {
@@ -164,7 +212,11 @@ fn a_specification_at_two_nodes_is_explained() {
     };
     let options = ["faults", "-", "--eot", "6", "--eff", "0"];
     let nowhere = with_input(&options, &program("pre(X)", "post(X)"));
-    assert!(nowhere.stderr.contains("`pre` has a location, but `post` has none"), "{}", nowhere.stderr);
+    assert!(
+        nowhere.stderr.contains("`pre` has a location, but `post` has none"),
+        "{}",
+        nowhere.stderr
+    );
     let apart = with_input(&options, &program("pre(X)", "post(#a, X)"));
     assert!(apart.stderr.contains("give both rules the same location"), "{}", apart.stderr);
     let together = with_input(&options, &program("pre(#client, X)", "post(#client, X)"));
@@ -174,7 +226,9 @@ fn a_specification_at_two_nodes_is_explained() {
 #[test]
 fn an_instance_replaces_the_programs_own() {
     let members = "nodes a, b; member(a, b); broadcast(a, hello)@1;";
-    let output =
-        faults("retry", &["--instance", members, "--eot", "4", "--eff", "2", "--crashes", "1", "--format", "json"]);
+    let output = faults(
+        "retry",
+        &["--instance", members, "--eot", "4", "--eff", "2", "--crashes", "1", "--format", "json"],
+    );
     assert_eq!(output.json()["nodes"], serde_json::json!(["a", "b"]));
 }

@@ -1,5 +1,5 @@
-//! Lets each call that reads or writes a file fail once. Each time, there must be a clear error, and the user's files
-//! must be unchanged.
+//! Lets each call that reads or writes a file fail once. Each time, there must be a clear error,
+//! and the user's files must be unchanged.
 
 use crate::cli::checkpoints::order_recording;
 use crate::cli::files::contents;
@@ -28,13 +28,15 @@ const COMMANDS: [&str; 15] = [
     LONG,
 ];
 
-/// The commands that `make test` leaves out because they take seconds. Each makes one call that no other command makes.
+/// The commands that `make test` leaves out because they take seconds. Each makes one call that no
+/// other command makes.
 const SLOW: [&str; 2] = [UNPACKING, LONG];
 
 /// A command that unpacks the embedded artifacts, which are hundreds of files.
 const UNPACKING: &str = "reproduce --list borders-2013";
 
-/// A command that is long enough to save two searches in one file. Only calls that no earlier command makes fail here.
+/// A command that is long enough to save two searches in one file. Only calls that no earlier
+/// command makes fail here.
 const LONG: &str = "explore long.ded --no-reduction --max-states 150000 --checkpoint %long.search --checkpoint-every 0";
 
 /// Creates the files that the commands need.
@@ -62,12 +64,14 @@ fn prepare(at: &Path) {
     let artifact = "paper = \"A paper\"\nread = \"paper\"\n[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \"b\"\n";
     file(at, "artifacts/one/published.toml", artifact);
     assert_eq!(run(at, "check marriage.ded --witness old.json", None).status.code(), Some(1));
-    let cut = run(at, "explore search.ded --max-states 300 --no-reduction --checkpoint old.search", None);
+    let cut =
+        run(at, "explore search.ded --max-states 300 --no-reduction --checkpoint old.search", None);
     assert_eq!(cut.status.code(), Some(1), "{cut:?}");
     assert!(at.join("old.search").exists());
 }
 
-/// Runs a command. If `log` is given, writes all its calls to that file, and lets the call with the given number fail.
+/// Runs a command. If `log` is given, writes all its calls to that file, and lets the call with the
+/// given number fail.
 fn run(at: &Path, command: &str, log: Option<(&Path, usize)>) -> Output {
     let mut binary = binary();
     binary.current_dir(at).args(command.replace('%', "").split(' ')).stdin(Stdio::null());
@@ -88,10 +92,15 @@ fn call_sites() -> BTreeSet<String> {
             continue;
         }
         if path.is_dir() {
-            open.extend(std::fs::read_dir(path).expect("a directory").map(|entry| entry.expect("an entry").path()));
+            open.extend(
+                std::fs::read_dir(path)
+                    .expect("a directory")
+                    .map(|entry| entry.expect("an entry").path()),
+            );
             continue;
         }
-        if path.extension().is_none_or(|extension| extension != "rs") || path.ends_with("tests.rs") {
+        if path.extension().is_none_or(|extension| extension != "rs") || path.ends_with("tests.rs")
+        {
             continue;
         }
         let text = std::fs::read_to_string(&path).expect("a source");
@@ -128,15 +137,21 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
         contents(at).into_keys().for_each(|path| std::fs::remove_file(path).expect("removed"));
         files.iter().for_each(|(path, text)| std::fs::write(path, text).expect("written"));
     };
-    for command in COMMANDS.into_iter().filter(|command| seeds::is_full() || !SLOW.contains(command)) {
+    for command in
+        COMMANDS.into_iter().filter(|command| seeds::is_full() || !SLOW.contains(command))
+    {
         restore(&before);
         let whole = run(at, command, Some((&log, 0)));
         let after = contents(at);
-        let calls: Vec<String> = std::fs::read_to_string(&log).expect("a log").lines().map(str::to_string).collect();
-        let written: Vec<_> = command.split(' ').filter_map(|word| word.strip_prefix('%')).collect();
-        // In the sample, a call fails only in the first command that makes it, and in those that rewrite files in place.
+        let calls: Vec<String> =
+            std::fs::read_to_string(&log).expect("a log").lines().map(str::to_string).collect();
+        let written: Vec<_> =
+            command.split(' ').filter_map(|word| word.strip_prefix('%')).collect();
+        // In the sample, a call fails only in the first command that makes it, and in those that
+        // rewrite files in place.
         let repeats = seeds::size(command.contains("--write"), command != LONG);
-        let sites: BTreeSet<&String> = calls.iter().filter(|&site| repeats || !made.contains(site)).collect();
+        let sites: BTreeSet<&String> =
+            calls.iter().filter(|&site| repeats || !made.contains(site)).collect();
         for site in sites {
             // Test the first and the last call from each place.
             let first = calls.iter().position(|call| call == site);
@@ -151,16 +166,23 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
                     && ["error[E", "warning[W", "error E"].iter().any(|mark| errors.contains(mark));
                 let ended = |output: &Output| (output.status.code(), output.stdout.is_empty());
                 if errors.contains("internal error") || !told && ended(&output) != ended(&whole) {
-                    wrong.push(format!("{call} gives no clear error: {:?} {errors}", output.status));
+                    wrong
+                        .push(format!("{call} gives no clear error: {:?} {errors}", output.status));
                 }
                 let now = contents(at);
                 let is_output = |path: &Path| {
                     let name = path.file_name().expect("a name").to_string_lossy();
                     written.contains(&&*name) || name == "results.md"
                 };
-                let altered = now.iter().filter(|&(path, text)| before.get(path) != Some(text) && !is_output(path));
-                wrong.extend(altered.map(|(path, _)| format!("{call} alters or leaves {}", path.display())));
-                let lost = before.keys().filter(|&path| !now.contains_key(path) && after.contains_key(path));
+                let altered = now
+                    .iter()
+                    .filter(|&(path, text)| before.get(path) != Some(text) && !is_output(path));
+                wrong.extend(
+                    altered.map(|(path, _)| format!("{call} alters or leaves {}", path.display())),
+                );
+                let lost = before
+                    .keys()
+                    .filter(|&path| !now.contains_key(path) && after.contains_key(path));
                 wrong.extend(lost.map(|path| format!("{call} deletes {}", path.display())));
                 failures += 1;
             }
@@ -168,8 +190,12 @@ fn every_call_fails_once_and_the_files_of_the_user_stay() {
         made.extend(calls);
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let missing: Vec<String> = call_sites().into_iter().filter(|site| !made.contains(site)).collect();
-    assert!(missing.len() <= seeds::size(SLOW.len(), 0), "no command makes these calls: {missing:#?}");
+    let missing: Vec<String> =
+        call_sites().into_iter().filter(|site| !made.contains(site)).collect();
+    assert!(
+        missing.len() <= seeds::size(SLOW.len(), 0),
+        "no command makes these calls: {missing:#?}"
+    );
     println!("calls failed at {} places in the sources", made.len());
     assert!(failures > made.len(), "{failures} failures of {} calls", made.len());
 }

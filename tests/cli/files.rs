@@ -1,4 +1,5 @@
-//! Protects the files of users: no command replaces a file that it reads, or reads a file that the user did not name.
+//! Protects the files of users: no command replaces a file that it reads, or reads a file that the
+//! user did not name.
 
 use crate::cli::invocation::{Output, binary, corpus, directory, file, with_input};
 use std::collections::BTreeMap;
@@ -7,8 +8,12 @@ use std::process::{Command, Stdio};
 
 /// Runs the binary in a directory.
 fn run_in(directory: &Path, arguments: &[&str]) -> Output {
-    let output =
-        binary().current_dir(directory).args(arguments).stdin(Stdio::null()).output().expect("the binary runs");
+    let output = binary()
+        .current_dir(directory)
+        .args(arguments)
+        .stdin(Stdio::null())
+        .output()
+        .expect("the binary runs");
     Output {
         code: output.status.code(),
         stdout: String::from_utf8(output.stdout).expect("UTF-8"),
@@ -31,7 +36,8 @@ pub fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 fn copied(directory: &Path, name: &str) {
-    std::fs::copy(corpus(name), directory.join(Path::new(name).file_name().expect("a name"))).expect("copied");
+    std::fs::copy(corpus(name), directory.join(Path::new(name).file_name().expect("a name")))
+        .expect("copied");
 }
 
 #[test]
@@ -69,10 +75,15 @@ fn an_output_never_replaces_a_file_that_the_command_reads() {
     ] {
         let output = run_in(at, &arguments.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(2), "{arguments}: {output:#?}");
-        assert!(output.stderr.contains("E0613") && output.stderr.contains("help: "), "{arguments}: {}", output.stderr);
+        assert!(
+            output.stderr.contains("E0613") && output.stderr.contains("help: "),
+            "{arguments}: {}",
+            output.stderr
+        );
         assert_eq!(contents(at), before, "{arguments}");
     }
-    let devices = run_in(at, &["check", "marriage.ded", "--witness", "/dev/null", "-o", "/dev/null"]);
+    let devices =
+        run_in(at, &["check", "marriage.ded", "--witness", "/dev/null", "-o", "/dev/null"]);
     assert_eq!(devices.code, Some(1), "{devices:#?}");
 }
 
@@ -85,8 +96,9 @@ fn every_argument_that_names_a_file_is_an_input_or_an_output() {
     for command in tool.get_subcommands() {
         for argument in command.get_arguments() {
             let names = argument.get_value_names().unwrap_or_default();
-            if names.iter().any(|name| ["FILE", "LOG", "OTHER", "FILE|STRING", "CERTIFICATE"].contains(&name.as_str()))
-            {
+            if names.iter().any(|name| {
+                ["FILE", "LOG", "OTHER", "FILE|STRING", "CERTIFICATE"].contains(&name.as_str())
+            }) {
                 let id = argument.get_id().as_str();
                 assert!(known.contains(&id), "{} {id}", command.get_name());
                 seen.insert(id);
@@ -130,16 +142,29 @@ fn a_program_includes_only_regular_files_below_its_directory() {
     for program in ["own/outside.ded", "own/linked.ded"] {
         let refused = run_in(at, &["check", program]);
         assert_eq!(refused.code, Some(2), "{refused:#?}");
-        assert!(refused.stderr.contains("E0612") && refused.stderr.contains("--include DIR"), "{}", refused.stderr);
-        assert_eq!(run_in(at, &["check", program, "--include", "lib", "-q"]).code, Some(0), "{program}");
+        assert!(
+            refused.stderr.contains("E0612") && refused.stderr.contains("--include DIR"),
+            "{}",
+            refused.stderr
+        );
+        assert_eq!(
+            run_in(at, &["check", program, "--include", "lib", "-q"]).code,
+            Some(0),
+            "{program}"
+        );
     }
     for program in ["own/environment.ded", "own/fifo.ded"] {
-        let output = binary().current_dir(at).env("SECRET", "hunter2").args(["check", program]).output();
+        let output =
+            binary().current_dir(at).env("SECRET", "hunter2").args(["check", program]).output();
         let errors = String::from_utf8(output.expect("the binary runs").stderr).expect("UTF-8");
         assert!(errors.contains("E0612") && !errors.contains("hunter2"), "{errors}");
     }
     // The same is true for the program that a component graph names.
-    file(at, "own/graph.yaml", "program: ../lib/counter.ded\ncomponents:\n  Counter: { rules: [total] }\n");
+    file(
+        at,
+        "own/graph.yaml",
+        "program: ../lib/counter.ded\ncomponents:\n  Counter: { rules: [total] }\n",
+    );
     file(at, "lib/counter.ded", "nodes s;\ntotal(X)@next :- seen(X);\nseen(#s, 1)@1;");
     let refused = run_in(&at.join("own"), &["flow", "graph.yaml"]);
     assert!(refused.code == Some(2) && refused.stderr.contains("E0612"), "{refused:#?}");
@@ -157,17 +182,27 @@ fn programs_may_include_programs_below_the_current_directory() {
     for name in ["lib/facts.ded", "lib/facts.txt", "../facts.ded"] {
         file(at, name, "p(#a)@1;");
     }
-    for (link, target) in [("lib/text.ded", "facts.txt"), ("lib/far.ded", "../../facts.ded"), ("up", "..")] {
+    for (link, target) in
+        [("lib/text.ded", "facts.txt"), ("lib/far.ded", "../../facts.ded"), ("up", "..")]
+    {
         std::os::unix::fs::symlink(target, at.join(link)).expect("a link");
     }
     let check = |included: &str| {
-        file(at, "own/main.ded", &format!("include \"../{included}\"; keep p; output q; q(#a) :- p(#a);"));
+        file(
+            at,
+            "own/main.ded",
+            &format!("include \"../{included}\"; keep p; output q; q(#a) :- p(#a);"),
+        );
         run_in(at, &["check", "own/main.ded"])
     };
     assert_eq!(check("lib/facts.ded").code, Some(0));
-    for included in ["lib/facts.txt", "../facts.ded", "lib/text.ded", "lib/far.ded", "up/facts.ded"] {
+    for included in ["lib/facts.txt", "../facts.ded", "lib/text.ded", "lib/far.ded", "up/facts.ded"]
+    {
         let errors = check(included).stderr;
-        assert!(errors.contains("E0612") && errors.matches("-->").count() == 1, "{included}: {errors}");
+        assert!(
+            errors.contains("E0612") && errors.matches("-->").count() == 1,
+            "{included}: {errors}"
+        );
     }
 }
 
@@ -192,7 +227,11 @@ fn what_is_no_text_is_not_printed() {
     file(at, "binary.ded", "nodes a;\0\u{1}secret");
     let output = run_in(at, &["check", "binary.ded"]);
     assert_eq!(output.code, Some(2));
-    assert!(output.stderr.contains("E0603") && !output.stderr.contains("secret"), "{}", output.stderr);
+    assert!(
+        output.stderr.contains("E0603") && !output.stderr.contains("secret"),
+        "{}",
+        output.stderr
+    );
     let zero = run_in(at, &["replay", "binary.ded", "--schedule", "/dev/zero"]);
     assert_eq!(zero.code, Some(2), "{zero:#?}");
 }
@@ -218,13 +257,19 @@ fn a_schedule_without_steps_and_an_unknown_witness_are_refused() {
         file(at, "other.json", &other);
         let output = run_in(at, &["replay", "marriage.ded", "--schedule", "other.json"]);
         assert_eq!(output.code, Some(2), "{schema}: {output:#?}");
-        assert!(output.stderr.contains("E0705") && output.stderr.contains("schema"), "{}", output.stderr);
+        assert!(
+            output.stderr.contains("E0705") && output.stderr.contains("schema"),
+            "{}",
+            output.stderr
+        );
     }
-    let piped = with_input(&["replay", &corpus("papers/marriage.ded"), "--schedule", "-"], &witness);
+    let piped =
+        with_input(&["replay", &corpus("papers/marriage.ded"), "--schedule", "-"], &witness);
     assert_eq!(piped.code, Some(0), "{piped:#?}");
 }
 
-/// Output never contains hidden characters or characters that control a terminal, even if the input does.
+/// Output never contains hidden characters or characters that control a terminal, even if the input
+/// does.
 #[test]
 fn output_has_no_hidden_characters() {
     const NAME: &str = "a\u{1b}[2J\u{1b}]0;t\u{7}\nerror: forged\u{202e}\u{200b}.ded";
@@ -240,7 +285,10 @@ fn output_has_no_hidden_characters() {
         for text in [&output.stdout, &output.stderr] {
             let hidden = text.chars().find(|&c| c != '\n' && dedalus::escape::is_hidden(c));
             assert_eq!(hidden, None, "{arguments:?}: {text}");
-            assert!(!text.lines().any(|line| line.starts_with("error: forged")), "{arguments:?}: {text}");
+            assert!(
+                !text.lines().any(|line| line.starts_with("error: forged")),
+                "{arguments:?}: {text}"
+            );
         }
         output
     };
@@ -253,7 +301,10 @@ fn output_has_no_hidden_characters() {
         }
     }
     let sarif = run_in(at, &["check", NAME, "--format", "sarif"]).json().to_string();
-    assert!(sarif.contains("a%1B%5B2J%1B%5D0%3Bt%07%0Aerror%3A%20forged%E2%80%AE%E2%80%8B.ded"), "{sarif}");
+    assert!(
+        sarif.contains("a%1B%5B2J%1B%5D0%3Bt%07%0Aerror%3A%20forged%E2%80%AE%E2%80%8B.ded"),
+        "{sarif}"
+    );
     let json = run_in(at, &["check", NAME, "--format", "json"]).json();
     assert_eq!(json["program"][0], NAME, "data is what it is");
     for command in ["classify", "prove", "explore", "coordinate", "test", "faults"] {
@@ -267,8 +318,14 @@ fn output_has_no_hidden_characters() {
     check(&["check", NAME, "-o", &format!("out{NAME}")]);
     // The suggested command is quoted for a shell, so that the shell finds the file with this name.
     let text = run_in(at, &["check", NAME]).stdout;
-    let command = text.lines().find_map(|line| Some(line.split_once(": watershed replay ")?.1)).expect("a command");
+    let command = text
+        .lines()
+        .find_map(|line| Some(line.split_once(": watershed replay ")?.1))
+        .expect("a command");
     let binary = env!("CARGO_BIN_EXE_watershed");
-    let typed = Command::new("bash").current_dir(at).args(["-c", &format!("{binary} replay {command}")]).output();
+    let typed = Command::new("bash")
+        .current_dir(at)
+        .args(["-c", &format!("{binary} replay {command}")])
+        .output();
     assert_eq!(typed.expect("a shell").status.code(), Some(0), "{command}");
 }

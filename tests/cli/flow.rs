@@ -8,14 +8,19 @@ fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
     let output = watershed(&["flow", &file]);
     assert_eq!(output.code, Some(1), "{}", output.stderr);
     assert!(
-        output
-            .stdout
-            .starts_with("anomaly: timing may change the contents of a stream: answer is Inst, gossip is Diverge"),
+        output.stdout.starts_with(
+            "anomaly: timing may change the contents of a stream: answer is Inst, gossip is Diverge"
+        ),
         "{}",
         output.stdout
     );
-    for part in ["(rule 1)", "Inst gives Diverge", "seal click by id: Async", "send all messages to", "ads-poor.yaml:8"]
-    {
+    for part in [
+        "(rule 1)",
+        "Inst gives Diverge",
+        "seal click by id: Async",
+        "send all messages to",
+        "ads-poor.yaml:8",
+    ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
     }
     let json = watershed(&["flow", &file, "--format", "json"]).json();
@@ -25,15 +30,27 @@ fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
     assert_eq!(json["strategies"][0]["measures"][0]["streams"][0], "click");
     assert_eq!(json["strategies"][0]["measures"][0]["key"][0], "id");
     let dot = watershed(&["flow", &file, "--format", "dot"]);
-    assert!(dot.stdout.starts_with("digraph") && dot.stdout.contains("answer: Inst"), "{}", dot.stdout);
+    assert!(
+        dot.stdout.starts_with("digraph") && dot.stdout.contains("answer: Inst"),
+        "{}",
+        dot.stdout
+    );
 }
 
 #[test]
 fn no_anomaly_is_a_yes() {
     let output = watershed(&["flow", &corpus("flow/word-count-sealed.yaml"), "-q"]);
-    assert_eq!((output.code, output.stdout.starts_with("no-anomaly: ")), (Some(0), true), "{output:?}");
-    let json = watershed(&["flow", &corpus("flow/word-count-sealed.yaml"), "--format", "json"]).json();
-    assert_eq!((&json["labels"]["words"], &json["seals"]["words"][0]), (&"Seal".into(), &"batch".into()));
+    assert_eq!(
+        (output.code, output.stdout.starts_with("no-anomaly: ")),
+        (Some(0), true),
+        "{output:?}"
+    );
+    let json =
+        watershed(&["flow", &corpus("flow/word-count-sealed.yaml"), "--format", "json"]).json();
+    assert_eq!(
+        (&json["labels"]["words"], &json["seals"]["words"][0]),
+        (&"Seal".into(), &"batch".into())
+    );
     assert_eq!(json["strategies"].as_array().map(Vec::len), Some(0));
 }
 
@@ -46,10 +63,19 @@ fn what_is_no_description_is_refused_with_its_place() {
         assert!(output.stderr.contains(part), "{part} is not in\n{}", output.stderr);
     }
     let json = with_input(&["flow", "-", "--format", "json"], text).json();
-    assert_eq!((&json["diagnostics"][0]["code"], &json["diagnostics"][0]["line"]), (&"E1004".into(), &4.into()));
-    let accents =
-        with_input(&["flow", "-", "--format", "json"], "# é→\nA: { annotation: { from: é, to: b, label: CX } }").json();
-    assert_eq!((&accents["diagnostics"][0]["line"], &accents["diagnostics"][0]["column"]), (&2.into(), &43.into()));
+    assert_eq!(
+        (&json["diagnostics"][0]["code"], &json["diagnostics"][0]["line"]),
+        (&"E1004".into(), &4.into())
+    );
+    let accents = with_input(
+        &["flow", "-", "--format", "json"],
+        "# é→\nA: { annotation: { from: é, to: b, label: CX } }",
+    )
+    .json();
+    assert_eq!(
+        (&accents["diagnostics"][0]["line"], &accents["diagnostics"][0]["column"]),
+        (&2.into(), &43.into())
+    );
     let folder = tempfile::tempdir().expect("a directory");
     let path = folder.path().join("latin.yaml");
     std::fs::write(&path, b"components: \xE9").expect("a file");
@@ -75,19 +101,27 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
     let json = watershed(&["flow", &file, "--format", "json"]).json();
     assert_eq!(json["replicated"], serde_json::json!(["Report", "Cache"]));
     let answer = &json["contents"]["answer"];
-    assert_eq!((&answer["found"], &answer["witness"]["claim"]), (&"different".into(), &"carried".into()));
+    assert_eq!(
+        (&answer["found"], &answer["witness"]["claim"]),
+        (&"different".into(), &"carried".into())
+    );
     assert_eq!(answer["witness"]["fact"], "answer(#c1, ad)");
     // Both schedules replay, and only the first one delivers the fact.
     let program = json["rules"][0].as_str().expect("the program's file");
     let carried = [0, 1].map(|run| {
-        let schedule = answer["witness"]["schedules"][run]["schedule"].as_str().expect("a schedule");
+        let schedule =
+            answer["witness"]["schedules"][run]["schedule"].as_str().expect("a schedule");
         let replayed = watershed(&["replay", program, "--schedule", schedule]);
         assert_eq!(replayed.code, Some(0), "{}", replayed.stderr);
         replayed.stdout.lines().any(|row| row.contains(" c1 ") && row.contains(" answer(ad) from "))
     });
     assert_eq!(carried, [true, false]);
     let dot = watershed(&["flow", &file, "--format", "dot"]);
-    assert!(dot.stdout.contains("answer: Inst") && dot.stdout.contains("peripheries=2"), "{}", dot.stdout);
+    assert!(
+        dot.stdout.contains("answer: Inst") && dot.stdout.contains("peripheries=2"),
+        "{}",
+        dot.stdout
+    );
     let verbose = watershed(&["flow", &file, "-v"]);
     assert!(verbose.stdout.contains("Then forever:"), "{}", verbose.stdout);
 }
@@ -98,13 +132,19 @@ fn a_program_whose_labels_hold_is_a_yes_and_one_that_is_cut_is_open() {
     let output = watershed(&["flow", &file]);
     assert_eq!(output.code, Some(0), "{}", output.stderr);
     assert!(
-        output.stdout.contains("answer     the same in every run on this network: all were explored"),
+        output
+            .stdout
+            .contains("answer     the same in every run on this network: all were explored"),
         "{}",
         output.stdout
     );
     let cut = watershed(&["flow", &file, "--max-states", "2"]);
     assert_eq!(cut.code, Some(3), "{}", cut.stdout);
-    assert!(cut.stdout.starts_with("inconclusive: ") && cut.stdout.contains("bound:states"), "{}", cut.stdout);
+    assert!(
+        cut.stdout.starts_with("inconclusive: ") && cut.stdout.contains("bound:states"),
+        "{}",
+        cut.stdout
+    );
     let wrong = watershed(&["flow", &file, "--max-states", "few"]);
     assert!(wrong.code == Some(2) && wrong.stderr.contains("--max-states"), "{}", wrong.stderr);
 }
@@ -124,7 +164,9 @@ fn mistakes_of_the_program_are_told_in_the_program() {
     let file = write("q.yaml", "program: q.ded\ncomponents: { K: { rules: [k] } }\n");
     let output = watershed(&["flow", &file]);
     assert!(
-        output.code == Some(2) && output.stderr.contains("E1010") && output.stderr.contains("q.yaml:1:10"),
+        output.code == Some(2)
+            && output.stderr.contains("E1010")
+            && output.stderr.contains("q.yaml:1:10"),
         "{}",
         output.stderr
     );
@@ -132,7 +174,9 @@ fn mistakes_of_the_program_are_told_in_the_program() {
     let file = write("r.yaml", "program: r.ded\ncomponents: { K: { rules: [k] } }\n");
     let output = watershed(&["flow", &file]);
     assert!(
-        output.code == Some(2) && output.stderr.contains("r.ded:1:") && output.stderr.contains("E080"),
+        output.code == Some(2)
+            && output.stderr.contains("r.ded:1:")
+            && output.stderr.contains("E080"),
         "{}",
         output.stderr
     );

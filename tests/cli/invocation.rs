@@ -24,7 +24,10 @@ impl Output {
 /// Returns a command for the binary, in an environment without color.
 pub fn binary() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
-    command.current_dir(env!("CARGO_MANIFEST_DIR")).env_remove("CLICOLOR_FORCE").env("NO_COLOR", "1");
+    command
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .env_remove("CLICOLOR_FORCE")
+        .env("NO_COLOR", "1");
     command
 }
 
@@ -52,7 +55,8 @@ pub fn with_input(arguments: &[&str], input: &str) -> Output {
     }
 }
 
-/// Waits until a condition is true. Returns false if it stays false for minutes, so that no test hangs.
+/// Waits until a condition is true. Returns false if it stays false for minutes, so that no test
+/// hangs.
 pub fn eventually(mut condition: impl FnMut() -> bool) -> bool {
     for _ in 0..30_000 {
         if condition() {
@@ -63,20 +67,30 @@ pub fn eventually(mut condition: impl FnMut() -> bool) -> bool {
     false
 }
 
-/// Sends a signal such as `-INT` to a process, once it handles signals and has used this much processor time. So the
-/// work that the process has done by then does not depend on how busy the machine is.
+/// Sends a signal such as `-INT` to a process, once it handles signals and has used this much
+/// processor time. So the work that the process has done by then does not depend on how busy the
+/// machine is.
 pub fn signal_after(child: &Child, signal: &str, work: Duration) {
-    let read = |name: &str| std::fs::read_to_string(format!("/proc/{}/{name}", child.id())).unwrap_or_default();
+    let read = |name: &str| {
+        std::fs::read_to_string(format!("/proc/{}/{name}", child.id())).unwrap_or_default()
+    };
     let is_ready = || {
-        // After the name come the state, ten other fields, and the user and system time in hundredths of a second.
+        // After the name come the state, ten other fields, and the user and system time in
+        // hundredths of a second.
         let stat = read("stat");
-        let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-        let used: u64 = fields.iter().skip(11).take(2).filter_map(|ticks| ticks.parse::<u64>().ok()).sum();
+        let fields: Vec<&str> =
+            stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
+        let used: u64 =
+            fields.iter().skip(11).take(2).filter_map(|ticks| ticks.parse::<u64>().ok()).sum();
         // Bit 14 of this mask is SIGTERM. Watershed registers its handler after the one for SIGINT.
         let status = read("status");
-        let caught = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
+        let caught = status
+            .lines()
+            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
         let has_ended = fields.first() == Some(&"Z");
-        has_ended || caught.is_some_and(|mask| mask & (1 << 14) != 0) && Duration::from_millis(10 * used) >= work
+        has_ended
+            || caught.is_some_and(|mask| mask & (1 << 14) != 0)
+                && Duration::from_millis(10 * used) >= work
     };
     if cfg!(target_os = "linux") {
         assert!(eventually(is_ready), "the process does not start its work");

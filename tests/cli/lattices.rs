@@ -1,4 +1,5 @@
-//! Answers for programs with columns that merge, where the values of a cell can rise and fall forever.
+//! Answers for programs with columns that merge, where the values of a cell can rise and fall
+//! forever.
 
 use crate::cli::invocation::with_input;
 
@@ -11,7 +12,8 @@ fn contested(program: &str) -> Vec<String> {
 
 #[test]
 fn a_loop_can_join_values_that_no_run_keeps() {
-    let text = "nodes a; output r; lattice r(V: set); s(#a); r({y}) :- s(); r(#a, {x})@async :- s();";
+    let text =
+        "nodes a; output r; lattice r(V: set); s(#a); r({y}) :- s(); r(#a, {x})@async :- s();";
     assert_eq!(contested(text), ["r(#a, {x, y})", "r(#a, {y})"]);
 }
 
@@ -49,7 +51,10 @@ fn versions_and_joins_can_stand_in_every_condition() {
         "p(X) :- s(S), X in S | {3};",
         "p(1) :- exact s(S), notin z(S | {3});",
     ] {
-        let output = with_input(&["check", "-", "-v", "--compare", "p"], &format!("{declared} {rule} keep p;"));
+        let output = with_input(
+            &["check", "-", "-v", "--compare", "p"],
+            &format!("{declared} {rule} keep p;"),
+        );
         assert!(output.code == Some(0) && output.stdout.contains("p(#a, "), "{rule}: {output:#?}");
     }
 }

@@ -1,9 +1,11 @@
 //! `--timeout`, `--max-memory` and Ctrl-C end every phase of every command.
 //!
-//! The tests check answers and processor time, which unlike the time on the clock does not grow on a busy machine.
-//! Without its limit, each command takes tens of seconds or several gigabytes.
+//! The tests check answers and processor time, which unlike the time on the clock does not grow on
+//! a busy machine. Without its limit, each command takes tens of seconds or several gigabytes.
 
-use crate::cli::invocation::{Output, binary, directory, eventually, file, signal_after, watershed, with_input};
+use crate::cli::invocation::{
+    Output, binary, directory, eventually, file, signal_after, watershed, with_input,
+};
 use crate::cli::schemas::{errors, strict};
 use serde_json::Value;
 use std::fs::{self, File};
@@ -22,12 +24,17 @@ fn many_facts(count: usize) -> String {
 
 /// Starts a command whose standard input stays open, like a pipe that nobody closes.
 fn waiting(arguments: &[&str]) -> Child {
-    let child = binary().args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let child = binary()
+        .args(arguments)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn();
     child.expect("the binary starts")
 }
 
-/// Waits for a command whose input is still open, and kills it if it does not end. Returns its exit code and its
-/// standard output.
+/// Waits for a command whose input is still open, and kills it if it does not end. Returns its exit
+/// code and its standard output.
 fn ended(mut child: Child) -> (Option<i32>, String) {
     let input = child.stdin.take();
     eventually(|| child.try_wait().expect("its state").is_some());
@@ -53,8 +60,8 @@ fn measured(command: &str, program: &str, options: &[&str]) -> (Output, Duration
     (Output { code: ended.status.code(), stdout, stderr }, ended.rusage.utime + ended.rusage.stime)
 }
 
-/// Runs a command with a timeout of one second. It must end at most one second later (`docs/interface.md`), so on one
-/// thread it cannot use more than two seconds of processor time.
+/// Runs a command with a timeout of one second. It must end at most one second later
+/// (`docs/interface.md`), so on one thread it cannot use more than two seconds of processor time.
 fn with_timeout(command: &str, program: &str, options: &[&str]) -> Output {
     let options = [options, &["--timeout", "1", "--threads", "1"]].concat();
     let (output, time) = measured(command, program, &options);
@@ -65,7 +72,8 @@ fn with_timeout(command: &str, program: &str, options: &[&str]) -> Output {
 #[test]
 fn reading_ends_with_an_answer_in_each_format() {
     // Each command waits for most of a second, so all of them start before the first is examined.
-    let commands = ["check", "classify", "run", "prove", "coordinate", "faults", "equiv", "flow", "replay"];
+    let commands =
+        ["check", "classify", "run", "prove", "coordinate", "faults", "equiv", "flow", "replay"];
     let objects = commands.map(|command| {
         let more: &[&str] = match command {
             "equiv" => &["--", "benchmarks/programs/papers/marriage.ded"],
@@ -83,7 +91,11 @@ fn reading_ends_with_an_answer_in_each_format() {
         let (code, stdout) = ended(child);
         assert_eq!(code, Some(3), "{command}: {stdout}");
         let json: Value = serde_json::from_str(&stdout).expect("one object");
-        assert_eq!((&json["verdict"], &json["basis"]), (&"inconclusive".into(), &"bound:time".into()), "{command}");
+        assert_eq!(
+            (&json["verdict"], &json["basis"]),
+            (&"inconclusive".into(), &"bound:time".into()),
+            "{command}"
+        );
         assert_eq!(json["program"][0], "<stdin>", "{command}");
         assert_eq!(errors(&strict(command), &json), Vec::<String>::new(), "{command}");
     }
@@ -92,10 +104,17 @@ fn reading_ends_with_an_answer_in_each_format() {
     assert!(text.starts_with("inconclusive: the time limit was reached"), "{text}");
     let (code, sarif) = ended(sarif);
     let sarif: Value = serde_json::from_str(&sarif).expect("one object");
-    assert_eq!((code, &sarif["runs"][0]["results"][0]["ruleId"]), (Some(3), &"inconclusive".into()));
+    assert_eq!(
+        (code, &sarif["runs"][0]["results"][0]["ruleId"]),
+        (Some(3), &"inconclusive".into())
+    );
     for (command, child) in documents {
         let (code, stdout) = ended(child);
-        assert_eq!((code, stdout.as_str()), (Some(3), ""), "{command:?}: standard output is for a document");
+        assert_eq!(
+            (code, stdout.as_str()),
+            (Some(3), ""),
+            "{command:?}: standard output is for a document"
+        );
     }
 }
 
@@ -110,7 +129,8 @@ fn a_signal_ends_a_command_that_waits_for_input() {
     assert_eq!(json["basis"], "bound:interrupt");
 }
 
-/// Z3 must not handle the signal itself. It would end one question, and then continue with the next.
+/// Z3 must not handle the signal itself. It would end one question, and then continue with the
+/// next.
 #[cfg(all(unix, feature = "z3"))]
 #[test]
 fn a_signal_ends_a_proof() {
@@ -125,15 +145,21 @@ fn a_signal_ends_a_proof() {
 #[test]
 fn memory_is_limited_while_a_file_is_read() {
     // An endless sequence of facts.
-    let mut facts = std::process::Command::new("yes").arg("p(#a, x);").stdout(Stdio::piped()).spawn().expect("`yes`");
+    let mut facts = std::process::Command::new("yes")
+        .arg("p(#a, x);")
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("`yes`");
     let mut command = binary();
     command
         .args(["check", "-", "--max-memory", "200MB", "--format", "json"])
         .stdout(Stdio::null())
         .stderr(Stdio::null());
-    let mut child = command.stdin(facts.stdout.take().expect("a pipe")).spawn().expect("the binary starts");
+    let mut child =
+        command.stdin(facts.stdout.take().expect("a pipe")).spawn().expect("the binary starts");
     drop(command);
-    // `wait` also counts the memory of this process, from which the child was forked. So read the memory from `/proc`.
+    // `wait` also counts the memory of this process, from which the child was forked. So read the
+    // memory from `/proc`.
     let status = format!("/proc/{}/status", child.id());
     let mut peak = 0;
     let ended = loop {
@@ -153,17 +179,24 @@ fn memory_is_limited_while_a_file_is_read() {
 #[cfg(unix)]
 #[test]
 fn binary_data_is_no_schedule() {
-    let output = watershed(&["replay", "benchmarks/programs/papers/marriage.ded", "--schedule", "/dev/zero"]);
+    let output = watershed(&[
+        "replay",
+        "benchmarks/programs/papers/marriage.ded",
+        "--schedule",
+        "/dev/zero",
+    ]);
     assert_eq!(output.code, Some(2), "{output:#?}");
     assert!(output.stderr.contains("zero byte"), "{output:#?}");
 }
 
 #[test]
 fn rounds_with_faults_are_limited() {
-    let program = "nodes a, b; log(#a, x)@1; log(X)@next :- log(X); log(#M, X)@async :- log(#N, X), node(M);
+    let program =
+        "nodes a, b; log(#a, x)@1; log(X)@next :- log(X); log(#M, X)@async :- log(#N, X), node(M);
         pre(X) :- log(X); post(X) :- log(X);";
     let question = ["faults", "-", "--eot", "1000000", "--eff", "2", "--crashes", "1"];
-    let output = with_input(&[&question[..], &["--timeout", "1", "--format", "json"]].concat(), program);
+    let output =
+        with_input(&[&question[..], &["--timeout", "1", "--format", "json"]].concat(), program);
     assert_eq!(output.code, Some(3), "{output:#?}");
     assert_eq!(output.json()["verdict"], "inconclusive");
 }
@@ -177,7 +210,8 @@ fn proofs_are_limited() {
     }
 }
 
-/// Each command takes less than a second. With one scan of the relation for each fact, it would take minutes.
+/// Each command takes less than a second. With one scan of the relation for each fact, it would
+/// take minutes.
 #[test]
 fn many_facts_are_negated_in_time() {
     const LONGEST: Duration = Duration::from_secs(5);
@@ -200,7 +234,10 @@ fn evidence_is_limited() {
     let output = with_timeout("check", &program, &[]);
     let verdict = output.stdout.split(':').next();
     assert!(
-        matches!((output.code, verdict), (Some(1), Some("diffluent")) | (Some(3), Some("inconclusive"))),
+        matches!(
+            (output.code, verdict),
+            (Some(1), Some("diffluent")) | (Some(3), Some("inconclusive"))
+        ),
         "{output:#?}"
     );
     let contested = with_timeout("check", &program, &["--format", "json"]);
@@ -214,17 +251,21 @@ fn coordination_is_limited() {
     assert!(matches!(output.code, Some(0 | 3)), "{output:#?}");
 }
 
-/// A theorem decides each size without looking at the time, so it is the watchdog that ends this range.
+/// A theorem decides each size without looking at the time, so it is the watchdog that ends this
+/// range.
 #[test]
 fn a_timeout_says_which_sizes_are_verified() {
     let program = "const n = 1; nodes a; output p; q(#a, n); p(X) :- q(X);";
-    let arguments = ["check", "-", "--const", "n=1..1000000000", "--timeout", "0.1", "--format", "json"];
+    let arguments =
+        ["check", "-", "--const", "n=1..1000000000", "--timeout", "0.1", "--format", "json"];
     let output = with_input(&arguments, program);
     let json = output.json();
     assert_eq!((output.code, &json["basis"]), (Some(3), &"bound:time".into()), "{json:#}");
     assert_eq!(errors(&strict("check"), &json), Vec::<String>::new());
 
-    let stopped_at = json["sizes"]["stopped_at"][0].as_str().and_then(|size| size.strip_prefix("n=")?.parse().ok());
+    let stopped_at = json["sizes"]["stopped_at"][0]
+        .as_str()
+        .and_then(|size| size.strip_prefix("n=")?.parse().ok());
     let verified = match stopped_at.expect("a size") {
         1_u64 => serde_json::json!([]),
         2 => serde_json::json!([["n=1"]]),

@@ -21,7 +21,11 @@ fn check_all(cases: &[(&str, &str)]) {
     for (expected, text) in cases {
         assert_eq!(verdict("check", &[], text), *expected, "{text}");
         if !expected.starts_with('E') {
-            assert_eq!(verdict("check", &[], &run("expand", &[], text).stdout), *expected, "expanded: {text}");
+            assert_eq!(
+                verdict("check", &[], &run("expand", &[], text).stdout),
+                *expected,
+                "expanded: {text}"
+            );
         }
     }
 }
@@ -36,7 +40,10 @@ fn once_sends_what_the_plain_rule_sends() {
         ("violated", &format!("{start} once m(#_, 1)@async :- to(_);")),
         ("violated", &format!("{start} once m(#C2, 1 + 1)@async :- to(_);")),
         ("violated", &format!("{start} once m(#c, count<C2>)@async :- to(S), (C2, _) in S;")),
-        ("violated", &format!("{lattice} once m(#b, S)@async :- s(S); full() :- m(#b, S), size(S) >= 2;")),
+        (
+            "violated",
+            &format!("{lattice} once m(#b, S)@async :- s(S); full() :- m(#b, S), size(S) >= 2;"),
+        ),
         ("violated", "nodes a, b; go(a)@1; once m(b)@async :- go(_); never m;"),
         ("violated", "nodes a, b; input stop(n); once m(b)@async :- notin stop(a); never m;"),
         ("E1806", "nodes a, b; once m(b, X)@async :- X == 1;"),
@@ -49,7 +56,8 @@ fn once_sends_what_the_plain_rule_sends() {
 fn a_seal_is_about_the_facts_that_it_names() {
     let race = "nodes a, b, c; go(#a)@1; keep r, s; output s; s(#b, (1, x))@async :- go();";
     let with = |rest: &str| format!("{race} r(#b, (1, y), c)@async :- go(); {rest}");
-    let first = "nodes a, b; go(a)@1; keep r, s; output s; s(b, 1)@async :- go(a); r(b, 1)@async :- go(a);";
+    let first =
+        "nodes a, b; go(a)@1; keep r, s; output s; s(b, 1)@async :- go(a); r(b, 1)@async :- go(a);";
     check_all(&[
         ("violated", &with("seal r((E, _), _) :- s((E, _));")),
         ("violated", &with("seal r(#b, (L2, _), _) :- s((L2, _));")),
@@ -83,17 +91,27 @@ fn no_program_can_name_a_helper() {
 #[test]
 fn const_works_wherever_a_constant_can_stand() {
     check_all(&[
-        ("violated", "const t = 2; nodes a; p(#a)@1; q(#a)@t; r()@next :- p(); s() :- r(), q(); never s;"),
+        (
+            "violated",
+            "const t = 2; nodes a; p(#a)@1; q(#a)@t; r()@next :- p(); s() :- r(), q(); never s;",
+        ),
         ("E0113", "const t = x; nodes a; p(#a)@t;"),
-        ("violated", "const top = all; lattice r = read < top; lattice p(V: r); p(#a, all); never p;"),
+        (
+            "violated",
+            "const top = all; lattice r = read < top; lattice p(V: r); p(#a, all); never p;",
+        ),
         (
             "violated",
             "const k = 1; function f(k) = yes; function f(_) = no; p(#a, 1); q() :- p(X), f(X) == yes; never q;",
         ),
         ("E1807", "const x = y, y = x; p(#a, x);"),
     ]);
-    let send = "const boss = a, n = 2; nodes a, b; go(#a)@1; m(#b)@async :- go(); keep m; finally m;";
-    assert_eq!(verdict("check", &["--nodes", "boss,b", "--omissions", "1", "--faulty", "boss"], send), "violated");
+    let send =
+        "const boss = a, n = 2; nodes a, b; go(#a)@1; m(#b)@async :- go(); keep m; finally m;";
+    assert_eq!(
+        verdict("check", &["--nodes", "boss,b", "--omissions", "1", "--faulty", "boss"], send),
+        "violated"
+    );
     let open = "const n = 2; nodes a; p(#a, ?v); q() :- p(2); never q;";
     assert_eq!(verdict("check", &["--valuation", "?v == n"], open), "violated");
 }

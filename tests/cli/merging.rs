@@ -1,10 +1,12 @@
-//! Commands on programs whose columns merge. Where possible, they are compared with the same program in plain Dedalus.
+//! Commands on programs whose columns merge. Where possible, they are compared with the same
+//! program in plain Dedalus.
 
 use super::invocation::{Output, corpus, directory, file, watershed};
 use serde_json::Value;
 use std::fs;
 
-/// Programs whose outputs have sets in place of single elements, so that the plain versions have other outcomes.
+/// Programs whose outputs have sets in place of single elements, so that the plain versions have
+/// other outcomes.
 const OTHER_VALUES: [&str; 2] = ["value-that-comes-and-goes.ded", "whole-set-seen.ded"];
 
 #[test]
@@ -12,9 +14,14 @@ fn encodings_have_the_same_outcomes() {
     let mut compared = 0;
     for entry in fs::read_dir("benchmarks/programs/lattices/encoded").expect("a folder") {
         let name = entry.expect("a file").file_name().into_string().expect("UTF-8");
-        let [merging, plain] = ["", "encoded/"].map(|folder| corpus(&format!("lattices/{folder}{name}")));
+        let [merging, plain] =
+            ["", "encoded/"].map(|folder| corpus(&format!("lattices/{folder}{name}")));
         let output = watershed(&["equiv", "--quiet", &merging, "--", &plain]);
-        assert_eq!(output.code, Some(i32::from(OTHER_VALUES.contains(&name.as_str()))), "{name}: {output:#?}");
+        assert_eq!(
+            output.code,
+            Some(i32::from(OTHER_VALUES.contains(&name.as_str()))),
+            "{name}: {output:#?}"
+        );
         compared += 1;
     }
     assert!(compared >= 20, "only {compared} programs are compared");
@@ -58,13 +65,21 @@ const LOSSY: [&str; 2] = [
 
 #[test]
 fn lost_messages_have_the_same_effect_on_sets() {
-    for options in ["", "--eot 5 --eff 3 --crashes 1", "--eot 5 --eff 4 --crashes 2 --crash-effect stop"] {
-        let command: Vec<&str> = ["faults", "--all"].into_iter().chain(options.split_whitespace()).collect();
+    for options in
+        ["", "--eot 5 --eff 3 --crashes 1", "--eot 5 --eff 4 --crashes 2 --crash-effect stop"]
+    {
+        let command: Vec<&str> =
+            ["faults", "--all"].into_iter().chain(options.split_whitespace()).collect();
         let [merging, plain] = LOSSY.map(|text| {
             let (code, found) = answer(&command, text);
             assert_eq!((code, &found["complete"]), (Some(1), &true.into()), "{found:#}");
             let faults = |one: &Value| (one["omissions"].clone(), one["crashes"].clone());
-            found["counterexamples"].as_array().expect("a list").iter().map(faults).collect::<Vec<_>>()
+            found["counterexamples"]
+                .as_array()
+                .expect("a list")
+                .iter()
+                .map(faults)
+                .collect::<Vec<_>>()
         });
         assert_eq!(merging, plain, "{options}");
     }
@@ -81,7 +96,10 @@ fn streams_that_merge_have_labels() {
     );
     let output = watershed(&["flow", "--format", "json", graph.to_str().expect("UTF-8")]);
     let labels = &output.json()["labels"];
-    assert_eq!(*labels, serde_json::json!({"mine": "Async", "own": "Async", "state": "Async", "total": "Diverge"}));
+    assert_eq!(
+        *labels,
+        serde_json::json!({"mine": "Async", "own": "Async", "state": "Async", "total": "Diverge"})
+    );
 }
 
 /// Returns a program whose join is wrong if the greatest times are equal, and above 100.
@@ -115,8 +133,8 @@ fn a_proved_join_allows_theorems() {
     assert_eq!(output.stderr, "");
 }
 
-/// Three replicas send their whole state again and again. Without the reduction for messages that the addressee already
-/// carries, there are millions of states.
+/// Three replicas send their whole state again and again. Without the reduction for messages that
+/// the addressee already carries, there are millions of states.
 #[test]
 fn gossip_has_few_states() {
     let text = "nodes r1, r2, r3; output total; lattice count(C: map<max>); inc(#r1)@1; inc(#r2)@1; inc(#r3)@2;
@@ -127,7 +145,8 @@ fn gossip_has_few_states() {
     assert!(code == Some(0) && states.is_some_and(|states| states < 5_000), "{found:#}");
 }
 
-/// Programs whose answers were once wrong, with the command, the exit code, and a part of what it prints.
+/// Programs whose answers were once wrong, with the command, the exit code, and a part of what it
+/// prints.
 const ONCE_WRONG: [(&str, i32, &str, &str); 8] = [
     (
         "explore",

@@ -14,8 +14,14 @@ fn every_program_that_must_be_refused_is() {
             assert_eq!(json["command"], command);
             let diagnostic = &json["diagnostics"][0];
             assert_eq!(diagnostic["severity"], "error");
-            assert!(diagnostic["line"].as_u64() > Some(0) && diagnostic["column"].as_u64() > Some(0));
-            assert!(output.stderr.contains(diagnostic["code"].as_str().expect("a code")), "{}", output.stderr);
+            assert!(
+                diagnostic["line"].as_u64() > Some(0) && diagnostic["column"].as_u64() > Some(0)
+            );
+            assert!(
+                output.stderr.contains(diagnostic["code"].as_str().expect("a code")),
+                "{}",
+                output.stderr
+            );
         }
         seen += 1;
     }
@@ -75,7 +81,15 @@ fn numbers_that_make_no_sense_are_diagnostics() {
             );
         }
     }
-    let huge = watershed(&["check", &file, "--max-states", &"9".repeat(40), "--timeout", &"9".repeat(400), "-q"]);
+    let huge = watershed(&[
+        "check",
+        &file,
+        "--max-states",
+        &"9".repeat(40),
+        "--timeout",
+        &"9".repeat(400),
+        "-q",
+    ]);
     assert_eq!(huge.code, Some(1), "{huge:#?}");
 }
 
@@ -88,9 +102,16 @@ fn nothing_to_run_is_an_error() {
         }
     }
     let json = with_input(&["run", "-", "--format", "json"], "").json();
-    assert!(json["diagnostics"].as_array().is_some_and(|all| all.iter().any(|d| d["code"] == "E0507")), "{json}");
+    assert!(
+        json["diagnostics"].as_array().is_some_and(|all| all.iter().any(|d| d["code"] == "E0507")),
+        "{json}"
+    );
     let rules_of_dedalus_plus = "m(#Y)@async :- q(#X, Y); m(#X)@next :- m(#X);";
-    assert_eq!(with_input(&["check", "-", "-q"], rules_of_dedalus_plus).code, Some(0), "a theorem needs no network");
+    assert_eq!(
+        with_input(&["check", "-", "-q"], rules_of_dedalus_plus).code,
+        Some(0),
+        "a theorem needs no network"
+    );
 }
 
 #[test]
@@ -101,7 +122,10 @@ fn a_rule_that_errs_is_reported_with_its_run() {
         let output = with_input(&[command, "-", "--format", "json"], program);
         assert_eq!(output.code, Some(2), "{command}: {output:#?}");
         let json = output.json();
-        let found = json["diagnostics"].as_array().and_then(|all| all.iter().find(|d| d["code"] == "E0801")).cloned();
+        let found = json["diagnostics"]
+            .as_array()
+            .and_then(|all| all.iter().find(|d| d["code"] == "E0801"))
+            .cloned();
         let found = found.unwrap_or_else(|| panic!("{command}: {json}"));
         assert_eq!(found["line"], 1);
         assert!(output.stderr.contains("m(#s, 0)"), "the run is named: {}", output.stderr);
@@ -116,7 +140,11 @@ fn unreadable_and_odd_files_are_refused() {
     let output = watershed(&["check", latin.to_str().expect("UTF-8")]);
     assert_eq!(output.code, Some(2));
     assert!(output.stderr.contains("E0603"), "{}", output.stderr);
-    let deep = file(directory.path(), "deep.ded", &format!("p({}1{});", "(".repeat(50_000), ")".repeat(50_000)));
+    let deep = file(
+        directory.path(),
+        "deep.ded",
+        &format!("p({}1{});", "(".repeat(50_000), ")".repeat(50_000)),
+    );
     assert_eq!(watershed(&["check", deep.to_str().expect("UTF-8")]).code, Some(2));
 }
 
@@ -166,12 +194,32 @@ fn one_mistake_is_one_diagnostic_that_says_what_to_write() {
         ("count<X>", "count(X)", "E0102", "`count<X>`"),
         ("@next :-", "@next :", "E0102", "`:-`"),
         ("@next :-", "@next =:", "E0102", "`:-`"),
-        ("count<X>) :- got(#S, X)", "count<X>) :- got(#S, X), not in go(#S, X, X)", "E0115", "`notin p(X)`"),
+        (
+            "count<X>) :- got(#S, X)",
+            "count<X>) :- got(#S, X), not in go(#S, X, X)",
+            "E0115",
+            "`notin p(X)`",
+        ),
         ("count<X>) :- got(#S, X)", "count<X>) :- got(#S, X), X =< 3", "E0102", "`<=`"),
         ("count<X>) :- got(#S, X)", "count<Y>) :- got(#S, X), Y := X + 3", "E0102", "`Y == X + 1`"),
-        ("count<X>) :- got(#S, X)", "count<X>) :- got(#S, X) and go(#S, Y, Z)", "E0102", "separated by `,`"),
-        ("count<X>) :- got(#S, X)", "count<X>) :- got(#S, X) /\\ go(#S, Y, Z)", "E0101", "separated by `,`"),
-        ("count<X>) :- got(#S, X)", "count<X>) :- got(#S, X) \\/ go(#S, X, X)", "E0101", "one rule for each"),
+        (
+            "count<X>) :- got(#S, X)",
+            "count<X>) :- got(#S, X) and go(#S, Y, Z)",
+            "E0102",
+            "separated by `,`",
+        ),
+        (
+            "count<X>) :- got(#S, X)",
+            "count<X>) :- got(#S, X) /\\ go(#S, Y, Z)",
+            "E0101",
+            "separated by `,`",
+        ),
+        (
+            "count<X>) :- got(#S, X)",
+            "count<X>) :- got(#S, X) \\/ go(#S, X, X)",
+            "E0101",
+            "one rule for each",
+        ),
         ("output total", "Output total", "E0109", "did you mean `output`?"),
         ("nodes c, s", "node c, s", "E0109", "did you mean `nodes`?"),
         ("nodes c, s", "nodes c s", "E0102", "separated by `,`"),
@@ -179,9 +227,24 @@ fn one_mistake_is_one_diagnostic_that_says_what_to_write() {
         ("nodes c, s;", "-- note\nnodes c, s;", "E0102", "`//`"),
         ("go(#c, s, 1)@1;", "go(#c, s, 1)@1; go(c, s, 2)@1;", "E0201", "write `#` before it"),
         ("output total", "output totl", "E0203", "did you mean `total`?"),
-        ("got(#S, X)@next", "got(#S, Value)@next :- got(#S, Valeu); got(#S, X)@next", "E0401", "did you mean `Valeu`?"),
-        ("(#S, X)@async :- go(#C, S,", "(#srv, X)@async :- go(#C, _,", "W0505", "add it to the `nodes` declaration"),
-        ("got(#S, X);\n", "got(#S, X);\ntotal(#q, X) :- got(#q, X);\n", "W0505", "add it to the network"),
+        (
+            "got(#S, X)@next",
+            "got(#S, Value)@next :- got(#S, Valeu); got(#S, X)@next",
+            "E0401",
+            "did you mean `Valeu`?",
+        ),
+        (
+            "(#S, X)@async :- go(#C, S,",
+            "(#srv, X)@async :- go(#C, _,",
+            "W0505",
+            "add it to the `nodes` declaration",
+        ),
+        (
+            "got(#S, X);\n",
+            "got(#S, X);\ntotal(#q, X) :- got(#q, X);\n",
+            "W0505",
+            "add it to the network",
+        ),
     ] {
         let program = COUNTED.replacen(right, wrong, 1);
         assert_ne!(program, COUNTED, "{right}");
@@ -194,7 +257,8 @@ fn one_mistake_is_one_diagnostic_that_says_what_to_write() {
 
 #[test]
 fn a_broken_item_hides_no_other_mistake() {
-    let program = COUNTED.replace("count<X>", "cnt<X>").replace("output total", "output total, gott");
+    let program =
+        COUNTED.replace("count<X>", "cnt<X>").replace("output total", "output total, gott");
     let codes: Vec<String> = diagnosed(&[], &program).into_iter().map(|found| found.0).collect();
     assert_eq!(codes, ["E0116", "E0203"], "`total` stands in the broken rule, `gott` nowhere");
 }
@@ -234,7 +298,10 @@ fn a_command_rejects_the_options_that_would_have_no_effect() {
         for option in options.split(' ') {
             let output = watershed(&[command, option]);
             assert_eq!(output.code, Some(2), "{command} {option}");
-            assert!(output.stderr.contains(&format!("unexpected argument '{option}'")), "{output:#?}");
+            assert!(
+                output.stderr.contains(&format!("unexpected argument '{option}'")),
+                "{output:#?}"
+            );
         }
     }
 }
@@ -245,8 +312,12 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
     let groups = help.lines().take_while(|&line| line != "Options:");
     let first_words = groups.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let listed: Vec<&str> = first_words.filter(|name| !name.is_empty()).collect();
-    let everyday = "check prove test run replay serve conform explore equiv fmt expand explain lsp help";
-    assert_eq!(listed.join(" "), format!("{everyday} classify faults coordinate flow reclaim reproduce"));
+    let everyday =
+        "check prove test run replay serve conform explore equiv fmt expand explain lsp help";
+    assert_eq!(
+        listed.join(" "),
+        format!("{everyday} classify faults coordinate flow reclaim reproduce")
+    );
     let tool = cli::commands::command();
     let names = tool.get_subcommands().map(clap::Command::get_name);
     let omitted: Vec<&str> = names.filter(|name| !listed.contains(name)).collect();
@@ -257,11 +328,15 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
 fn only_the_long_help_lists_advanced_options() {
     let tool = cli::commands::command();
     for advanced in ["reduce", "max-transitions", "max-facts"] {
-        let has_it = |command: &&clap::Command| command.get_arguments().any(|one| one.get_long() == Some(advanced));
-        let commands: Vec<&str> = tool.get_subcommands().filter(has_it).map(clap::Command::get_name).collect();
+        let has_it = |command: &&clap::Command| {
+            command.get_arguments().any(|one| one.get_long() == Some(advanced))
+        };
+        let commands: Vec<&str> =
+            tool.get_subcommands().filter(has_it).map(clap::Command::get_name).collect();
         assert!(commands.contains(&"check"), "{advanced}");
         for command in commands {
-            let lists = |flag| watershed(&[command, flag]).stdout.contains(&format!("  --{advanced} <"));
+            let lists =
+                |flag| watershed(&[command, flag]).stdout.contains(&format!("  --{advanced} <"));
             assert!(lists("--help") && !lists("-h"), "{command} --{advanced}");
         }
     }

@@ -1,12 +1,13 @@
-//! Programs with typical mistakes of new users. A mistake must not look like an answer, and answers must not contradict
-//! each other.
+//! Programs with typical mistakes of new users. A mistake must not look like an answer, and answers
+//! must not contradict each other.
 
 use crate::cli::invocation::{binary, with_input};
 use crate::seeds;
 
-/// Two clients write to a server that keeps the last write. The server has no facts, so only messages show that it is a
-/// node.
-const ADDRESS_FROM_DATA: &str = "output value; server(#a, s); server(#b, s); writes(#a, x)@1; writes(#b, y)@1;
+/// Two clients write to a server that keeps the last write. The server has no facts, so only
+/// messages show that it is a node.
+const ADDRESS_FROM_DATA: &str =
+    "output value; server(#a, s); server(#b, s); writes(#a, x)@1; writes(#b, y)@1;
     put(#S, V)@async :- writes(V), server(S);
     value(V)@next :- put(V); value(V)@next :- value(V), notin put(_);";
 
@@ -18,17 +19,22 @@ fn addresses_belong_to_a_network_that_is_not_declared() {
     assert_eq!(json["contested"], serde_json::json!(["value(#s, x)", "value(#s, y)"]));
     let text = with_input(&["check", "-"], ADDRESS_FROM_DATA).stdout;
     assert!(text.contains("network    a, b, s (inferred"), "{text}");
-    // An address can come from a message, a comparison or arithmetic. A value to which no rule sends is not a node.
+    // An address can come from a message, a comparison or arithmetic. A value to which no rule
+    // sends is not a node.
     for (program, nodes) in [
         ("ask(#s, a)@async :- go(); answer(#C)@async :- ask(C); go(#b)@1;", &["a", "b", "s"][..]),
         ("m(#P)@async :- parent(P), P != none; parent(#a, b); parent(#b, none);", &["a", "b"]),
-        ("m(#S)@async :- route(K, S), K == target; route(#a, timeout, 5); route(#a, target, s);", &["a", "s"]),
+        (
+            "m(#S)@async :- route(K, S), K == target; route(#a, timeout, 5); route(#a, target, s);",
+            &["a", "s"],
+        ),
         ("t(#M)@async :- t(#N), M == (N + 1) % 3; t(#0)@1;", &["0", "1", "2"]),
     ] {
         let json = with_input(&["check", "-", "--format", "json"], program).json();
         assert_eq!(json["nodes"], serde_json::json!(nodes), "{program}");
     }
-    // Addresses that double reach the limit within a few passes over the rules. Those that count take thousands.
+    // Addresses that double reach the limit within a few passes over the rules. Those that count
+    // take thousands.
     let doubling = "t(#M, M)@async :- t(#N, K), M == N + K; t(#1, 1)@1;";
     for program in seeds::sample([doubling, "t(#M)@async :- t(#N), M == N + 1; t(#0)@1;"], 2) {
         let endless = with_input(&["check", "-"], program);
@@ -53,18 +59,23 @@ fn faults_know_the_same_network() {
     let program = "begin(\"n1\", \"n2\", \"data\")@1; msg(M, N, D)@async :- begin(N, M, D);
         got(M, D) :- msg(M, _, D); got(M, D)@next :- got(M, D); pre(D) :- got(M, D); post(D) :- got(M, D);";
     let output = with_input(&["faults", "-", "--eot", "6", "--eff", "3"], program);
-    assert!(output.stdout.starts_with("certified") && output.stdout.contains("n1, n2"), "{output:#?}");
+    assert!(
+        output.stdout.starts_with("certified") && output.stdout.contains("n1, n2"),
+        "{output:#?}"
+    );
 }
 
 #[test]
 fn files_that_are_programs_by_themselves_are_not_silently_joined() {
     let directory = tempfile::tempdir().expect("a directory");
     let [one, two] =
-        [("one.ded", "output p; nodes a; p(#a, x);"), ("two.ded", "nodes b; q(#b, x);")].map(|(name, text)| {
-            let path = directory.path().join(name);
-            std::fs::write(&path, text).expect("written");
-            path
-        });
+        [("one.ded", "output p; nodes a; p(#a, x);"), ("two.ded", "nodes b; q(#b, x);")].map(
+            |(name, text)| {
+                let path = directory.path().join(name);
+                std::fs::write(&path, text).expect("written");
+                path
+            },
+        );
     let output = binary().args(["check", "-q"]).args([&one, &two]).output().expect("it runs");
     assert!(String::from_utf8_lossy(&output.stderr).contains("W0508"), "{output:?}");
 }
@@ -81,7 +92,8 @@ fn an_instance_has_a_network_and_facts_only() {
         let output = with_input(&["check", "-", "-q", "--instance", instance], program);
         assert_eq!(output.code, code, "{instance}: {output:#?}");
     }
-    let misspelt = with_input(&["check", "-", "-q", "--instance", "nodes a; ww(#a, y)@1;"], program);
+    let misspelt =
+        with_input(&["check", "-", "-q", "--instance", "nodes a; ww(#a, y)@1;"], program);
     assert!(misspelt.stderr.contains("W0509"), "{misspelt:#?}");
 }
 
@@ -90,22 +102,30 @@ fn a_theorem_does_not_pass_over_integers_beyond_their_bound() {
     let program = "output big; nodes a, s; p(#a, 4000000000)@1; m(#s, X)@async :- p(X);
         big(X * X)@next :- m(X); big(X)@next :- big(X);";
     let json = with_input(&["check", "-", "--format", "json"], program).json();
-    assert_eq!((&json["verdict"], &json["basis"]), (&"inconclusive".into(), &"bound:integer".into()), "{json}");
+    assert_eq!(
+        (&json["verdict"], &json["basis"]),
+        (&"inconclusive".into(), &"bound:integer".into()),
+        "{json}"
+    );
 }
 
 #[test]
 fn a_theorem_needs_steps_that_end() {
-    let output =
-        with_input(&["check", "-", "--max-facts", "1000"], "output top; nodes n; top(#n, 1); top(N + 1) :- top(N);");
+    let output = with_input(
+        &["check", "-", "--max-facts", "1000"],
+        "output top; nodes n; top(#n, 1); top(N + 1) :- top(N);",
+    );
     assert_eq!(output.code, Some(3), "{output:#?}");
     assert!(output.stdout.contains("bound:facts"), "{}", output.stdout);
 }
 
-/// Returns a program that violates `never rare` only if the writes arrive in descending order. Few runs show that.
+/// Returns a program that violates `never rare` only if the writes arrive in descending order. Few
+/// runs show that.
 fn rare(clients: usize) -> String {
     let names: Vec<String> = (1..=clients).map(|n| format!("c{n}")).collect();
     let writes: String = names.iter().map(|c| format!("w(#{c})@1; ")).collect();
-    let falling: Vec<String> = names.iter().enumerate().map(|(n, c)| format!("got(#{c}, {})", clients - n)).collect();
+    let falling: Vec<String> =
+        names.iter().enumerate().map(|(n, c)| format!("got(#{c}, {})", clients - n)).collect();
     format!(
         "output got; never rare; nodes {}, s; {writes}
          put(#s, C)@async :- w(#C); wait(C) :- put(C); wait(C)@next :- wait(C), notin turn(C); turn(min<C>) :- wait(C);
@@ -131,7 +151,8 @@ fn undecided_answers_are_not_complete() {
         k(#c, X)@async :- s(X); s(X)@next :- t(X), notin k(_); s(X)@next :- u(X); t(X)@next :- f(X);
         s(X)@next :- k(X), notin s(_); t(X)@next :- k(X); u(X) :- m(X), notin s(_); s(X)@next :- s(X), notin m(_); o(X) :- u(X);";
     for states in ["10", "100", "1000", "10000"] {
-        let json = with_input(&["check", "-", "--max-states", states, "--format", "json"], program).json();
+        let json =
+            with_input(&["check", "-", "--max-states", states, "--format", "json"], program).json();
         let open = json["undecided"].as_array().is_some_and(|facts| !facts.is_empty());
         let complete = json["contested_complete"] == true;
         assert!(!(open && complete), "{states}: {json}");
@@ -149,9 +170,12 @@ fn coordination_keeps_every_payment_and_prints_a_program() {
         (&"found".into(), &serde_json::json!(["total(#r, 10)"])),
         "{json}"
     );
-    let chosen = with_input(&["coordinate", "-", "--aim", "total(#r, 5)", "--format", "json"], payments).json();
+    let chosen =
+        with_input(&["coordinate", "-", "--aim", "total(#r, 5)", "--format", "json"], payments)
+            .json();
     assert_eq!(chosen["plan"]["model"], serde_json::json!(["total(#r, 5)"]), "{chosen}");
-    let confluent = "// A comment.\noutput q;\nnodes a;\np(#a, x);\nq(X) :- p(X);   // odd layout\n";
+    let confluent =
+        "// A comment.\noutput q;\nnodes a;\np(#a, x);\nq(X) :- p(X);   // odd layout\n";
     let printed = with_input(&["coordinate", "-"], confluent);
     assert!(printed.code == Some(0) && printed.stdout.ends_with(confluent), "{printed:#?}");
     assert_eq!(with_input(&["check", "-", "-q"], &printed.stdout).code, Some(0));
@@ -182,14 +206,18 @@ fn a_stream_that_is_the_same_in_all_runs_is_no_anomaly() {
 #[test]
 fn misplaced_arguments_have_a_hint() {
     let output = with_input(&["my.ded"], "");
-    assert!(output.code == Some(2) && output.stderr.contains("`watershed check my.ded`"), "{output:#?}");
+    assert!(
+        output.code == Some(2) && output.stderr.contains("`watershed check my.ded`"),
+        "{output:#?}"
+    );
     let output = with_input(&["check", "--nodes", "a", "b"], "");
     assert!(output.code == Some(2) && output.stderr.contains("`--nodes a,b`"), "{output:#?}");
 }
 
 #[test]
 fn drift_takes_a_constant() {
-    let program = |steps: &str| format!("const lead = 2; drift {steps}; nodes a, b; output up; up(#a);");
+    let program =
+        |steps: &str| format!("const lead = 2; drift {steps}; nodes a, b; output up; up(#a);");
     assert!(with_input(&["check", "-"], &program("lead")).stdout.contains("drift"));
     for wrong in ["slow", "0", "X"] {
         let output = with_input(&["check", "-"], &program(wrong));

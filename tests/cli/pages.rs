@@ -3,26 +3,33 @@
 use crate::cli::invocation::{corpus, directory, file, watershed};
 use std::collections::BTreeSet;
 
-/// Checks a page: it has one style and no script, loads nothing, and its links lead to places on the page.
+/// Checks a page: it has one style and no script, loads nothing, and its links lead to places on
+/// the page.
 fn check_page(page: &str) {
     assert!(page.starts_with("<!DOCTYPE html>"), "{}", &page[..60]);
     assert!(page.ends_with("</html>\n"));
     for once in ["<style>", "</style>", "<main>", "<h1"] {
         assert_eq!(page.matches(once).count(), 1, "{once}");
     }
-    for never in ["<script", "<img", "<iframe", "<link", "http://", "https://", " style=", " onclick"] {
+    for never in
+        ["<script", "<img", "<iframe", "<link", "http://", "https://", " style=", " onclick"]
+    {
         let rest = page.replace("http://www.w3.org/2000/svg", "");
         assert!(!rest.contains(never), "{never}");
     }
     let values = |attribute: &str| -> Vec<String> {
         let mark = format!(" {attribute}=\"");
-        page.split(&mark).skip(1).map(|rest| rest.split('"').next().unwrap_or_default().to_string()).collect()
+        page.split(&mark)
+            .skip(1)
+            .map(|rest| rest.split('"').next().unwrap_or_default().to_string())
+            .collect()
     };
     let ids = values("id");
     let distinct: BTreeSet<&String> = ids.iter().collect();
     assert_eq!(ids.len(), distinct.len(), "a name stands twice");
     for link in values("href") {
-        let target = link.strip_prefix('#').unwrap_or_else(|| panic!("{link} leads out of the page"));
+        let target =
+            link.strip_prefix('#').unwrap_or_else(|| panic!("{link} leads out of the page"));
         assert!(distinct.iter().any(|id| *id == target), "{link} leads nowhere");
     }
 }
@@ -49,16 +56,28 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     assert!(page(&["explore", &marriage]).contains("2 ultimate models"));
     assert!(page(&["coordinate", &marriage]).contains("The program with the plan"));
     assert!(page(&["run", &marriage]).contains("permanently true at the end of this run"));
-    let replayed = page(&["replay", &marriage, "--schedule", "n1 loop: n1{i_do(#n1, bride), i_do(#n1, groom)}"]);
+    let replayed = page(&[
+        "replay",
+        &marriage,
+        "--schedule",
+        "n1 loop: n1{i_do(#n1, bride), i_do(#n1, groom)}",
+    ]);
     assert!(replayed.contains("reproduced"), "{replayed}");
     let violated = page(&["check", &corpus("commit/2pc-mutant-hasty.ded")]);
-    assert!(violated.contains("<code>split</code> is reachable in ") && !violated.contains("points of order"));
+    assert!(
+        violated.contains("<code>split</code> is reachable in ")
+            && !violated.contains("points of order")
+    );
     assert!(page(&["prove", &corpus("papers/overwrite-stamped.ded")]).contains("proved"));
     let confluent = page(&["check", &corpus("papers/dequeue-once.ded")]);
-    assert!(!confluent.contains("Run B") && confluent.contains("✓"), "nothing to compare where it is confluent");
+    assert!(
+        !confluent.contains("Run B") && confluent.contains("✓"),
+        "nothing to compare where it is confluent"
+    );
     let faults = page(&["faults", &corpus("faults/best-effort.ded")]);
     assert!(faults.contains("lost in round 1") && faults.contains("Without faults"));
-    let bound = page(&["explore", &corpus("paxos/takeover.ded"), "--no-reduction", "--max-states", "40"]);
+    let bound =
+        page(&["explore", &corpus("paxos/takeover.ded"), "--no-reduction", "--max-states", "40"]);
     assert!(bound.contains("raise the limit"));
     let warned = page(&["explore", &corpus("papers/flip-flop.ded"), "--max-states", "1"]);
     assert!(warned.contains("W0701"), "warnings stand on the page");
@@ -73,7 +92,8 @@ fn a_page_is_written_to_a_file_and_the_verdict_is_printed() {
     let run = watershed(&["check", &marriage, "--format", "html", "-o", path]);
     assert_eq!(run.code, Some(1));
     assert!(
-        run.stdout.starts_with("diffluent: ") && run.stdout.ends_with(&format!("written to {path}\n")),
+        run.stdout.starts_with("diffluent: ")
+            && run.stdout.ends_with(&format!("written to {path}\n")),
         "{}",
         run.stdout
     );
@@ -106,7 +126,10 @@ fn symbols_that_are_markup_stay_text() {
 fn a_report_of_thousands_of_states_is_small() {
     let takeover = corpus("paxos/takeover.ded");
     let report = page(&["explore", &takeover, "--no-reduction", "--max-states", "5000"]);
-    assert!(report.contains(">5000<") || report.contains("5000 states"), "5,000 states were explored");
+    assert!(
+        report.contains(">5000<") || report.contains("5000 states"),
+        "5,000 states were explored"
+    );
     assert!(report.len() < 2_000_000, "{} bytes", report.len());
 }
 
@@ -141,7 +164,9 @@ fn only_the_start_of_a_very_long_run_is_shown() {
 fn the_name_of_the_output_file_implies_the_format() {
     let directory = directory();
     let marriage = corpus("papers/marriage.ded");
-    for (name, start) in [("page.html", "<!DOCTYPE html>"), ("runs.svg", "<?xml"), ("a.txt", "diffluent")] {
+    for (name, start) in
+        [("page.html", "<!DOCTYPE html>"), ("runs.svg", "<?xml"), ("a.txt", "diffluent")]
+    {
         let path = directory.path().join(name);
         watershed(&["check", &marriage, "-o", &path.display().to_string()]);
         let text = std::fs::read_to_string(path).expect("an output file");

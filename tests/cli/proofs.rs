@@ -3,8 +3,9 @@
 use crate::cli::invocation::{corpus, directory, watershed, with_input};
 use crate::seeds;
 
-/// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule never fires, but it looks
-/// like a step that may not end, so the prover of whole runs does not spend seconds on the program in vain.
+/// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule
+/// never fires, but it looks like a step that may not end, so the prover of whole runs does not
+/// spend seconds on the program in vain.
 pub fn failing_sooner(program: &str) -> String {
     format!("{program}{}", seeds::size("\nunused(N + 1) :- unused(N);", ""))
 }
@@ -44,21 +45,27 @@ fn refuted_programs_have_two_runs_that_replay() {
         (&json["verdict"], &json["scope"], &json["basis"]),
         (&"diffluent".into(), &"this-instance".into(), &"explored".into())
     );
-    let open: Vec<_> =
-        (json["polarity"].as_array().expect("rows").iter()).filter(|row| row["standing"] == "open").collect();
+    let open: Vec<_> = (json["polarity"].as_array().expect("rows").iter())
+        .filter(|row| row["standing"] == "open")
+        .collect();
     assert_eq!(open.len(), 1, "{open:?}");
-    assert_eq!((&open[0]["relation"], &open[0]["spoiler"]["cause"]), (&"bell".into(), &"latch".into()));
+    assert_eq!(
+        (&open[0]["relation"], &open[0]["spoiler"]["cause"]),
+        (&"bell".into(), &"latch".into())
+    );
     assert_eq!(watershed(&["replay", &file, "--schedule", path]).code, Some(0));
     let text = watershed(&["prove", &file]).stdout;
     assert!(
-        text.starts_with("refuted: on the program's own network") && text.contains("`bell` is kept forever"),
+        text.starts_with("refuted: on the program's own network")
+            && text.contains("`bell` is kept forever"),
         "{text}"
     );
 }
 
 #[test]
 fn without_proof_and_counterexample_the_answer_is_inconclusive() {
-    let program = failing_sooner(&std::fs::read_to_string(corpus("channels/turns.ded")).expect("a program"));
+    let program =
+        failing_sooner(&std::fs::read_to_string(corpus("channels/turns.ded")).expect("a program"));
     let output = with_input(&["prove", "-", "--format", "json"], &program);
     assert_eq!(output.code, Some(3));
     let json = output.json();
@@ -67,18 +74,30 @@ fn without_proof_and_counterexample_the_answer_is_inconclusive() {
     let cut = with_input(&["prove", "-", "--max-states", "2", "--format", "json"], &program);
     assert_eq!((cut.code, &cut.json()["instance_confluent"]), (Some(3), &serde_json::Value::Null));
     let shown = with_input(&["prove", "-"], &program).stdout;
-    assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
-    assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
+    assert!(
+        shown.starts_with("not proved") && shown.contains("on this network or on small ones"),
+        "{shown}"
+    );
+    assert!(
+        shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"),
+        "{shown}"
+    );
 }
 
 #[test]
 fn a_rule_that_errs_under_some_schedule_is_no_answer() {
-    // The proof assumes that no rule fails with a runtime error. In this instance, the last rule may divide by zero.
+    // The proof assumes that no rule fails with a runtime error. In this instance, the last rule
+    // may divide by zero.
     let text = "m(#s, X)@async :- go(#c, X); m(X)@next :- m(X); share(10 / X) :- m(X), notin m(2); go(#c, 0)@1; nodes c, s; output share;";
     assert_eq!(with_input(&["check", "-", "-q"], text).code, Some(2));
-    assert_eq!(with_input(&["check", "-", "-q"], &text.replace("go(#c, 0)", "go(#c, 5)")).code, Some(0));
+    assert_eq!(
+        with_input(&["check", "-", "-q"], &text.replace("go(#c, 0)", "go(#c, 5)")).code,
+        Some(0)
+    );
     assert_eq!(with_input(&["prove", "-", "-q"], text).code, Some(2));
-    let json = with_input(&["prove", "-", "--format", "json"], &text.replace("go(#c, 0)", "go(#c, 5)")).json();
+    let json =
+        with_input(&["prove", "-", "--format", "json"], &text.replace("go(#c, 0)", "go(#c, 5)"))
+            .json();
     assert!(json["assumptions"].to_string().contains("no rule fails"), "{json}");
 }
 
@@ -91,7 +110,10 @@ fn rules_need_no_network_and_wrong_input_is_refused() {
     assert_eq!(with_input(&["prove", "-", "-q"], racing).code, Some(1));
     assert_eq!(with_input(&["prove", "-", "-q", "--timeout", "0"], racing).code, Some(3));
     assert_eq!(with_input(&["prove", "-", "-q"], "p(#N) :- ").code, Some(2));
-    assert_eq!(watershed(&["prove", &corpus("crdt/or-set.ded"), "--max-states", "x"]).code, Some(2));
+    assert_eq!(
+        watershed(&["prove", &corpus("crdt/or-set.ded"), "--max-states", "x"]).code,
+        Some(2)
+    );
 }
 
 #[cfg(feature = "z3")]
@@ -102,7 +124,9 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
     assert_eq!((&json["verdict"], &json["scope"]), (&"confluent".into(), &"all-instances".into()));
     assert_eq!(json["basis"], "proof:run-axioms");
     assert!(
-        json["goals"][0]["reasons"][0].as_str().is_some_and(|text| text.contains("(`add`, `remove`) commute")),
+        json["goals"][0]["reasons"][0]
+            .as_str()
+            .is_some_and(|text| text.contains("(`add`, `remove`) commute")),
         "{json}"
     );
     // `check` gives the same answer from the proof, and a search confirms it.
@@ -110,7 +134,8 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
     assert_eq!((&check["basis"], &check["scope"]), (&json["basis"], &json["scope"]));
     let explored = watershed(&["check", &file, "--no-theorems", "--format", "json"]).json();
     assert_eq!((&explored["basis"], &explored["certain"]), (&"explored".into(), &check["certain"]));
-    let apparent = watershed(&["prove", &corpus("crdt/split-by-case.ded"), "--format", "json"]).json();
+    let apparent =
+        watershed(&["prove", &corpus("crdt/split-by-case.ded"), "--format", "json"]).json();
     assert_eq!(apparent["basis"], "proof:run-axioms");
 }
 
@@ -124,7 +149,9 @@ fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
     assert_eq!(json["verdict"], "diffluent");
     let text = watershed(&["prove", &file]).stdout;
     assert!(
-        ["A likely cause", "update 1", "update 2", "A simulated run reaches"].iter().all(|words| text.contains(words)),
+        ["A likely cause", "update 1", "update 2", "A simulated run reaches"]
+            .iter()
+            .all(|words| text.contains(words)),
         "{text}"
     );
 }
@@ -139,11 +166,14 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
     let parts = first["goals"][0]["invariant"].as_array().expect("an invariant");
     assert!(parts.iter().any(|part| part.to_string().contains(" at ")), "{parts:?}");
     assert!(!first["goals"][0]["covers"].to_string().contains("omissions"), "{first}");
-    let lemmas: String = parts.iter().filter_map(|part| Some(format!("\nlemma {};", part.as_str()?))).collect();
+    let lemmas: String =
+        parts.iter().filter_map(|part| Some(format!("\nlemma {};", part.as_str()?))).collect();
     let pasted = format!("{text}{lemmas}\nlemma never flying m(#_, N), N > 0;");
     let second = with_input(&["prove", "-"], &pasted).stdout;
     assert!(
-        second.starts_with("proved") && !second.contains("invariant") && !second.contains("not proved"),
+        second.starts_with("proved")
+            && !second.contains("invariant")
+            && !second.contains("not proved"),
         "{second}"
     );
     assert_eq!(second.matches("false in a simulated run").count(), 1, "{second}");

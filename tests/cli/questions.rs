@@ -2,7 +2,8 @@
 
 use crate::cli::invocation::{corpus, watershed, with_input};
 
-/// Runs `watershed check` on a program of the family `questions`. If the check fails, also replays the witness.
+/// Runs `watershed check` on a program of the family `questions`. If the check fails, also replays
+/// the witness.
 fn check(program: &str, options: &[&str], code: i32, verdict: &str) -> serde_json::Value {
     let program = corpus(&format!("questions/{program}.ded"));
     let directory = crate::cli::invocation::directory();
@@ -15,7 +16,11 @@ fn check(program: &str, options: &[&str], code: i32, verdict: &str) -> serde_jso
     }
     let output = watershed(&arguments);
     let json = output.json();
-    assert_eq!((output.code, &json["verdict"]), (Some(code), &verdict.into()), "{program} {options:?}: {output:?}");
+    assert_eq!(
+        (output.code, &json["verdict"]),
+        (Some(code), &verdict.into()),
+        "{program} {options:?}: {output:?}"
+    );
     if code == 1 {
         let replayed = watershed(&["replay", &program, "--schedule", witness]);
         assert_eq!(replayed.code, Some(0), "{program} {options:?}: {replayed:?}");
@@ -78,7 +83,8 @@ fn crashed_nodes_do_not_count_beside_a_choice() {
 
 #[test]
 fn a_choice_is_compared_in_whole_runs() {
-    let text = "nodes a, b; choice ack; log(#a, x)@2; log(#a, y)@1; log(P)@next :- log(P); peer(#a, b);
+    let text =
+        "nodes a, b; choice ack; log(#a, x)@2; log(#a, y)@1; log(P)@next :- log(P); peer(#a, b);
         msg(#B, A, P)@async :- log(#A, P), peer(#A, B), notin ack(#A, B, P);
         ack(#A, B, P)@async :- kept(#B, P), peer(#B, A); ack(B, P)@next :- ack(B, P);
         kept(P)@next :- msg(_, P); kept(P)@next :- kept(P);";

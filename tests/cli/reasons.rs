@@ -10,26 +10,31 @@ fn why(program: &str, options: &[&str]) -> String {
 
 #[test]
 fn the_absence_in_a_loop_is_explained_in_the_loop() {
-    let text = "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b) :- msg(#b);";
+    let text =
+        "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b) :- msg(#b);";
     let reasons = why(text, &[]);
-    assert!(reasons.starts_with("no node has kept\n  2 b has kept on msg, but no rule keeps it"), "{reasons}");
+    assert!(
+        reasons.starts_with("no node has kept\n  2 b has kept on msg, but no rule keeps it"),
+        "{reasons}"
+    );
 }
 
 #[test]
 fn lost_messages_are_named() {
-    let kept = "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b)@next :- msg(#b);
+    let kept =
+        "nodes a, b; finally kept; log(#a)@1; msg(#b)@async :- log(#a); kept(#b)@next :- msg(#b);
         kept()@next :- kept();";
     let reasons = why(kept, &["--restarts", "1", "--faulty", "b"]);
     assert!(reasons.contains("b restarts and loses what is not durable: kept"), "{reasons}");
-    let seen =
-        "nodes a, b; finally seen; log(#a)@1; msg(#b)@async :- log(#a); seen(#b) :- msg(#b); seen()@next :- seen();";
+    let seen = "nodes a, b; finally seen; log(#a)@1; msg(#b)@async :- log(#a); seen(#b) :- msg(#b); seen()@next :- seen();";
     let reasons = why(seen, &["--omissions", "1"]);
     assert!(reasons.contains("1 a sends msg to b, and it is lost"), "{reasons}");
 }
 
 #[test]
 fn both_copies_of_a_message_have_a_sender() {
-    let text = "nodes a, b; never again; log(#a)@1; msg(#b)@async :- log(#a); one(#b)@next :- msg(#b);
+    let text =
+        "nodes a, b; never again; log(#a)@1; msg(#b)@async :- log(#a); one(#b)@next :- msg(#b);
         again(#b) :- msg(#b), one(#b);";
     let reasons = with_input(&["check", "-", "--duplications", "1"], text).stdout;
     assert_eq!(reasons.matches("msg from a [1]").count(), 2, "{reasons}");
@@ -43,12 +48,14 @@ fn a_seal_holds_after_a_restart() {
     assert_eq!(with_input(&["check", "-"], text).code, Some(0));
     assert_eq!(with_input(&["check", "-", "--restarts", "1"], text).code, Some(1));
     // The new fact is derived some steps after the restart.
-    let later = "nodes b; input unused(); durable had; keep had, r, closed; up(#b)@1; up() :- unused();
+    let later =
+        "nodes b; input unused(); durable had; keep had, r, closed; up(#b)@1; up() :- unused();
         m(1)@async :- up(), notin had(); m(2)@async :- up(), had(); r(X) :- m(X); closed() :- r(_);
         had()@next :- closed(); seal r(_) :- closed();";
     assert_eq!(with_input(&["check", "-"], later).code, Some(0));
     assert_eq!(with_input(&["check", "-", "--restarts", "1"], later).code, Some(1));
-    let promised = "nodes a; keep r, s; e(#a)@1; r() :- e(); s() :- e(); seal r() :- s(); pre(#a, 1) :- r(#a);
+    let promised =
+        "nodes a; keep r, s; e(#a)@1; r() :- e(); s() :- e(); seal r() :- s(); pre(#a, 1) :- r(#a);
         post(#a, 1) :- r(#a); lost(#a, X) :- pre(#a, X), notin post(#a, X); finally never lost;";
     let output = with_input(&["check", "-", "--property", "lost", "--restarts", "1"], promised);
     assert_eq!(output.code, Some(0), "{output:#?}");
@@ -99,15 +106,22 @@ fn the_first_lines_say_which_properties_hold() {
         won(#c, min<X>)@next :- ask(#c, X), notin won(#c, _); won(X)@next :- won(X); two(#c) :- won(#c, a), won(#c, b);";
     let output = with_input(&["check", "-"], text);
     let first: Vec<&str> = output.stdout.lines().take(6).collect();
-    assert!(first[0].starts_with("diffluent") && first.contains(&"  The invariant `never two` holds."), "{first:#?}");
+    assert!(
+        first[0].starts_with("diffluent") && first.contains(&"  The invariant `never two` holds."),
+        "{first:#?}"
+    );
 }
 
 #[test]
 fn a_fact_that_stays_is_told_apart_from_one_that_toggles() {
-    let ask = |program| crate::cli::invocation::with_input(&["check", "-", "--why"], program).stdout;
+    let ask =
+        |program| crate::cli::invocation::with_input(&["check", "-", "--why"], program).stdout;
     let busy = ask("nodes a, b; go(#a)@1; table st(-> v); st(#b, idle)@1; m(#b)@async :- go(); st(busy)@next :- m();
         st(idle)@next :- rel(); rel(#b)@async :- go(), notin go(); finally never stuck; stuck() :- st(#b, busy);");
     assert!(busy.contains("b sets st = busy on m") && !busy.contains("recurs"), "{busy}");
     let toggles = ask("nodes a, b; on()@next :- notin on(); bad() :- on(#a); finally never bad;");
-    assert!(toggles.contains("Why ") && toggles.contains("recurs") && !toggles.contains("Final state"), "{toggles}");
+    assert!(
+        toggles.contains("Why ") && toggles.contains("recurs") && !toggles.contains("Final state"),
+        "{toggles}"
+    );
 }

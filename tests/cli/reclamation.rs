@@ -12,7 +12,11 @@ fn the_new_program_is_printed_and_written() {
     let output = watershed(&["reclaim", &program, "-o", file]);
     assert_eq!(output.code, Some(0), "{output:?}");
     let written = std::fs::read_to_string(file).expect("the new program");
-    assert!(output.stdout.starts_with("// derived: 1 of 1 log shrinks: log\n"), "{}", output.stdout);
+    assert!(
+        output.stdout.starts_with("// derived: 1 of 1 log shrinks: log\n"),
+        "{}",
+        output.stdout
+    );
     assert!(output.stdout.ends_with(&written));
     let json = watershed(&["reclaim", &program, "--format", "json"]).json();
     assert_eq!(json["text"], written);
@@ -42,7 +46,8 @@ fn a_broken_promise_has_a_run_that_replays() {
     assert_eq!(output.code, Some(1), "{output:?}");
     let json = output.json();
     assert_eq!((&json["verdict"], &json["text"]), (&"violated".into(), &serde_json::Value::Null));
-    let broken = json["declarations"].as_array().expect("a list").iter().find(|one| one["holds"] == false);
+    let broken =
+        json["declarations"].as_array().expect("a list").iter().find(|one| one["holds"] == false);
     let broken = broken.expect("a broken declaration");
     assert_eq!(broken["text"], "seal write");
     let schedule = broken["schedule"].as_str().expect("a schedule");
@@ -63,7 +68,8 @@ fn limits_and_errors_have_their_exit_codes() {
     let output = watershed(&["reclaim", &program, "--max-states", "10"]);
     assert_eq!(output.code, Some(3), "{output:?}");
     assert!(output.stdout.starts_with("// inconclusive: not fully checked"), "{}", output.stdout);
-    for (options, code) in [(&["--omissions", "x"][..], "E0"), (&["--instance", "nodes n1;"], "E0")] {
+    for (options, code) in [(&["--omissions", "x"][..], "E0"), (&["--instance", "nodes n1;"], "E0")]
+    {
         let output = watershed(&[&["reclaim", &program], options].concat());
         assert_eq!(output.code, Some(2), "{output:?}");
         assert!(output.stderr.contains(code), "{}", output.stderr);

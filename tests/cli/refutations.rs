@@ -33,8 +33,14 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
         (&json["verdict"], &json["scope"], &json["basis"]),
         (&"diffluent".into(), &"this-instance".into(), &"explored".into())
     );
-    assert_eq!((&json["instance_confluent"], &json["instances_bound"]), (&true.into(), &Value::Null));
-    assert!(json["random_instances"].as_u64() > Some(0) && json["exclusion"].is_string(), "{json:#}");
+    assert_eq!(
+        (&json["instance_confluent"], &json["instances_bound"]),
+        (&true.into(), &Value::Null)
+    );
+    assert!(
+        json["random_instances"].as_u64() > Some(0) && json["exclusion"].is_string(),
+        "{json:#}"
+    );
     let instance = json["instance"].as_str().expect("an instance");
     assert_eq!(instance.matches("put(").count(), 2, "{instance}");
     assert_eq!(watershed(&["check", program, "--instance", instance, "-q"]).code, Some(1));
@@ -51,12 +57,18 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
 
     let text = watershed(&["prove", program]).stdout;
     assert!(text.starts_with("refuted: on a small network"), "{text}");
-    let row = |name: &str| text.lines().find(|line| line.trim_start().starts_with(name)).expect("a row").to_string();
+    let row = |name: &str| {
+        text.lines().find(|line| line.trim_start().starts_with(name)).expect("a row").to_string()
+    };
     assert!(
-        row("instance").ends_with(instance) && row("this input").contains("confluent: checked by exhaustive search"),
+        row("instance").ends_with(instance)
+            && row("this input").contains("confluent: checked by exhaustive search"),
         "{text}"
     );
-    assert!(text.contains(&format!("replay {program} --instance '{instance}' --schedule")), "{text}");
+    assert!(
+        text.contains(&format!("replay {program} --instance '{instance}' --schedule")),
+        "{text}"
+    );
 }
 
 #[test]
@@ -64,7 +76,10 @@ fn a_violated_invariant_refutes_a_program() {
     // One write already violates the invariant. Two writes are needed for different outcomes.
     let text = format!("{REGISTER} never write;");
     let json = with_input(&["prove", "-", "--format", "json"], &text).json();
-    assert_eq!((&json["verdict"], &json["nodes"]), (&"violated".into(), &serde_json::json!(["a", "s"])));
+    assert_eq!(
+        (&json["verdict"], &json["nodes"]),
+        (&"violated".into(), &serde_json::json!(["a", "s"]))
+    );
     assert_eq!(json["instance"], Value::Null, "the program's own instance is enough");
 }
 
@@ -73,7 +88,10 @@ fn small_instances_are_searched_only_in_place_of_the_programs_own() {
     for given in [["--instance", "nodes a, s; put(#a, 1)@1;"], ["--nodes", "a,s"]] {
         let output = with_input(&["prove", "-", "--format", "json", given[0], given[1]], REGISTER);
         let json = output.json();
-        assert_eq!((output.code, &json["instances"], &json["instance"]), (Some(3), &Value::Null, &Value::Null));
+        assert_eq!(
+            (output.code, &json["instances"], &json["instance"]),
+            (Some(3), &Value::Null, &Value::Null)
+        );
         assert_eq!(json["instance_confluent"], true);
     }
 }
@@ -90,14 +108,26 @@ fn the_programs_own_instance_can_refute_it() {
 fn an_obligation_that_fails_refutes_nothing() {
     let output = with_input(&["prove", "-", "--format", "json"], LATE);
     let json = output.json();
-    assert_eq!((output.code, &json["instance_confluent"], &json["instance"]), (Some(3), &true.into(), &Value::Null));
+    assert_eq!(
+        (output.code, &json["instance_confluent"], &json["instance"]),
+        (Some(3), &true.into(), &Value::Null)
+    );
     assert!(json["instances"]["checked"].as_u64() > Some(20), "{}", json["instances"]);
     let goal = &json["goals"][0];
-    assert!(goal["obligation"].is_string() && goal["story"].to_string().contains("write("), "{goal}");
+    assert!(
+        goal["obligation"].is_string() && goal["story"].to_string().contains("write("),
+        "{goal}"
+    );
     // `proofs.rs` checks the same text for a cheaper program.
     if crate::seeds::is_full() {
         let shown = with_input(&["prove", "-"], LATE).stdout;
-        assert!(shown.starts_with("not proved") && shown.contains("on this network or on small ones"), "{shown}");
-        assert!(shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"), "{shown}");
+        assert!(
+            shown.starts_with("not proved") && shown.contains("on this network or on small ones"),
+            "{shown}"
+        );
+        assert!(
+            shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"),
+            "{shown}"
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! `reproduce` on small artifacts: the status of rows, exit codes, refused descriptions, and written files.
+//! `reproduce` on small artifacts: the status of rows, exit codes, refused descriptions, and
+//! written files.
 
 use crate::cli::invocation::{Output, binary, directory, signal_after, watershed};
 use crate::cli::schemas::{errors, strict};
@@ -7,7 +8,8 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-const DIFFLUENT: &str = "nodes n; g(#n); m(#n)@async :- g(#n); h(#n)@async :- g(#n); seen() :- m(), h(); output seen;";
+const DIFFLUENT: &str =
+    "nodes n; g(#n); m(#n)@async :- g(#n); h(#n)@async :- g(#n); seen() :- m(), h(); output seen;";
 const CONFLUENT: &str = "nodes n; q(#n, 1); p(X) :- q(X);";
 
 /// Creates a directory with the artifact `small`, which has these rows and two programs.
@@ -17,8 +19,11 @@ fn artifact(rows: &str) -> tempfile::TempDir {
     std::fs::create_dir(&folder).expect("a folder");
     std::fs::write(folder.join("diffluent.ded"), DIFFLUENT).expect("a program");
     std::fs::write(folder.join("confluent.ded"), CONFLUENT).expect("a program");
-    std::fs::write(folder.join("published.toml"), format!("paper = \"A paper\"\nread = \"paper\"\n{rows}"))
-        .expect("rows");
+    std::fs::write(
+        folder.join("published.toml"),
+        format!("paper = \"A paper\"\nread = \"paper\"\n{rows}"),
+    )
+    .expect("rows");
     all
 }
 
@@ -26,8 +31,7 @@ fn reproduce(all: &Path, more: &[&str]) -> Output {
     watershed(&[&["reproduce", "--artifacts", &all.display().to_string()], more].concat())
 }
 
-const AGREE: &str =
-    "[[row]]\nname = \"join\"\npublished = \"diffluent\"\ncommand = [\"check\", \"diffluent.ded\"]\nexit = 1\n";
+const AGREE: &str = "[[row]]\nname = \"join\"\npublished = \"diffluent\"\ncommand = [\"check\", \"diffluent.ded\"]\nexit = 1\n";
 
 #[test]
 fn rows_that_agree_are_a_yes() {
@@ -36,7 +40,11 @@ fn rows_that_agree_are_a_yes() {
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.stdout.contains("agree: 1 of 1 published results agree\n"), "{}", output.stdout);
     // There is no `results.md`, and a warning says so.
-    assert!(output.stderr.contains("W1501") && !all.path().join("small/results.md").exists(), "{}", output.stderr);
+    assert!(
+        output.stderr.contains("W1501") && !all.path().join("small/results.md").exists(),
+        "{}",
+        output.stderr
+    );
     let json = reproduce(all.path(), &["--format", "json"]).json();
     let row = &json["artifacts"][0]["rows"][0];
     assert_eq!(
@@ -53,8 +61,11 @@ fn a_row_that_disagrees_is_a_no_even_beside_one_that_is_missing() {
     );
     let output = reproduce(all.path(), &[]);
     assert_eq!(output.code, Some(1), "{output:?}");
-    for part in ["expected diffluent", "disagree: 0 of 2 published results agree (not yet: 1, disagree: 1)", "lattices"]
-    {
+    for part in [
+        "expected diffluent",
+        "disagree: 0 of 2 published results agree (not yet: 1, disagree: 1)",
+        "lattices",
+    ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
     }
 }
@@ -75,7 +86,10 @@ fn a_difference_is_listed_and_counted() {
 
 #[test]
 fn results_cite_their_source_and_the_version() {
-    let all = artifact(&format!("source = \"preprint\"\n{AGREE}{}source = \"data\"\n", AGREE.replace("join", "other")));
+    let all = artifact(&format!(
+        "source = \"preprint\"\n{AGREE}{}source = \"data\"\n",
+        AGREE.replace("join", "other")
+    ));
     assert!(reproduce(all.path(), &[]).stdout.contains("Sources: data; preprint."));
     let json = reproduce(all.path(), &["--format", "json"]).json();
     let rows = &json["artifacts"][0]["rows"];
@@ -87,13 +101,20 @@ fn results_cite_their_source_and_the_version() {
 fn missing_results_are_inconclusive() {
     let schema = strict("reproduce");
     let later = "[[row]]\nname = \"later\"\nkind = \"not-yet\"\nreason = \"lattices\"\n";
-    for (rows, code, verdict) in [(later, 3, "not-yet"), (&format!("{AGREE}{later}"), 3, "not-yet")] {
+    for (rows, code, verdict) in [(later, 3, "not-yet"), (&format!("{AGREE}{later}"), 3, "not-yet")]
+    {
         let output = reproduce(artifact(rows).path(), &["--format", "json"]);
-        assert_eq!((output.code, &output.json()["verdict"]), (Some(code), &verdict.into()), "{output:?}");
+        assert_eq!(
+            (output.code, &output.json()["verdict"]),
+            (Some(code), &verdict.into()),
+            "{output:?}"
+        );
         assert_eq!(errors(&schema, &output.json()), [""; 0]);
     }
-    let broken =
-        artifact(&format!("{AGREE}{}", AGREE.replace("join", "other").replace("[\"check\", ", "[\"check\", \"-x\", ")));
+    let broken = artifact(&format!(
+        "{AGREE}{}",
+        AGREE.replace("join", "other").replace("[\"check\", ", "[\"check\", \"-x\", ")
+    ));
     for options in [&[][..], &["--timeout", "0"], &["--list"]] {
         let json = reproduce(broken.path(), &[&["--format", "json"], options].concat()).json();
         assert_eq!(errors(&schema, &json), [""; 0], "{json:#}");
@@ -123,12 +144,17 @@ fn errata_need_their_witness() {
 
 #[test]
 fn a_program_that_is_not_there_and_a_row_that_takes_too_long_disagree() {
-    let all =
-        artifact("[[row]]\nname = \"gone\"\nkind = \"own\"\nhere = \"null\"\ncommand = [\"check\", \"gone.ded\"]\n");
+    let all = artifact(
+        "[[row]]\nname = \"gone\"\nkind = \"own\"\nhere = \"null\"\ncommand = [\"check\", \"gone.ded\"]\n",
+    );
     let output = reproduce(all.path(), &["--own"]);
     assert_eq!((output.code, output.stdout.contains("E0601")), (Some(1), true), "{output:?}");
     let output = reproduce(artifact(AGREE).path(), &["--timeout", "0"]);
-    assert_eq!((output.code, output.stdout.contains("longer than `--timeout`")), (Some(1), true), "{output:?}");
+    assert_eq!(
+        (output.code, output.stdout.contains("longer than `--timeout`")),
+        (Some(1), true),
+        "{output:?}"
+    );
 }
 
 #[test]
@@ -141,8 +167,15 @@ fn what_is_written_is_what_is_compared() {
     let output = reproduce(all.path(), &["small", "--own", "--write"]);
     assert_eq!((output.code, output.stderr.as_str()), (Some(0), ""), "{output:?}");
     let results = std::fs::read_to_string(all.path().join("small/results.md")).expect("results.md");
-    assert!(results.contains("| join | A paper |  |  | diffluent | diffluent | agree |"), "{results}");
-    assert!(std::fs::read_to_string(all.path().join("small/figures/bars.svg")).expect("bars").contains("<svg"));
+    assert!(
+        results.contains("| join | A paper |  |  | diffluent | diffluent | agree |"),
+        "{results}"
+    );
+    assert!(
+        std::fs::read_to_string(all.path().join("small/figures/bars.svg"))
+            .expect("bars")
+            .contains("<svg")
+    );
     for options in [&[][..], &["--own"]] {
         assert_eq!(reproduce(all.path(), options).stderr, "", "nothing differs now");
     }
@@ -150,7 +183,8 @@ fn what_is_written_is_what_is_compared() {
     assert!(reproduce(all.path(), &[]).stderr.contains("W1501"));
 }
 
-/// Our own expectations run only with `--own`. They come last, and do not count as published results.
+/// Our own expectations run only with `--own`. They come last, and do not count as published
+/// results.
 #[test]
 fn published_results_are_counted_alone() {
     let own = |here: &str| {
@@ -160,7 +194,11 @@ fn published_results_are_counted_alone() {
     };
     let all = artifact(&format!("{}{AGREE}", own("diffluent")));
     let published = reproduce(all.path(), &[]);
-    assert_eq!((published.code, published.stdout.contains("mine")), (Some(0), false), "{published:?}");
+    assert_eq!(
+        (published.code, published.stdout.contains("mine")),
+        (Some(0), false),
+        "{published:?}"
+    );
     let wrong = reproduce(all.path(), &["--own"]);
     let counted = "disagree: 1 of 1 published results agree; 0 of 1 own expectations hold";
     let counted = &format!("{counted}\n  Computed by Watershed {}.\n", env!("CARGO_PKG_VERSION"));
@@ -186,11 +224,15 @@ fn what_was_read_in_a_digest_is_marked() {
     let output = reproduce(all.path(), &["--write"]);
     let results = std::fs::read_to_string(all.path().join("small/results.md")).expect("results.md");
     for shown in [output.stdout, results] {
-        assert!(shown.contains("published (digest)") && shown.contains("not in the paper"), "{shown}");
+        assert!(
+            shown.contains("published (digest)") && shown.contains("not in the paper"),
+            "{shown}"
+        );
     }
 }
 
-/// The clone has the layout of the authors' repository, with a small program in the place of one of theirs.
+/// The clone has the layout of the authors' repository, with a small program in the place of one of
+/// theirs.
 #[test]
 fn the_programs_of_the_authors_run_in_their_clone() {
     let clone = directory();
@@ -202,23 +244,43 @@ fn the_programs_of_the_authors_run_in_their_clone() {
     std::fs::create_dir_all(programs.join("delivery")).expect("folders");
     let rows = list().json()["artifacts"][0]["rows"].clone();
     let published = |row: &&Value| row["published"] != "";
-    assert_eq!(rows.as_array().map(|rows| rows.iter().filter(published).count()), Some(25), "{rows:#}");
+    assert_eq!(
+        rows.as_array().map(|rows| rows.iter().filter(published).count()),
+        Some(25),
+        "{rows:#}"
+    );
 
     let lossy = "include \"edb.ded\"; m(B, X)@async :- g(A, X), to(A, B); pre(X) :- g(_, X)@1; post(X) :- m(_, X); \
                  m(A, X)@next :- m(A, X);";
     std::fs::write(programs.join("delivery/simplog.ded"), lossy).expect("a program");
-    std::fs::write(programs.join("delivery/edb.ded"), "to(\"a\", \"b\")@1; to(\"a\", \"c\")@1; g(\"a\", \"x\")@1;")
-        .expect("facts");
+    std::fs::write(
+        programs.join("delivery/edb.ded"),
+        "to(\"a\", \"b\")@1; to(\"a\", \"c\")@1; g(\"a\", \"x\")@1;",
+    )
+    .expect("facts");
     std::fs::write(programs.join("delivery/deliv_assert.ded"), "").expect("an empty program");
     let json = watershed(&[&["reproduce"][..], &options].concat()).json();
     let rows = &json["artifacts"][0]["rows"];
-    assert_eq!((&rows[0]["here"], &rows[0]["status"]), (&"counterexample".into(), &"agree".into()), "{:#}", rows[0]);
+    assert_eq!(
+        (&rows[0]["here"], &rows[0]["status"]),
+        (&"counterexample".into(), &"agree".into()),
+        "{:#}",
+        rows[0]
+    );
     let reason = rows[1]["reason"].as_str().expect("a reason");
-    assert!(rows[1]["status"] == "disagree" && reason.contains("E0601"), "a program is missing: {:#}", rows[1]);
+    assert!(
+        rows[1]["status"] == "disagree" && reason.contains("E0601"),
+        "a program is missing: {:#}",
+        rows[1]
+    );
 
     let other = artifact(AGREE);
     let without = reproduce(other.path(), &options);
-    assert_eq!((without.code, without.stderr.contains("`authors.toml`")), (Some(2), true), "{without:?}");
+    assert_eq!(
+        (without.code, without.stderr.contains("`authors.toml`")),
+        (Some(2), true),
+        "{without:?}"
+    );
 }
 
 /// Returns a row that agrees, with an additional word in its command.
@@ -234,16 +296,28 @@ fn malformed_descriptions_are_refused_with_their_place() {
             &format!("programs = {{ repository = \"r\", folder = \"f\" }}\n{AGREE}"),
             "expected `programs` in `authors.toml`",
         ),
-        ("[[row]]\nname = \"a\"\npublished = \"x\"\n", "expected `command` in a row of this kind (`a`)"),
+        (
+            "[[row]]\nname = \"a\"\npublished = \"x\"\n",
+            "expected `command` in a row of this kind (`a`)",
+        ),
         ("[[row]]\nname = \"a\"\nkind = \"own\"\npublished = \"x\"\n", "expected `here`"),
-        ("[[row]]\nname = \"a\"\npublished = \"x\"\ncommand = [\"reproduce\"]\n", "found `reproduce`"),
+        (
+            "[[row]]\nname = \"a\"\npublished = \"x\"\ncommand = [\"reproduce\"]\n",
+            "found `reproduce`",
+        ),
         (&format!("{AGREE}{AGREE}"), "two rows have the name `join`"),
-        ("[[figure]]\nfile = \"../out.svg\"\ntitle = \"t\"\ncommand = [\"check\"]\n", "below the folder"),
+        (
+            "[[figure]]\nfile = \"../out.svg\"\ntitle = \"t\"\ncommand = [\"check\"]\n",
+            "below the folder",
+        ),
         (
             "[[figure]]\nfile = \"a.svg\"\ntitle = \"t\"\ncommand = [\"fmt\", \"--write\", \"confluent.ded\"]\n",
             "found `fmt`",
         ),
-        ("[[figure]]\nfile = \"/tmp/out.svg\"\ntitle = \"t\"\ncommand = [\"check\"]\n", "below the folder"),
+        (
+            "[[figure]]\nfile = \"/tmp/out.svg\"\ntitle = \"t\"\ncommand = [\"check\"]\n",
+            "below the folder",
+        ),
         (
             &format!(
                 "{AGREE}[[figure]]\nfile = \"f/a.svg\"\ntitle = \"t\"\ncommand = [\"check\"]\n\
@@ -256,8 +330,14 @@ fn malformed_descriptions_are_refused_with_their_place() {
         (&writing("-qo../out"), "writes no file, found `-qo../out`"),
         (&format!("{AGREE}kind = \"differs\"\nhere = \"confluent\"\n"), "expected `note`"),
         ("", "expected at least one row"),
-        ("[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \" \"\n", "expected a text as `reason`"),
-        ("[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \"r\"\nexit = 1\n", "expected no `exit`"),
+        (
+            "[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \" \"\n",
+            "expected a text as `reason`",
+        ),
+        (
+            "[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \"r\"\nexit = 1\n",
+            "expected no `exit`",
+        ),
         (
             "[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \"r\"\n[[chart]]\nfile = \"a.svg\"\ntitle = \"t\"\n\
              unit = \"u\"\ngroups = [\"g\"]\nseries = [{ name = \"s\", rows = [\"a\"] }]\n",
@@ -268,9 +348,16 @@ fn malformed_descriptions_are_refused_with_their_place() {
         let all = artifact(rows);
         let output = reproduce(all.path(), &[]);
         assert_eq!(output.code, Some(2), "{output:?}");
-        assert!(output.stderr.contains(part) && output.stderr.contains("published.toml:"), "{part}: {}", output.stderr);
+        assert!(
+            output.stderr.contains(part) && output.stderr.contains("published.toml:"),
+            "{part}: {}",
+            output.stderr
+        );
         let json = reproduce(all.path(), &["--format", "json"]).json();
-        assert_eq!((&json["verdict"], &json["diagnostics"][0]["code"]), (&serde_json::Value::Null, &"E1501".into()));
+        assert_eq!(
+            (&json["verdict"], &json["diagnostics"][0]["code"]),
+            (&serde_json::Value::Null, &"E1501".into())
+        );
     }
 }
 
@@ -278,7 +365,11 @@ fn malformed_descriptions_are_refused_with_their_place() {
 fn names_are_looked_up() {
     let all = artifact(AGREE);
     let output = reproduce(all.path(), &["smal"]);
-    assert_eq!((output.code, output.stderr.contains("did you mean `small`?")), (Some(2), true), "{output:?}");
+    assert_eq!(
+        (output.code, output.stderr.contains("did you mean `small`?")),
+        (Some(2), true),
+        "{output:?}"
+    );
     let listed = reproduce(all.path(), &["--list"]);
     assert_eq!(
         (listed.code, listed.stdout.contains("small    1 published    0 own  A paper")),
@@ -287,13 +378,16 @@ fn names_are_looked_up() {
     );
     let json = reproduce(all.path(), &["--list", "--format", "json"]).json();
     let row = &json["artifacts"][0]["rows"][0];
-    assert_eq!((&json["verdict"], &row["name"], &row["status"]), (&Value::Null, &"join".into(), &Value::Null));
+    assert_eq!(
+        (&json["verdict"], &row["name"], &row["status"]),
+        (&Value::Null, &"join".into(), &Value::Null)
+    );
     let nowhere = watershed(&["reproduce", "--artifacts", "no/such"]);
     assert_eq!((nowhere.code, nowhere.stderr.contains("E1502")), (Some(2), true), "{nowhere:?}");
 }
 
-/// If a row disagrees, its chart may have no values to draw. Then the verdict is that of the row. Figures are compared
-/// like all generated files.
+/// If a row disagrees, its chart may have no values to draw. Then the verdict is that of the row.
+/// Figures are compared like all generated files.
 #[test]
 fn a_figure_that_cannot_be_drawn_or_differs_is_told() {
     let chart = "[[row]]\nname = \"states\"\nkind = \"own\"\nhere = \"HERE\"\ncommand = [\"check\", \"confluent.ded\"]\n\
@@ -301,7 +395,11 @@ fn a_figure_that_cannot_be_drawn_or_differs_is_told() {
                  series = [{ name = \"s\", rows = [\"states\"] }]\n";
     for (here, code) in [("confluent", 2), ("diffluent", 1)] {
         let output = reproduce(artifact(&chart.replace("HERE", here)).path(), &["--own"]);
-        assert_eq!((output.code, output.stderr.contains("E1504")), (Some(code), true), "{output:?}");
+        assert_eq!(
+            (output.code, output.stderr.contains("E1504")),
+            (Some(code), true),
+            "{output:?}"
+        );
     }
     let figure = "[[figure]]\nfile = \"run.svg\"\ntitle = \"t\"\n\
                   command = [\"check\", \"diffluent.ded\", \"--format\", \"svg\"]\n";
@@ -313,15 +411,20 @@ fn a_figure_that_cannot_be_drawn_or_differs_is_told() {
     assert!(reproduce(all.path(), &[]).stderr.contains("run.svg` is out of date"));
     std::fs::remove_file(&picture).expect("removed");
     std::fs::create_dir(&picture).expect("a directory in its place");
-    assert_eq!(reproduce(all.path(), &["--write"]).code, Some(2), "what cannot be written is no answer");
+    assert_eq!(
+        reproduce(all.path(), &["--write"]).code,
+        Some(2),
+        "what cannot be written is no answer"
+    );
 }
 
-/// After a signal, the command stops the current row and says that it was interrupted. It gives no verdict on the
-/// remaining rows.
+/// After a signal, the command stops the current row and says that it was interrupted. It gives no
+/// verdict on the remaining rows.
 #[test]
 fn a_signal_ends_it_with_what_was_found() {
-    let all =
-        artifact("[[row]]\nname = \"endless\"\npublished = \"confluent\"\ncommand = [\"explore\", \"endless.ded\"]\n");
+    let all = artifact(
+        "[[row]]\nname = \"endless\"\npublished = \"confluent\"\ncommand = [\"explore\", \"endless.ded\"]\n",
+    );
     let counter = "nodes n; tick(#n, 0)@1; tick(#n, X + 1)@next :- tick(#n, X);";
     std::fs::write(all.path().join("small/endless.ded"), counter).expect("a program");
     let child = binary()
@@ -333,6 +436,10 @@ fn a_signal_ends_it_with_what_was_found() {
     signal_after(&child, "-INT", Duration::ZERO);
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(130), "{output:?}");
-    let json: serde_json::Value = serde_json::from_slice(&output.stdout).expect("the report so far");
-    assert_eq!((&json["verdict"], &json["artifacts"]), (&"inconclusive".into(), &serde_json::json!([])));
+    let json: serde_json::Value =
+        serde_json::from_slice(&output.stdout).expect("the report so far");
+    assert_eq!(
+        (&json["verdict"], &json["artifacts"]),
+        (&"inconclusive".into(), &serde_json::json!([]))
+    );
 }

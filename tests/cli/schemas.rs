@@ -1,5 +1,5 @@
-//! The JSON schema: `docs/schema.json` corresponds to the Rust types, and all output is valid. The example in
-//! `docs/interface.md` is valid, too.
+//! The JSON schema: `docs/schema.json` corresponds to the Rust types, and all output is valid. The
+//! example in `docs/interface.md` is valid, too.
 
 use crate::cli::invocation::{corpus, directory, file, watershed, with_input};
 use crate::seeds;
@@ -11,7 +11,8 @@ use std::path::Path;
 #[test]
 fn the_schema_of_the_repository_is_that_of_the_types() {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/schema.json");
-    let text = serde_json::to_string_pretty(&cli::schema::schema()).expect("a schema is JSON") + "\n";
+    let text =
+        serde_json::to_string_pretty(&cli::schema::schema()).expect("a schema is JSON") + "\n";
     let found = std::fs::read_to_string(&kept).unwrap_or_default();
     crate::pages::commands::compare(&kept, &found, &text).unwrap_or_else(|wrong| panic!("{wrong}"));
 }
@@ -27,8 +28,8 @@ fn schema(name: &str) -> Value {
     all.to_value()
 }
 
-/// Returns a validator that also rejects fields which the schema does not name. The published schemas allow them, so
-/// that fields can be added later.
+/// Returns a validator that also rejects fields which the schema does not name. The published
+/// schemas allow them, so that fields can be added later.
 pub fn strict(name: &str) -> Validator {
     let mut schema = schema(name);
     close(&mut schema);
@@ -39,7 +40,9 @@ fn close(schema: &mut Value) {
     match schema {
         Value::Object(keys) => {
             keys.values_mut().for_each(close);
-            if keys.get("properties").is_some_and(Value::is_object) && !keys.contains_key("additionalProperties") {
+            if keys.get("properties").is_some_and(Value::is_object)
+                && !keys.contains_key("additionalProperties")
+            {
                 keys.insert("unevaluatedProperties".to_string(), false.into());
             }
         }
@@ -75,7 +78,8 @@ fn spread() -> Vec<String> {
     .to_vec()
 }
 
-/// The commands and programs that `make test` leaves out, because the solver spends seconds on them.
+/// The commands and programs that `make test` leaves out, because the solver spends seconds on
+/// them.
 const SLOW: [(&str, &str); 4] = [
     ("prove", "commit/2pc-mutant-hasty.ded"),
     ("prove", "unknown/forwarding-apart.ded"),
@@ -84,8 +88,12 @@ const SLOW: [(&str, &str); 4] = [
 ];
 
 fn is_sampled(command: &str, path: &str) -> bool {
-    assert!(SLOW.iter().all(|(_, program)| Path::new(&corpus(program)).exists()), "`SLOW` names a missing program");
-    seeds::is_full() || !SLOW.iter().any(|&(slow, program)| slow == command && path.ends_with(program))
+    assert!(
+        SLOW.iter().all(|(_, program)| Path::new(&corpus(program)).exists()),
+        "`SLOW` names a missing program"
+    );
+    seeds::is_full()
+        || !SLOW.iter().any(|&(slow, program)| slow == command && path.ends_with(program))
 }
 
 #[test]
@@ -117,8 +125,13 @@ fn what_each_command_prints_validates() {
         verdicts.push(json["verdict"].to_string());
     }
     let coordinate = validator("coordinate");
-    let programs =
-        ["papers/marriage.ded", "papers/reachability.ded", "cart/destructive.ded", "kvs/diverging.ded", "no/such.ded"];
+    let programs = [
+        "papers/marriage.ded",
+        "papers/reachability.ded",
+        "cart/destructive.ded",
+        "kvs/diverging.ded",
+        "no/such.ded",
+    ];
     for program in programs.into_iter().filter(|program| is_sampled("coordinate", program)) {
         let json = watershed(&["coordinate", &corpus(program), "--format", "json"]).json();
         validate(&coordinate, &json, &format!("coordinate {program}"));
@@ -137,10 +150,14 @@ fn what_each_command_prints_validates() {
         verdicts.push(json["verdict"].to_string());
     }
     let faults = validator("faults");
-    for (program, rounds) in
-        [("faults/kafka.ded", "6"), ("faults/redundant.ded", "5"), ("faults/redundant.ded", "1"), ("no/such.ded", "3")]
-    {
-        let arguments = ["faults", &corpus(program), "--eot", rounds, "--crashes", "1", "--format", "json"];
+    for (program, rounds) in [
+        ("faults/kafka.ded", "6"),
+        ("faults/redundant.ded", "5"),
+        ("faults/redundant.ded", "1"),
+        ("no/such.ded", "3"),
+    ] {
+        let arguments =
+            ["faults", &corpus(program), "--eot", rounds, "--crashes", "1", "--format", "json"];
         let json = watershed(&arguments).json();
         validate(&faults, &json, program);
         verdicts.push(json["verdict"].to_string());
@@ -161,9 +178,15 @@ fn what_each_command_prints_validates() {
         "dedalus+",
         "dedalus",
     ] {
-        assert!(verdicts.contains(&format!("\"{verdict}\"")), "{verdict} is not among {verdicts:?}");
+        assert!(
+            verdicts.contains(&format!("\"{verdict}\"")),
+            "{verdict} is not among {verdicts:?}"
+        );
     }
-    assert!(bases.iter().any(|basis| basis.starts_with("\"theorem:")) && bases.contains(&"\"explored\"".to_string()));
+    assert!(
+        bases.iter().any(|basis| basis.starts_with("\"theorem:"))
+            && bases.contains(&"\"explored\"".to_string())
+    );
 }
 
 #[test]
@@ -183,7 +206,8 @@ fn what_commands_without_a_program_print_validates() {
 #[test]
 fn what_bounds_faults_and_warnings_print_validates() {
     let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1; m(#X)@async :- s(#X, N);";
-    let faulty = "m(#S, X)@async :- go(#C, S, X); share(10 / X) :- m(X); go(#c, s, 0)@1; nodes c, s;";
+    let faulty =
+        "m(#S, X)@async :- go(#C, S, X); share(10 / X) :- m(X); go(#c, s, 0)@1; nodes c, s;";
     let warned = "p(#X) :- q(#X), notin r(#X); q(#a); never p; output p;";
     for (text, options, code) in [
         (endless, &["--max-states", "50"][..], 3),
@@ -202,7 +226,8 @@ fn what_bounds_faults_and_warnings_print_validates() {
     }
     let failing = directory();
     file(failing.path(), "a.ded", "// expect: diffluent\n// expect: states 1\nq(#a);\n");
-    let json = watershed(&["test", failing.path().to_str().expect("UTF-8"), "--format", "json"]).json();
+    let json =
+        watershed(&["test", failing.path().to_str().expect("UTF-8"), "--format", "json"]).json();
     assert_eq!(json["verdict"], "not-met");
     validate(&validator("test"), &json, "test");
 }
@@ -213,14 +238,19 @@ fn witnesses_and_their_replays_validate() {
     let path = directory.path().join("w.json");
     let path = path.to_str().expect("UTF-8");
     let replays = validator("replay");
-    for program in ["papers/marriage.ded", "commit/2pc-mutant-hasty.ded", "kvs/diverging-resend.ded"].map(corpus) {
+    for program in
+        ["papers/marriage.ded", "commit/2pc-mutant-hasty.ded", "kvs/diverging-resend.ded"]
+            .map(corpus)
+    {
         watershed(&["check", &program, "--witness", path, "-q"]);
         let mut witness: Value =
             serde_json::from_str(&std::fs::read_to_string(path).expect("a witness")).expect("JSON");
         validate(&validator("witness"), &witness, &program);
         let replay = |schedule: &str, options: &[&str]| {
-            let output =
-                watershed(&[&["replay", &program, "--schedule", schedule, "--format", "json"], options].concat());
+            let output = watershed(
+                &[&["replay", &program, "--schedule", schedule, "--format", "json"], options]
+                    .concat(),
+            );
             validate(&replays, &output.json(), &format!("replay {program} {options:?}"));
             output.code
         };
@@ -235,21 +265,31 @@ fn witnesses_and_their_replays_validate() {
     }
 }
 
-/// The example uses a special notation: alternatives separated by `|`, comments, `…`, and names for steps. This test
-/// tries each alternative.
+/// The example uses a special notation: alternatives separated by `|`, comments, `…`, and names for
+/// steps. This test tries each alternative.
 #[test]
 fn the_example_of_the_interface_validates() {
     let page =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/interface.md")).expect("a page");
-    let block = page.split("## JSON").nth(1).and_then(|rest| rest.split("```").nth(1)).expect("the example");
-    let plain: String =
-        block.lines().map(|line| line.split("//").next().unwrap_or_default().to_string() + "\n").collect();
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/interface.md"))
+            .expect("a page");
+    let block = page
+        .split("## JSON")
+        .nth(1)
+        .and_then(|rest| rest.split("```").nth(1))
+        .expect("the example");
+    let plain: String = block
+        .lines()
+        .map(|line| line.split("//").next().unwrap_or_default().to_string() + "\n")
+        .collect();
     let (report, step) = plain.split_once("\nSTEP = ").expect("the example of a step");
     let step = step.replace("[...]", "[]");
     let step = step.trim();
     let report = report
         .replace("STEP…", step)
-        .replace("{\"holds\": false, …}", &format!("{{\"holds\": false, \"stem\": [{step}], \"loop\": [{step}]}}"))
+        .replace(
+            "{\"holds\": false, …}",
+            &format!("{{\"holds\": false, \"stem\": [{step}], \"loop\": [{step}]}}"),
+        )
         .replace("\"severity\": \"…\"", "\"severity\": \"warning\"")
         .replace(", …", "")
         .replace("INDEX", "1");
@@ -257,7 +297,8 @@ fn the_example_of_the_interface_validates() {
     let mut tried = 0;
     for choice in 0..5 {
         let text = chosen(&report, choice);
-        let json: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
+        let json: Value =
+            serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
         validate(&validator, &json, "the example");
         assert_eq!(json["witness"].is_null(), choice == 0);
         tried += 1;
@@ -265,12 +306,13 @@ fn the_example_of_the_interface_validates() {
     assert_eq!(tried, 5);
 }
 
-/// Replaces each list of alternatives by one of them: the one with the number `choice`, or the last one if there are
-/// fewer.
+/// Replaces each list of alternatives by one of them: the one with the number `choice`, or the last
+/// one if there are fewer.
 fn chosen(text: &str, choice: usize) -> String {
     let mut out = String::new();
     let mut rest = text;
-    // An alternative is a string, `null` or an object after `": `. The strings of the example have no escapes.
+    // An alternative is a string, `null` or an object after `": `. The strings of the example have
+    // no escapes.
     while let Some(at) = rest.find("\": ") {
         let (before, after) = rest.split_at(at + 3);
         out.push_str(before);

@@ -48,7 +48,8 @@ fn the_last_file_counts_for_a_constant() {
     let path = |path: PathBuf| path.to_str().expect("UTF-8").to_string();
     let included = "const n = 1, m = 1; p(#a, n); p(#a, m);\n";
     file(directory.path(), "library.ded", included);
-    let program = path(file(directory.path(), "program.ded", "include \"library.ded\"; const n = 2;"));
+    let program =
+        path(file(directory.path(), "program.ded", "include \"library.ded\"; const n = 2;"));
     let instance = path(file(directory.path(), "instance.ded", "const m = 3;"));
     assert_eq!(watershed(&["expand", &program]).stdout, "p(#a, 2);\np(#a, 1);\n");
     assert_eq!(watershed(&["expand", &program, &instance]).stdout, "p(#a, 2);\np(#a, 3);\n");
@@ -59,7 +60,8 @@ fn the_last_file_counts_for_a_constant() {
 fn plain_programs_have_the_same_answers() {
     let mut programs = Vec::new();
     for family in ["services", "questions"] {
-        let files = std::fs::read_dir(Path::new("benchmarks/programs").join(family)).expect("a family of programs");
+        let files = std::fs::read_dir(Path::new("benchmarks/programs").join(family))
+            .expect("a family of programs");
         for path in files.map(|entry| entry.expect("a readable directory").path()) {
             let text = std::fs::read_to_string(&path).expect("a program");
             let words = ["const ", "keep ", "once ", "table ", "key "];

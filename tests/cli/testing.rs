@@ -3,7 +3,8 @@
 use crate::cli::invocation::{corpus, directory, file, watershed};
 use crate::seeds;
 
-/// The families of programs that `make test` gives to the command. `tests/corpus.rs` checks expectations in the library.
+/// The families of programs that `make test` gives to the command. `tests/corpus.rs` checks
+/// expectations in the library.
 const SAMPLE: [&str; 5] = ["channels", "counting", "papers", "reclamation", "unknown"];
 
 #[test]
@@ -24,7 +25,8 @@ fn every_program_of_the_corpus_meets_its_expectations() {
 fn tested(text: &str) -> (Option<i32>, serde_json::Value) {
     let directory = directory();
     file(directory.path(), "program.ded", text);
-    let output = watershed(&["test", directory.path().to_str().expect("UTF-8"), "--format", "json"]);
+    let output =
+        watershed(&["test", directory.path().to_str().expect("UTF-8"), "--format", "json"]);
     (output.code, output.json())
 }
 
@@ -54,7 +56,11 @@ fn expectations_can_fail() {
         let (found, json) = tested(&format!("// expect: {expectation}\n{COIN}"));
         assert_eq!(found, Some(code), "{expectation}: {json:#}");
         if code == 1 {
-            assert_eq!(json["programs"][0]["failures"].as_array().map(Vec::len), Some(1), "{json:#}");
+            assert_eq!(
+                json["programs"][0]["failures"].as_array().map(Vec::len),
+                Some(1),
+                "{json:#}"
+            );
         }
     }
 }
@@ -91,10 +97,18 @@ fn nothing_expected_is_no_success() {
 #[test]
 fn failed_expectations_are_named_with_their_line() {
     let directory = directory();
-    file(directory.path(), "a.ded", &format!("// expect: diffluent p(#n)\n// expect: confluent\n{COIN}"));
+    file(
+        directory.path(),
+        "a.ded",
+        &format!("// expect: diffluent p(#n)\n// expect: confluent\n{COIN}"),
+    );
     let path = directory.path().to_str().expect("UTF-8");
     let output = watershed(&["test", path]);
-    assert!(output.stdout.contains("\n    line 2: expected confluent, found diffluent\n"), "{}", output.stdout);
+    assert!(
+        output.stdout.contains("\n    line 2: expected confluent, found diffluent\n"),
+        "{}",
+        output.stdout
+    );
     let sarif = watershed(&["test", path, "--format", "sarif"]).json();
     let results = sarif["runs"][0]["results"].as_array().expect("results").clone();
     assert_eq!(results.len(), 1, "{sarif:#}");

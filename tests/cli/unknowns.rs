@@ -14,14 +14,24 @@ fn an_answer_for_some_values_names_them_and_replays() {
     assert_eq!((&json["verdict"], &json["scope"]), (&"diffluent".into(), &"this-instance".into()));
     let valuations = &json["valuations"];
     let valuation = valuations["valuation"].as_str().expect("values");
-    assert!(valuation.contains("?t1 == 1") && valuations["solved"].as_u64() > Some(0), "{valuations}");
+    assert!(
+        valuation.contains("?t1 == 1") && valuations["solved"].as_u64() > Some(0),
+        "{valuations}"
+    );
     assert_eq!(json["statistics"]["solver_calls"], valuations["solved"]);
-    assert_eq!(watershed(&["replay", &file, "--schedule", path]).code, Some(0), "the file has the values");
+    assert_eq!(
+        watershed(&["replay", &file, "--schedule", path]).code,
+        Some(0),
+        "the file has the values"
+    );
     let closed = watershed(&["check", &file, "--valuation", valuation, "--format", "json"]);
     assert_eq!(closed.code, Some(1));
     assert_eq!(closed.json()["contested"], json["contested"]);
     let text = watershed(&["check", &file]).stdout;
-    assert!(text.contains("\n  values     ?t1 == 1") && text.contains("--valuation '?t1 == 1"), "{text}");
+    assert!(
+        text.contains("\n  values     ?t1 == 1") && text.contains("--valuation '?t1 == 1"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -33,7 +43,8 @@ fn an_answer_for_all_values_has_its_cases() {
     assert!(json["valuations"]["valuation"].is_null() && json["witness"].is_null());
     let text = watershed(&["explore", &corpus("unknown/ballots-exact.ded")]).stdout;
     assert!(
-        text.contains("8 cases, 7 confluent, 1 diffluent") && text.contains("confluent: notin votes(#v1)@1"),
+        text.contains("8 cases, 7 confluent, 1 diffluent")
+            && text.contains("confluent: notin votes(#v1)@1"),
         "{text}"
     );
 }
@@ -66,7 +77,10 @@ fn mistakes_in_values_are_named() {
     let file = corpus("unknown/withdrawals.ded");
     for (values, message) in [
         ("?first == 1", "no value for `?second`"),
-        ("?first == 1, ?second == 1, ?funds == 1, ?other == 2", "the program has no unknown `?other`"),
+        (
+            "?first == 1, ?second == 1, ?funds == 1, ?other == 2",
+            "the program has no unknown `?other`",
+        ),
         ("?first == 1, ?first == 2, ?second == 1, ?funds == 1", "`?first` is given two values"),
         ("?first == 0, ?second == 1, ?funds == 1", "the assumption `?first > 0`"),
         ("?first > 1", "expected `?v == value` or a fact, found `?first > 1`"),
@@ -76,10 +90,18 @@ fn mistakes_in_values_are_named() {
     ] {
         let output = watershed(&["check", &file, "--valuation", values]);
         assert_eq!(output.code, Some(2), "{values}");
-        assert!(output.stderr.contains("E1203") && output.stderr.contains(message), "{values}: {}", output.stderr);
+        assert!(
+            output.stderr.contains("E1203") && output.stderr.contains(message),
+            "{values}: {}",
+            output.stderr
+        );
     }
     let output = watershed(&["check", &corpus("counting/bank.ded"), "--valuation", "?x == 1"]);
-    assert!(output.code == Some(2) && output.stderr.contains("the program has no unknowns"), "{}", output.stderr);
+    assert!(
+        output.code == Some(2) && output.stderr.contains("the program has no unknowns"),
+        "{}",
+        output.stderr
+    );
 }
 
 #[test]
@@ -99,8 +121,15 @@ fn mistakes_with_unknowns_are_named() {
     ] {
         let output = with_input(&["check", "-"], &format!("{start}{text}"));
         assert_eq!(output.code, Some(2), "{text}: {}", output.stderr);
-        assert!(output.stderr.contains(code) && output.stderr.contains(message), "{text}: {}", output.stderr);
+        assert!(
+            output.stderr.contains(code) && output.stderr.contains(message),
+            "{text}: {}",
+            output.stderr
+        );
     }
-    let output = with_input(&["check", "-"], "nodes a; output p; p(10 / X)@next :- q(X), notin p(_); q(#a, ?x)@1;");
+    let output = with_input(
+        &["check", "-"],
+        "nodes a; output p; p(10 / X)@next :- q(X), notin p(_); q(#a, ?x)@1;",
+    );
     assert!(output.code == Some(2) && output.stderr.contains("`?x == 0`"), "{}", output.stderr);
 }

@@ -1,6 +1,7 @@
-//! Checks logs of random runs of programs that mix all features. The log of a run must be explained. If it is altered, a plain
-//! search must explain no more than `conform` does. That search takes the steps of the reference simulation, and decides each
-//! fault when its messages are sent.
+//! Checks logs of random runs of programs that mix all features. The log of a run must be
+//! explained. If it is altered, a plain search must explain no more than `conform` does. That
+//! search takes the steps of the reference simulation, and decides each fault when its messages are
+//! sent.
 
 use super::{logged, steps};
 use crate::seeds;
@@ -25,12 +26,18 @@ const MAX_STEPS: usize = 2_500;
 
 /// Returns each fault that a step can have, with each part of the messages that it can affect.
 fn faults(program: &Program, record: &StepRecord) -> Vec<Fault> {
-    let mut all = vec![Fault::Restart, Fault::Crash(Affected::All), Fault::Crash(Affected::Only(Vec::new()))];
+    let mut all =
+        vec![Fault::Restart, Fault::Crash(Affected::All), Fault::Crash(Affected::Only(Vec::new()))];
     for to in program.node_ids().filter(|&to| to != record.node) {
-        let sent: Vec<_> = record.sent.iter().filter(|message| message.node == to).take(3).collect();
+        let sent: Vec<_> =
+            record.sent.iter().filter(|message| message.node == to).take(3).collect();
         for chosen in 1..1 << sent.len() {
-            let part =
-                Affected::Only((0..sent.len()).filter(|at| chosen >> at & 1 == 1).map(|at| sent[at].clone()).collect());
+            let part = Affected::Only(
+                (0..sent.len())
+                    .filter(|at| chosen >> at & 1 == 1)
+                    .map(|at| sent[at].clone())
+                    .collect(),
+            );
             all.extend([Fault::Omission(to, part.clone()), Fault::Duplication(to, part)]);
         }
     }
@@ -38,7 +45,8 @@ fn faults(program: &Program, record: &StepRecord) -> Vec<Fault> {
 }
 
 fn random_run(program: &Program, random: &mut ChaCha8Rng) -> Vec<StepRecord> {
-    let (mut simulation, mut records) = (Simulation::new(program, &Budget::default()), Vec::<StepRecord>::new());
+    let (mut simulation, mut records) =
+        (Simulation::new(program, &Budget::default()), Vec::<StepRecord>::new());
     for _ in 0..random.random_range(4..16) {
         let node = NodeId(random.random_range(0..program.nodes.len() as u32));
         let offers = offers(&mut simulation, node);
@@ -46,13 +54,20 @@ fn random_run(program: &Program, random: &mut ChaCha8Rng) -> Vec<StepRecord> {
         let chosen = &chosen[..chosen.len().min(if program.is_serial(node) { 1 } else { 3 })];
         let (step, before) = (step(node, &offers, chosen), simulation.moment());
         let Ok(mut record) = simulation.deliver(&step) else { continue };
-        let used =
-            |kind| records.iter().flat_map(|record| &record.faults).filter(|fault| fault.kind() == kind).count() as u32;
+        let used = |kind| {
+            records
+                .iter()
+                .flat_map(|record| &record.faults)
+                .filter(|fault| fault.kind() == kind)
+                .count() as u32
+        };
         let mut possible = faults(program, &record);
         possible.retain(|fault| used(fault.kind()) < program.faults.max(fault.kind()));
         if let Some(fault) = possible.choose(random).filter(|_| random.random_bool(0.4)) {
             simulation.rewind(before);
-            record = simulation.deliver(&step.with_faults(vec![fault.clone()])).expect("a fault prevents no step");
+            record = simulation
+                .deliver(&step.with_faults(vec![fault.clone()]))
+                .expect("a fault prevents no step");
         }
         records.push(record);
     }
@@ -66,7 +81,8 @@ fn violates(simulation: &mut Simulation<'_>, record: &StepRecord) -> bool {
     observed.chain(&record.derived).any(|fact| program.nevers().any(|never| never == fact.relation))
 }
 
-/// What the plain search knows besides the state of the simulation: the explained steps of each node, and the faults so far.
+/// What the plain search knows besides the state of the simulation: the explained steps of each
+/// node, and the faults so far.
 type Position = (Vec<usize>, BTreeMap<FaultKind, u32>);
 
 /// Returns the positions after a step that has just been taken.
@@ -78,29 +94,40 @@ fn positions(
     simulation: &Simulation<'_>,
 ) -> Vec<Position> {
     let (program, at) = (simulation.program(), record.node.0 as usize);
-    let own: Vec<&LoggedStep> = log.iter().filter(|line| line.node == record.node).skip(from.0[at]).collect();
+    let own: Vec<&LoggedStep> =
+        log.iter().filter(|line| line.node == record.node).skip(from.0[at]).collect();
     let first = &log[explained(log, &from.0)];
     let has_messages = record.delivered.iter().any(|one| !program.is_timer(one.fact.relation));
     let has_timers = record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
-    let needs_line = record.input.as_ref().is_some_and(|offer| !program.is_obligation(offer.relation));
+    let needs_line =
+        record.input.as_ref().is_some_and(|offer| !program.is_obligation(offer.relation));
     let fits = |line: &LoggedStep| {
-        let has_input = record.input.iter().map(|offer| program.input_of(offer)).eq(line.input.iter().cloned());
+        let has_input =
+            record.input.iter().map(|offer| program.input_of(offer)).eq(line.input.iter().cloned());
         line.is_shown_by(record, program, options)
             && (!options.ordered || line.is_only_ending() || line.first_line() <= first.line())
             && !(options.complete && has_messages && line.received.is_none())
             && (has_input || line.input.is_empty() && !needs_line || !options.has_inputs)
     };
-    let is_free =
-        !(options.complete && has_messages || options.has_timers && has_timers || options.has_inputs && needs_line);
+    let is_free = !(options.complete && has_messages
+        || options.has_timers && has_timers
+        || options.has_inputs && needs_line);
     let shows_ending = |line: &&LoggedStep| {
         line.is_only_ending()
             && line.ending.is_some_and(|ending| {
                 record.crashes() == (ending == Ending::Crash)
-                    && record.faults.iter().any(|fault| matches!(fault, Fault::Restart | Fault::Crash(_)))
+                    && record
+                        .faults
+                        .iter()
+                        .any(|fault| matches!(fault, Fault::Restart | Fault::Crash(_)))
             })
     };
     let is_next = own.first().is_some_and(|line| fits(line));
-    let counts = [is_free, is_next, is_next && own[0].ending.is_none() && own.get(1).is_some_and(shows_ending)];
+    let counts = [
+        is_free,
+        is_next,
+        is_next && own[0].ending.is_none() && own.get(1).is_some_and(shows_ending),
+    ];
     let position = |lines: usize| {
         let (mut done, mut used) = from.clone();
         done[at] += lines;
@@ -128,8 +155,11 @@ fn state(simulation: &mut Simulation<'_>) -> String {
     let program = simulation.program();
     let observed = program.node_ids().filter(|_| !program.observers.is_empty());
     let shown: Vec<_> = observed.map(|node| simulation.shown(node)).collect();
-    let least =
-        program.node_ids().filter(|&node| !simulation.has_crashed(node)).map(|node| simulation.steps_taken(node)).min();
+    let least = program
+        .node_ids()
+        .filter(|&node| !simulation.has_crashed(node))
+        .map(|node| simulation.steps_taken(node))
+        .min();
     let node = |node| {
         let steps = simulation.steps_taken(node);
         let lead = program.delivery.drift.and(least).map(|least| steps.saturating_sub(least));
@@ -146,12 +176,24 @@ fn state(simulation: &mut Simulation<'_>) -> String {
     let nodes: Vec<_> = program.node_ids().map(node).collect();
     format!(
         "{:?}",
-        (nodes, simulation.buffer(), simulation.channels(), simulation.history(), simulation.inputs_taken())
+        (
+            nodes,
+            simulation.buffer(),
+            simulation.channels(),
+            simulation.history(),
+            simulation.inputs_taken()
+        )
     )
 }
 
-/// Returns the number of logged steps from the start of the log that some run explains, and whether all runs were tried.
-fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properties: bool) -> (usize, bool) {
+/// Returns the number of logged steps from the start of the log that some run explains, and whether
+/// all runs were tried.
+fn plain(
+    program: &Program,
+    log: &[LoggedStep],
+    options: Options,
+    keeps_properties: bool,
+) -> (usize, bool) {
     let program = &mut program.clone();
     for rule in program.environment.inputs.iter_mut().filter(|_| options.has_inputs) {
         rule.limit = None;
@@ -170,7 +212,9 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
         for node in program.node_ids() {
             simulation.rewind(moment.clone());
             let offers = offers(&mut simulation, node);
-            let chosen = |set: usize| Vec::from_iter((0..offers.len().min(7)).filter(|at| set >> at & 1 == 1));
+            let chosen = |set: usize| {
+                Vec::from_iter((0..offers.len().min(7)).filter(|at| set >> at & 1 == 1))
+            };
             steps.extend(BTreeSet::from_iter(
                 (0..1 << offers.len().min(7)).map(|set| step(node, &offers, &chosen(set))),
             ));
@@ -183,11 +227,12 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
             simulation.rewind(moment.clone());
             let Ok(record) = simulation.deliver(&step) else { continue };
             let is_logged = |fault: &Fault| {
-                log.iter().any(|line| line.ending.is_some()) && matches!(fault, Fault::Restart | Fault::Crash(_))
+                log.iter().any(|line| line.ending.is_some())
+                    && matches!(fault, Fault::Restart | Fault::Crash(_))
             };
-            let more = faults(program, &record)
-                .into_iter()
-                .filter(|fault| step.faults.is_empty() && (program.faults.max(fault.kind()) > 0 || is_logged(fault)));
+            let more = faults(program, &record).into_iter().filter(|fault| {
+                step.faults.is_empty() && (program.faults.max(fault.kind()) > 0 || is_logged(fault))
+            });
             steps.extend(more.map(|fault| step.clone().with_faults(vec![fault])));
             if keeps_properties && violates(&mut simulation, &record) {
                 continue;
@@ -205,19 +250,33 @@ fn plain(program: &Program, log: &[LoggedStep], options: Options, keeps_properti
 }
 
 /// Returns the log of a run. It may lack timers, faults, fields and lines.
-fn log_of(program: &Program, records: &[StepRecord], options: Options, random: &mut ChaCha8Rng) -> Vec<Value> {
+fn log_of(
+    program: &Program,
+    records: &[StepRecord],
+    options: Options,
+    random: &mut ChaCha8Rng,
+) -> Vec<Value> {
     let has_timers = random.random_bool(0.5) || options.has_timers;
     let has_endings = random.random_bool(0.6);
     let mut lines = Vec::new();
-    for (record, mut line) in records.iter().zip(logged(program, records, options.has_inputs, random)) {
-        let received = record.delivered.iter().filter(|one| has_timers || !program.is_timer(one.fact.relation));
-        line["received"] =
-            received.flat_map(|one| vec![program.show_fact(record.node, &one.fact); one.copies as usize]).collect();
+    for (record, mut line) in
+        records.iter().zip(logged(program, records, options.has_inputs, random))
+    {
+        let received = record
+            .delivered
+            .iter()
+            .filter(|one| has_timers || !program.is_timer(one.fact.relation));
+        line["received"] = received
+            .flat_map(|one| vec![program.show_fact(record.node, &one.fact); one.copies as usize])
+            .collect();
         if options.has_sends {
-            let sent = record.sent.iter().filter(|message| program.is_message(message.fact.relation));
-            line["sent"] = sent.map(|message| program.show_fact(message.node, &message.fact)).collect();
+            let sent =
+                record.sent.iter().filter(|message| program.is_message(message.fact.relation));
+            line["sent"] =
+                sent.map(|message| program.show_fact(message.node, &message.fact)).collect();
         }
-        let logs_timer = options.has_timers && record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
+        let logs_timer = options.has_timers
+            && record.delivered.iter().any(|one| program.is_timer(one.fact.relation));
         let is_needed = logs_timer
             || options.complete && line["received"] != json!([])
             || line["input"].as_array().is_some_and(|all| !all.is_empty());
@@ -241,7 +300,8 @@ fn log_of(program: &Program, records: &[StepRecord], options: Options, random: &
 /// Swaps two lines, repeats one, or gives one a field of another line of its node.
 fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
     let at = random.random_range(0..lines.len());
-    let others: Vec<usize> = (0..lines.len()).filter(|&other| lines[other]["node"] == lines[at]["node"]).collect();
+    let others: Vec<usize> =
+        (0..lines.len()).filter(|&other| lines[other]["node"] == lines[at]["node"]).collect();
     let other = *others.choose(random).expect("the line itself");
     match *["received", "holds", "sent", "swap", "repeat"].choose(random).expect("five ways") {
         "swap" => lines.swap(at, other),
@@ -250,20 +310,32 @@ fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
     }
 }
 
-/// Checks that an accepted run violates nothing, and has no more faults than the log and the limits allow.
+/// Checks that an accepted run violates nothing, and has no more faults than the log and the limits
+/// allow.
 fn check_run(text: &str, options: &resolve::Options, log: &[LoggedStep], run: &Explanation) {
     let input = [Input::Text { name: "p.ded".to_string(), text: text.to_string() }];
-    let Some((program, _)) = read(&input, options).program.filter(|_| run.instance.is_none()) else { return };
+    let Some((program, _)) = read(&input, options).program.filter(|_| run.instance.is_none())
+    else {
+        return;
+    };
     let mut simulation = Simulation::new(&program, &Budget::default());
     for step in &run.schedule.stem {
         let record = simulation.deliver(step).expect("a run");
         assert!(!violates(&mut simulation, &record), "an accepted run violates a property");
     }
     for kind in FaultKind::ALL {
-        let used = run.schedule.stem.iter().flat_map(|step| &step.faults).filter(|fault| fault.kind() == kind).count();
+        let used = run
+            .schedule
+            .stem
+            .iter()
+            .flat_map(|step| &step.faults)
+            .filter(|fault| fault.kind() == kind)
+            .count();
         let logged = log
             .iter()
-            .filter(|line| line.ending.is_some_and(|ending| format!("{ending:?}") == format!("{kind:?}")))
+            .filter(|line| {
+                line.ending.is_some_and(|ending| format!("{ending:?}") == format!("{kind:?}"))
+            })
             .count();
         assert!(used <= logged + program.faults.max(kind) as usize, "too many faults: {kind:?}");
     }
@@ -279,15 +351,24 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
     let (mut random, mut found) = (ChaCha8Rng::seed_from_u64(seed), Vec::new());
     let records = random_run(&program, &mut random);
     let [ordered, complete, has_inputs] = [0.3, 0.6, 0.3].map(|odds| random.random_bool(odds));
-    let options = Options { ordered, complete, has_inputs, has_timers: seed % 3 == 1, has_sends: seed % 4 == 1 };
+    let options = Options {
+        ordered,
+        complete,
+        has_inputs,
+        has_timers: seed % 3 == 1,
+        has_sends: seed % 4 == 1,
+    };
     let mut lines = log_of(&program, &records, options, &mut random);
-    let has_events = has_inputs && program.relations.iter().any(|relation| relation.kind == Kind::Event);
+    let has_events =
+        has_inputs && program.relations.iter().any(|relation| relation.kind == Kind::Event);
     for is_altered in [false, true].into_iter().filter(|_| !records.is_empty()) {
         if is_altered && !lines.is_empty() {
             alter(&mut lines, &mut random);
         }
-        let (log, budget) =
-            (steps(&program, &lines), Budget { max_states: 20_000, max_transitions: 200_000, ..Budget::default() });
+        let (log, budget) = (
+            steps(&program, &lines),
+            Budget { max_states: 20_000, max_transitions: 200_000, ..Budget::default() },
+        );
         let case = || {
             format!(
                 "seed {seed}, {options:?}, {:?}\n{text}\n{}",
@@ -318,15 +399,27 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
                 if !is_altered && !is_explained {
                     println!("no run found within the limit: {}", case());
                 }
-                found.push(if is_altered || *is_explained { "inconclusive" } else { "no run found within the limit" });
+                found.push(if is_altered || *is_explained {
+                    "inconclusive"
+                } else {
+                    "no run found within the limit"
+                });
                 continue;
             }
         };
-        assert!(is_altered || verdict != "refused", "the log of a run is refused at {first}: {}", case());
+        assert!(
+            is_altered || verdict != "refused",
+            "the log of a run is refused at {first}: {}",
+            case()
+        );
         found.push(verdict);
         if !has_events {
             let (explained, is_complete) = plain(&program, &log, options, keeps_properties);
-            assert!(explained <= first, "{verdict} at {first}, but {explained} steps can be explained: {}", case());
+            assert!(
+                explained <= first,
+                "{verdict} at {first}, but {explained} steps can be explained: {}",
+                case()
+            );
             found.push(if explained == first {
                 "the same line"
             } else if is_complete {
@@ -339,9 +432,10 @@ fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
     found
 }
 
-/// Checks the first `sample` or `full` seeds, unless the environment names others. `known` lists the seeds below `full` for whose
-/// true log the search finds no run within its limit. Among further seeds, which nobody has examined, that may happen to 2 %.
-/// `quotas` says how often each case must occur in `full` programs.
+/// Checks the first `sample` or `full` seeds, unless the environment names others. `known` lists
+/// the seeds below `full` for whose true log the search finds no run within its limit. Among
+/// further seeds, which nobody has examined, that may happen to 2 %. `quotas` says how often each
+/// case must occur in `full` programs.
 fn campaign(
     sample: u64,
     full: u64,
@@ -354,11 +448,15 @@ fn campaign(
         let (text, faults) = program(seed);
         check(&text, faults, seed).into_iter().map(move |case| (seed, case))
     };
-    let cases: Vec<(u64, &str)> = seeds::range(programs).into_par_iter().flat_map_iter(check).collect();
+    let cases: Vec<(u64, &str)> =
+        seeds::range(programs).into_par_iter().flat_map_iter(check).collect();
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     cases.iter().for_each(|(_, case)| *counts.entry(*case).or_default() += 1);
     println!("{programs} programs: {counts:?}");
-    let open = cases.iter().filter(|(_, case)| *case == "no run found within the limit").map(|(seed, _)| *seed);
+    let open = cases
+        .iter()
+        .filter(|(_, case)| *case == "no run found within the limit")
+        .map(|(seed, _)| *seed);
     let (examined, further): (Vec<u64>, Vec<u64>) = open.partition(|&seed| seed < full);
     let expected: Vec<u64> = seeds::range(programs).filter(|seed| known.contains(seed)).collect();
     assert_eq!(examined, expected, "the seeds whose true logs stay open");
@@ -374,8 +472,8 @@ fn logs_with_faults_and_restrictions_are_explained_as_by_a_plain_search() {
     campaign(175, 700, &[], &quotas, crate::mixed::text_and_faults);
 }
 
-/// Rules and facts that can be combined in any way. What a node keeps depends on the step in which a message arrives, and
-/// on the messages that arrive together.
+/// Rules and facts that can be combined in any way. What a node keeps depends on the step in which
+/// a message arrives, and on the messages that arrive together.
 const PARTS: [&str; 16] = [
     "k(#S, X)@async :- m(#C, X), peer(#C, S);",
     "on()@next :- off();",
@@ -397,8 +495,9 @@ const PARTS: [&str; 16] = [
 
 #[test]
 fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
-    // Each of these logs leaves out what some steps received, and in its program every such step matters. So the search has to
-    // guess their deliveries, which takes more states than the test allows.
+    // Each of these logs leaves out what some steps received, and in its program every such step
+    // matters. So the search has to guess their deliveries, which takes more states than the test
+    // allows.
     let open = [85, 337, 359, 387];
     let quotas = [("a rule fails", 1), ("the same line", 30)];
     campaign(40, 400, &open, &quotas, |seed| {
@@ -416,8 +515,11 @@ fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
             ("drift 2;", 0.1),
             ("never pair;", 0.2),
         ];
-        text.extend(extras.into_iter().filter(|extra| random.random_bool(extra.1)).map(|extra| extra.0));
-        let [omissions, duplications, restarts] = [3, 3, 2].map(|choices| random.random_range(0..choices));
+        text.extend(
+            extras.into_iter().filter(|extra| random.random_bool(extra.1)).map(|extra| extra.0),
+        );
+        let [omissions, duplications, restarts] =
+            [3, 3, 2].map(|choices| random.random_range(0..choices));
         (text, resolve::Faults { omissions, duplications, restarts, ..Default::default() })
     });
 }

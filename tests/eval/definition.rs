@@ -1,4 +1,5 @@
-//! The semantics of a local step, feature by feature. All evaluators take each step, and must agree.
+//! The semantics of a local step, feature by feature. All evaluators take each step, and must
+//! agree.
 
 use super::text::{first_error, first_step, given, node, program};
 use dedalus::program::{Fact, RuleId};
@@ -29,7 +30,8 @@ fn deductive_rules_close_the_input_and_the_others_apply_once() {
         "e(#n, a, b). e(#n, b, c). p(X, Y) :- e(X, Y). p(X, Z) :- p(X, Y), e(Y, Z).",
         "p(#n, a, b) p(#n, a, c) p(#n, b, c)",
     );
-    // The facts of the ring depend on each other. They are events, so that the grounder cannot decide them in advance.
+    // The facts of the ring depend on each other. They are events, so that the grounder cannot
+    // decide them in advance.
     let ring = "e(#n, 1, 2)@1. e(#n, 2, 3)@1. e(#n, 3, 1)@1. s(#n, 1)@1. s(#n, 3)@2.";
     derives(&format!("{ring} p(X) :- s(X). p(Y) :- p(X), e(X, Y)."), "p(#n, 1) p(#n, 2) p(#n, 3)");
     derives(&format!("{ring} p(X) :- s(X). p(Y) :- p(X), e(Y, X)."), "p(#n, 1) p(#n, 2) p(#n, 3)");
@@ -49,7 +51,10 @@ fn facts_hold_where_and_when_they_are_given() {
 
 #[test]
 fn negation_reads_the_strata_below() {
-    derives("e(#n, a). e(#n, b). s(#n, a). p(X) :- e(X), notin s(X). q(X) :- e(X), notin p(X).", "p(#n, b) q(#n, a)");
+    derives(
+        "e(#n, a). e(#n, b). s(#n, a). p(X) :- e(X), notin s(X). q(X) :- e(X), notin p(X).",
+        "p(#n, b) q(#n, a)",
+    );
     check(
         "e(#n, a). p(X) :- e(X). q(X)@next :- e(X), notin p(X). r(#n)@async :- e(_), notin q(_).",
         "p(#n, a)",
@@ -92,7 +97,10 @@ fn aggregates_group_by_the_other_columns_and_range_over_distinct_values() {
     derives(&format!("{facts} p(A, sum<V; T>) :- d(A, T, V)."), "p(#n, x, 17) p(#n, y, 1)");
     derives(&format!("{facts} p(A, count<V>) :- d(A, _, V)."), "p(#n, x, 2) p(#n, y, 1)");
     derives(&format!("{facts} p(A, count<V; T>) :- d(A, T, V)."), "p(#n, x, 3) p(#n, y, 1)");
-    derives(&format!("{facts} p(min<V>, A, max<V>, count<T>) :- d(A, T, V)."), "p(#n, 1, y, 1, 1) p(#n, 5, x, 7, 3)");
+    derives(
+        &format!("{facts} p(min<V>, A, max<V>, count<T>) :- d(A, T, V)."),
+        "p(#n, 1, y, 1, 1) p(#n, 5, x, 7, 3)",
+    );
     derives(&format!("{facts} p(count<A>) :- d(A, _, _)."), "p(#n, 2)");
     derives(&format!("{facts} p(count<A>) :- d(A, _, 99)."), "");
     derives("e(#n, 1). e(#n, a). p(min<X>, max<X>) :- e(X).", "p(#n, 1, a)");
@@ -117,25 +125,43 @@ fn sent_facts_outside_the_network_are_dropped_and_an_unbound_addressee_is_every_
 fn a_rule_location_binds_or_restricts() {
     derives("e(#n, m). p(#X, X) :- e(#X, Y).", "p(#n, n)");
     derives("e(#n, m). e(#n, n). p(#X, Y) :- e(#X, Y), e(#X, X), Y != X.", "p(#n, m)");
-    check("e(#n). p(#m)@async :- e(#n). q(#n)@async :- e(#m). r(#n)@async :- e(#X).", "", "", "p(#m) r(#n)");
+    check(
+        "e(#n). p(#m)@async :- e(#n). q(#n)@async :- e(#m). r(#n)@async :- e(#X).",
+        "",
+        "",
+        "p(#m) r(#n)",
+    );
 }
 
 #[test]
 fn node_is_true_of_every_node() {
     derives("e(#n). p(X) :- node(X), e().", "p(#n, m) p(#n, n)");
-    check("e(#n, z). e(#n, m). p(X) :- e(X), notin node(X). q(#X)@async :- node(X).", "p(#n, z)", "", "q(#m) q(#n)");
+    check(
+        "e(#n, z). e(#n, m). p(X) :- e(X), notin node(X). q(#X)@async :- node(X).",
+        "p(#n, z)",
+        "",
+        "q(#m) q(#n)",
+    );
 }
 
 #[test]
 fn literals_are_taken_atoms_first_then_conditions_then_negations() {
     derives("e(#n, 0). e(#n, 2). p(10 / X) :- X != 0, e(X).", "p(#n, 5)");
     errs("e(#n, 0). p(X) :- e(X), 10 / X > 1, X != 0.", 0, RuntimeError::DivisionByZero);
-    // A condition is evaluated before a negated atom, and can fail. The head is evaluated after it, and does not fail
-    // here.
-    errs("e(#n, 0). z(#n, 0). p(X) :- e(X), notin z(X), Y = 1 / X, Y > 0.", 0, RuntimeError::DivisionByZero);
+    // A condition is evaluated before a negated atom, and can fail. The head is evaluated after it,
+    // and does not fail here.
+    errs(
+        "e(#n, 0). z(#n, 0). p(X) :- e(X), notin z(X), Y = 1 / X, Y > 0.",
+        0,
+        RuntimeError::DivisionByZero,
+    );
     derives("e(#n, 0). z(#n, 0). p(1 / X) :- e(X), notin z(X).", "");
     errs("e(#n, 0). p(X) :- e(X), notin z(1 / X), notin e(X).", 0, RuntimeError::DivisionByZero);
-    errs("e(#n, 0). s(#n). p(X) :- e(X), notin z(1 / X), notin s().", 0, RuntimeError::DivisionByZero);
+    errs(
+        "e(#n, 0). s(#n). p(X) :- e(X), notin z(1 / X), notin s().",
+        0,
+        RuntimeError::DivisionByZero,
+    );
     derives("e(#n, 0). p(X) :- e(X), notin e(X), notin z(1 / X).", "");
 }
 
@@ -145,11 +171,24 @@ fn faults_name_the_least_rule_of_the_lowest_stratum() {
     errs("e(#n, a). p(X + 1) :- e(X).", 0, RuntimeError::ArithmeticOnSymbol);
     errs(&format!("e(#n, {max}). p(X + 1) :- e(X)."), 0, RuntimeError::IntegerBeyond64Bits);
     errs("e(#n, 1). e(#n, a). p(sum<X>) :- e(X).", 0, RuntimeError::ArithmeticOnSymbol);
-    errs(&format!("e(#n, 1). e(#n, {max}). p(sum<X>) :- e(X)."), 0, RuntimeError::IntegerBeyond64Bits);
-    errs("e(#n, 0). e(#n, a). p(7 / X) :- e(X). q(X * X)@next :- e(X).", 0, RuntimeError::DivisionByZero);
-    let two_strata = "e(#n, 0). q(X) :- e(X), notin r(X), Y = 1 / X. r(X) :- e(X), Y = a, Z = Y + 1.";
+    errs(
+        &format!("e(#n, 1). e(#n, {max}). p(sum<X>) :- e(X)."),
+        0,
+        RuntimeError::IntegerBeyond64Bits,
+    );
+    errs(
+        "e(#n, 0). e(#n, a). p(7 / X) :- e(X). q(X * X)@next :- e(X).",
+        0,
+        RuntimeError::DivisionByZero,
+    );
+    let two_strata =
+        "e(#n, 0). q(X) :- e(X), notin r(X), Y = 1 / X. r(X) :- e(X), Y = a, Z = Y + 1.";
     errs(two_strata, 1, RuntimeError::ArithmeticOnSymbol);
-    errs("e(#n, 0). p(1 / X)@next :- e(X). p(X / 0)@async :- e(X). q(1 % X) :- e(X).", 2, RuntimeError::DivisionByZero);
+    errs(
+        "e(#n, 0). p(1 / X)@next :- e(X). p(X / 0)@async :- e(X). q(1 % X) :- e(X).",
+        2,
+        RuntimeError::DivisionByZero,
+    );
 }
 
 #[test]
@@ -164,8 +203,14 @@ fn the_bound_is_on_the_facts_of_d() {
     let node = node(&program, "n");
     let input = given(&program, node, 1);
     assert_eq!(Naive::new(&program, 4).step(node, &input).map(|o| o.derived.len()), Ok(4));
-    assert_eq!(Naive::new(&program, 3).step(node, &input), Err(EvalError::TooManyFacts { limit: 3 }));
-    assert_eq!(Naive::new(&program, 1).step(node, &input), Err(EvalError::TooManyFacts { limit: 1 }));
+    assert_eq!(
+        Naive::new(&program, 3).step(node, &input),
+        Err(EvalError::TooManyFacts { limit: 3 })
+    );
+    assert_eq!(
+        Naive::new(&program, 1).step(node, &input),
+        Err(EvalError::TooManyFacts { limit: 1 })
+    );
 }
 
 #[test]
@@ -178,7 +223,12 @@ fn observers_see_the_latest_step_of_every_node_that_has_stepped() {
     assert_eq!(program.observers.len(), 2);
     let latest: Vec<BTreeSet<Fact>> = program
         .node_ids()
-        .map(|node| Naive::new(&program, 100).step(node, &given(&program, node, 1)).expect("no errors").derived)
+        .map(|node| {
+            Naive::new(&program, 100)
+                .step(node, &given(&program, node, 1))
+                .expect("no errors")
+                .derived
+        })
         .collect();
     let shown = |snapshot: &[Option<&BTreeSet<Fact>>]| {
         let observed = Naive::new(&program, 1_000_000).observe(snapshot).expect("no errors");

@@ -1,4 +1,5 @@
-//! Compares the incremental evaluator with the reference evaluator, on steps that follow each other in any order.
+//! Compares the incremental evaluator with the reference evaluator, on steps that follow each other
+//! in any order.
 
 use crate::seeds;
 use conform::incremental::{Incremental, Rules, Store};
@@ -23,8 +24,10 @@ pub struct Stepper<'p> {
 
 impl<'p> Stepper<'p> {
     pub fn new(program: &'p Program, node: NodeId, max_facts: usize) -> Self {
-        let (watched, budget) =
-            (vec![true; program.relations.len()], Budget { max_facts: 4 * max_facts + 1000, ..Budget::default() });
+        let (watched, budget) = (
+            vec![true; program.relations.len()],
+            Budget { max_facts: 4 * max_facts + 1000, ..Budget::default() },
+        );
         Stepper {
             program,
             evaluator: Incremental::new(program, Rules::Operational(node), watched, budget),
@@ -57,23 +60,34 @@ impl<'p> Stepper<'p> {
 #[test]
 fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
     let (mut files, mut compared) = (Vec::new(), 0);
-    cli::commands::test::walk(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
+    cli::commands::test::walk(Path::new("benchmarks/programs"), &mut files)
+        .expect("the corpus can be read");
     for file in files {
-        let Some((program, _)) = verify::read::read(&[Input::Path(file.clone())], &resolve::Options::default()).program
+        let Some((program, _)) =
+            verify::read::read(&[Input::Path(file.clone())], &resolve::Options::default()).program
         else {
             continue;
         };
         let budget = Budget { max_transitions: 30, max_facts: 500, ..Budget::default() };
         let (mut random, mut naive) =
             (ChaCha8Rng::seed_from_u64(seeds::first()), Naive::within(&program, budget.clone()));
-        let records =
-            if program.nodes.is_empty() { Vec::new() } else { run(&program, Policy::Seeded(1), &budget).records };
+        let records = if program.nodes.is_empty() {
+            Vec::new()
+        } else {
+            run(&program, Policy::Seeded(1), &budget).records
+        };
         for node in program.node_ids() {
             let mut stepper = Stepper::new(&program, node, 500);
             for record in (0..12).filter_map(|_| records.choose(&mut random)).collect::<Vec<_>>() {
-                let always = program.facts.iter().filter(|given| given.node == node && given.when == When::Always);
-                let some =
-                    record.derived.iter().chain(always.map(|given| &given.fact)).filter(|_| random.random_bool(0.7));
+                let always = program
+                    .facts
+                    .iter()
+                    .filter(|given| given.node == node && given.when == When::Always);
+                let some = record
+                    .derived
+                    .iter()
+                    .chain(always.map(|given| &given.fact))
+                    .filter(|_| random.random_bool(0.7));
                 let input: BTreeSet<Fact> = some.cloned().collect();
                 let expected = naive.step(node, &input);
                 if expected.as_ref().err().and_then(|error| error.bound()).is_none() {

@@ -13,7 +13,8 @@ use std::sync::atomic::Ordering;
 fn edges(nodes: u64, count: usize) -> BTreeSet<(i64, i64)> {
     let mut state = 7u64;
     let mut next = || {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        state =
+            state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         ((state >> 33) % nodes) as i64
     };
     (0..count).map(|_| (next(), next())).collect()
@@ -43,12 +44,18 @@ fn reachable(edges: &BTreeSet<(i64, i64)>) -> BTreeSet<(i64, i64)> {
 
 #[test]
 fn transitive_closure_of_a_thousand_edges() {
-    for rules in ["p(X, Z) :- p(X, Y), e(Y, Z).", "p(X, Z) :- e(X, Y), p(Y, Z).", "p(X, Z) :- p(X, Y), p(Y, Z)."] {
+    for rules in [
+        "p(X, Z) :- p(X, Y), e(Y, Z).",
+        "p(X, Z) :- e(X, Y), p(Y, Z).",
+        "p(X, Z) :- p(X, Y), p(Y, Z).",
+    ] {
         let program = program(&format!("nodes n; e(#n, 0, 0)@1. p(X, Y) :- e(#n, X, Y). {rules}"));
         let edges = edges(900, 1000);
         let input: BTreeSet<Fact> = edges.iter().map(|&edge| pair(&program, "e", edge)).collect();
-        let outcome = SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
-        let expected = reachable(&edges).into_iter().map(|connected| pair(&program, "p", connected));
+        let outcome =
+            SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
+        let expected =
+            reachable(&edges).into_iter().map(|connected| pair(&program, "p", connected));
         assert_eq!(outcome.derived, expected.chain(input).collect());
     }
 }
@@ -61,8 +68,10 @@ fn joins_and_negation_on_a_hundred_thousand_edges() {
     );
     let edges = edges(60_000, 100_000);
     let mut evaluator = SemiNaive::new(&program, Budget::default());
-    let input: Vec<FactId> =
-        edges.iter().map(|&edge| evaluator.facts_mut().intern(&pair(&program, "e", edge))).collect();
+    let input: Vec<FactId> = edges
+        .iter()
+        .map(|&edge| evaluator.facts_mut().intern(&pair(&program, "e", edge)))
+        .collect();
     let outcome = evaluator.step_ids(NodeId(0), &input).expect("no errors");
     let one_way = edges.iter().filter(|&&(from, to)| !edges.contains(&(to, from))).count();
     assert_eq!(outcome.derived.len(), edges.len() + one_way);
@@ -73,8 +82,16 @@ fn joins_and_negation_on_a_hundred_thousand_edges() {
         let onward = edges.range((to, i64::MIN)..=(to, i64::MAX)).filter(|&&(_, end)| from < end);
         kept.extend(onward.map(|&(_, end)| pair(&program, "two", (from, end))));
     }
-    kept.extend((0..).zip(degrees).filter(|&(_, degree)| degree > 0).map(|entry| pair(&program, "d", entry)));
-    assert_eq!(outcome.next.iter().map(|&id| evaluator.facts().get(id).clone()).collect::<BTreeSet<_>>(), kept);
+    kept.extend(
+        (0..)
+            .zip(degrees)
+            .filter(|&(_, degree)| degree > 0)
+            .map(|entry| pair(&program, "d", entry)),
+    );
+    assert_eq!(
+        outcome.next.iter().map(|&id| evaluator.facts().get(id).clone()).collect::<BTreeSet<_>>(),
+        kept
+    );
 }
 
 #[test]
@@ -88,8 +105,8 @@ fn a_step_stops_when_it_is_interrupted() {
     assert_eq!(SemiNaive::new(&program, budget).step(node, &input), Err(stopped));
 }
 
-/// The body describes a path of a thousand edges on a cycle of three nodes. Each start has only one such path, and it
-/// ends where one edge from there ends.
+/// The body describes a path of a thousand edges on a cycle of three nodes. Each start has only one
+/// such path, and it ends where one edge from there ends.
 #[test]
 fn recursive_bodies_of_a_thousand_atoms_are_planned() {
     let atoms: Vec<String> = (0..1000).map(|i| format!("p(X{}, X{})", i, i + 1)).collect();
@@ -98,6 +115,7 @@ fn recursive_bodies_of_a_thousand_atoms_are_planned() {
         atoms.join(", ")
     ));
     let input = given(&program, NodeId(0), 1);
-    let outcome = SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
+    let outcome =
+        SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
     assert_eq!(outcome.derived.len(), 6);
 }

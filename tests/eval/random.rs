@@ -1,11 +1,11 @@
-//! Creates random programs and inputs from a list of numbers. Shorter lists and smaller numbers give simpler programs,
-//! so proptest can shrink them.
+//! Creates random programs and inputs from a list of numbers. Shorter lists and smaller numbers
+//! give simpler programs, so proptest can shrink them.
 
 use dedalus::program::rule::{AggregateFunction, BinaryOperator, Comparator};
 use dedalus::program::{
-    Aggregate, Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind, NegatedAtom, NegatedTerm,
-    NodeId, Order, Program, Relation, RelationId, Rule, RuleKind, Spelling, SymbolId, Symbols, Term, Value, VariableId,
-    When,
+    Aggregate, Atom, Condition, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind,
+    NegatedAtom, NegatedTerm, NodeId, Order, Program, Relation, RelationId, Rule, RuleKind,
+    Spelling, SymbolId, Symbols, Term, Value, VariableId, When,
 };
 use dedalus::source::{FileId, Span};
 
@@ -26,9 +26,18 @@ pub struct Choices<'a> {
     at: usize,
 }
 
-/// The name, the number of columns and the stratum of each relation. The last one is the built-in relation `node`.
-const RELATIONS: [(&str, usize, usize); 8] =
-    [("f", 0, 1), ("p", 1, 0), ("q", 1, 1), ("r", 2, 0), ("s", 2, 1), ("t", 2, 2), ("u", 3, 2), ("node", 1, 0)];
+/// The name, the number of columns and the stratum of each relation. The last one is the built-in
+/// relation `node`.
+const RELATIONS: [(&str, usize, usize); 8] = [
+    ("f", 0, 1),
+    ("p", 1, 0),
+    ("q", 1, 1),
+    ("r", 2, 0),
+    ("s", 2, 1),
+    ("t", 2, 2),
+    ("u", 3, 2),
+    ("node", 1, 0),
+];
 const BUILTIN: usize = RELATIONS.len() - 1;
 const NODES: [&str; 2] = ["n1", "n2"];
 const SYMBOLS: [&str; 4] = ["a", "b", "n1", "n2"];
@@ -118,7 +127,9 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
     };
     for _ in 0..1 + choices.below(8) {
         let arithmetic = fragment == Fragment::Full && choices.once_in(4);
-        program.rules.push(RuleMaker { choices, fragment, arithmetic, variables: 0, bound: Vec::new() }.rule());
+        program.rules.push(
+            RuleMaker { choices, fragment, arithmetic, variables: 0, bound: Vec::new() }.rule(),
+        );
     }
     for _ in 0..choices.below(16) {
         let node = NodeId(choices.below(NODES.len()) as u32);
@@ -139,7 +150,8 @@ fn fact(choices: &mut Choices, relations: usize) -> Fact {
 /// Returns a random node, and an input for its step.
 pub fn input(choices: &mut Choices) -> (NodeId, Vec<Fact>) {
     let node = NodeId(choices.below(NODES.len()) as u32);
-    // Some inputs have two large relations, for which the evaluator uses indexes. The others have many small relations.
+    // Some inputs have two large relations, for which the evaluator uses indexes. The others have
+    // many small relations.
     let (facts, relations) = if choices.once_in(4) { (90, 2) } else { (20, 1) };
     let facts = (0..choices.below(facts)).map(|_| fact(choices, relations));
     (node, facts.collect())
@@ -155,16 +167,16 @@ struct RuleMaker<'a, 'b> {
 
 impl RuleMaker<'_, '_> {
     fn rule(&mut self) -> Rule {
-        let kind =
-            [RuleKind::Deductive, RuleKind::Deductive, RuleKind::Inductive, RuleKind::Async][self.choices.below(4)];
+        let kind = [RuleKind::Deductive, RuleKind::Deductive, RuleKind::Inductive, RuleKind::Async]
+            [self.choices.below(4)];
         let relation = self.choices.below(BUILTIN);
         let aggregated = match self.fragment {
             Fragment::Full => self.choices.once_in(4),
             Fragment::Finite => false,
             Fragment::Aggregates => self.choices.once_in(2),
         };
-        // Deductive rules read relations of their own stratum and of lower ones. For negation and aggregation, only
-        // lower strata are allowed.
+        // Deductive rules read relations of their own stratum and of lower ones. For negation and
+        // aggregation, only lower strata are allowed.
         let ceiling = if kind == RuleKind::Deductive { RELATIONS[relation].2 } else { usize::MAX };
         let location = match self.choices.below(6) {
             0..2 => None,
@@ -177,14 +189,16 @@ impl RuleMaker<'_, '_> {
             _ => Some(Term::Constant(self.choices.value())),
         };
         let below = |strict: bool| -> Vec<usize> {
-            let reads = |&r: &usize| RELATIONS[r].2 < ceiling || (!strict && RELATIONS[r].2 == ceiling);
+            let reads =
+                |&r: &usize| RELATIONS[r].2 < ceiling || (!strict && RELATIONS[r].2 == ceiling);
             (0..RELATIONS.len()).filter(reads).collect()
         };
         let (readable, complete) = (below(kind == RuleKind::Deductive && aggregated), below(true));
         let atoms = if readable.is_empty() { 0 } else { self.choices.below(4) };
         let positive: Vec<Atom> = (0..atoms).map(|_| self.atom(&readable)).collect();
         self.variables = 4;
-        let conditions: Vec<Condition> = (0..self.choices.below(3)).filter_map(|_| self.condition()).collect();
+        let conditions: Vec<Condition> =
+            (0..self.choices.below(3)).filter_map(|_| self.condition()).collect();
         let negatives = if complete.is_empty() { 0 } else { self.choices.below(3) };
         let negative: Vec<NegatedAtom> = (0..negatives).map(|_| self.negated(&complete)).collect();
         let destination = match self.choices.below(4) {
@@ -202,13 +216,14 @@ impl RuleMaker<'_, '_> {
             })
             .collect();
         let can_err = conditions.iter().any(|condition| match condition {
-            Condition::Compare { left, right, checked, .. } => *checked || computes(left) || computes(right),
+            Condition::Compare { left, right, checked, .. } => {
+                *checked || computes(left) || computes(right)
+            }
             Condition::Bind { value, .. } => computes(value),
             Condition::Member { .. } => true,
-        }) || negative
-            .iter()
-            .any(|atom| atom.terms.iter().any(|term| matches!(term, NegatedTerm::Expr(expr) if computes(expr))))
-            || matches!(&destination, Destination::At(expr) if computes(expr))
+        }) || negative.iter().any(|atom| {
+            atom.terms.iter().any(|term| matches!(term, NegatedTerm::Expr(expr) if computes(expr)))
+        }) || matches!(&destination, Destination::At(expr) if computes(expr))
             || terms.iter().any(|term| match term {
                 HeadTerm::Expr(expr) => computes(expr),
                 HeadTerm::Aggregate(aggregate) => aggregate.function == AggregateFunction::Sum,

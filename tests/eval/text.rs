@@ -14,7 +14,11 @@ const MAX_FACTS: usize = 200;
 /// Parses and resolves a text that must have no errors.
 pub fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}\n{:#?}", loaded.diagnostics);
+    assert!(
+        !dedalus::diagnostic::any_error(&loaded.diagnostics),
+        "{text}\n{:#?}",
+        loaded.diagnostics
+    );
     let (program, diagnostics) = resolve(&loaded.sources, &loaded.trees, &Options::default());
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:#?}"))
 }
@@ -25,7 +29,8 @@ pub fn node(program: &Program, name: &str) -> NodeId {
     named.unwrap_or_else(|| panic!("no node {name}"))
 }
 
-/// Returns the facts that the program gives to a node at a step: static facts, and the events of the step.
+/// Returns the facts that the program gives to a node at a step: static facts, and the events of
+/// the step.
 pub fn given(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
     let due = |when| match when {
         When::Always => true,
@@ -43,15 +48,18 @@ pub fn step_on(program: &Program, node: NodeId) -> Result<StepResult, EvalError>
     outcome
 }
 
-/// Returns the results of a node's first step: the facts that it derives beyond its input and the built-in ones, those
-/// that it keeps, and those that it sends.
+/// Returns the results of a node's first step: the facts that it derives beyond its input and the
+/// built-in ones, those that it keeps, and those that it sends.
 pub fn first_step(text: &str, name: &str) -> [String; 3] {
     let program = program(text);
     let node = node(&program, name);
     let input = given(&program, node, 1);
     let outcome = step_on(&program, node).unwrap_or_else(|error| panic!("{text}\n{error}"));
     let show = |facts: &mut dyn Iterator<Item = String>| facts.collect::<Vec<_>>().join(" ");
-    let derived = outcome.derived.iter().filter(|f| !input.contains(f) && !program.relation(f.relation).builtin);
+    let derived = outcome
+        .derived
+        .iter()
+        .filter(|f| !input.contains(f) && !program.relation(f.relation).builtin);
     [
         show(&mut derived.map(|fact| program.show_fact(node, fact))),
         show(&mut outcome.next.iter().map(|fact| program.show_fact(node, fact))),

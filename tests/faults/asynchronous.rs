@@ -1,17 +1,23 @@
-//! Tests faults together with message orders: `check` on programs whose `pre` and `post` are made a property.
+//! Tests faults together with message orders: `check` on programs whose `pre` and `post` are made a
+//! property.
 
 use crate::cli::invocation::{Output, corpus, strings, watershed, with_input};
 
-/// Checks that each `pre` fact eventually has its `post` fact. `columns` are the arguments of both relations.
+/// Checks that each `pre` fact eventually has its `post` fact. `columns` are the arguments of both
+/// relations.
 fn check(text: &str, columns: &str, options: &str) -> Output {
-    let program = format!("{text} lost({columns}) :- pre({columns}), notin post({columns}); finally never lost;");
-    let arguments: Vec<&str> =
-        ["check", "-", "--property", "lost"].into_iter().chain(options.split_whitespace()).collect();
+    let program = format!(
+        "{text} lost({columns}) :- pre({columns}), notin post({columns}); finally never lost;"
+    );
+    let arguments: Vec<&str> = ["check", "-", "--property", "lost"]
+        .into_iter()
+        .chain(options.split_whitespace())
+        .collect();
     with_input(&arguments, &program)
 }
 
-/// Like [`check`], but returns only the verdict and the kinds of the faults in the counterexample, in alphabetical order:
-/// `violated by crash, omission`.
+/// Like [`check`], but returns only the verdict and the kinds of the faults in the counterexample,
+/// in alphabetical order: `violated by crash, omission`.
 fn verdict(text: &str, columns: &str, options: &str) -> String {
     let answer = check(text, columns, &format!("{options} --format json")).json();
     let verdict = answer["verdict"].as_str().unwrap_or_else(|| panic!("{answer:#}"));
@@ -23,12 +29,18 @@ fn verdict(text: &str, columns: &str, options: &str) -> String {
         }
     }
     kinds.sort_unstable();
-    if kinds.is_empty() { verdict.to_string() } else { format!("{verdict} by {}", kinds.join(", ")) }
+    if kinds.is_empty() {
+        verdict.to_string()
+    } else {
+        format!("{verdict} by {}", kinds.join(", "))
+    }
 }
 
-/// Returns a program of the corpus, without the atoms that only synchronous rounds know. Every broadcast starts at `a`.
+/// Returns a program of the corpus, without the atoms that only synchronous rounds know. Every
+/// broadcast starts at `a`.
 fn protocol(name: &str) -> String {
-    let text = std::fs::read_to_string(corpus(&format!("faults/{name}.ded"))).expect("a program of the corpus");
+    let text = std::fs::read_to_string(corpus(&format!("faults/{name}.ded")))
+        .expect("a program of the corpus");
     text.replace("notin broadcast(N, P)@1", "N != a")
         .replace("crash(N, N, _)", "crashed(N)")
         .replace("crash(R, R, _)", "crashed(R)")
@@ -53,8 +65,8 @@ fn protocols_of_the_corpus() {
         ("retry", "N, P", "--crashes 1", "violated by crash"),
         ("redundant", "N, P", "--crashes 1", "violated by crash"),
         ("redundant", "N, P", "--omissions 2 --crashes 1", "violated by crash"),
-        // Synchronous rounds certify these. There, both writes arrive together, and a promise arrives together with the
-        // values that its acceptor has accepted.
+        // Synchronous rounds certify these. There, both writes arrive together, and a promise
+        // arrives together with the values that its acceptor has accepted.
         ("register", "N, V", "", "violated"),
         ("paxos-repaired", "V", "", "violated"),
     ] {
@@ -98,13 +110,15 @@ fn restarted_nodes_keep_durable_facts() {
     assert_eq!(with(""), "violated by restart");
     assert_eq!(with("durable sent;"), "violated by restart");
     assert_eq!(with("durable sent, copy;"), "holds");
-    // If `sent` is lost, `pre` has no fact, so the specification holds. Only node `a` can fail here.
+    // If `sent` is lost, `pre` has no fact, so the specification holds. Only node `a` can fail
+    // here.
     assert_eq!(verdict(text, "#a, X", "--restarts 1 --faulty a"), "holds");
 }
 
 #[test]
 fn restrictions_count() {
-    let text = "nodes a, b; put(#a, 1)@1; put(#a, 2)@2; copy(#b, V)@async :- put(V); table last(-> value);
+    let text =
+        "nodes a, b; put(#a, 1)@1; put(#a, 2)@2; copy(#b, V)@async :- put(V); table last(-> value);
         last(max<V>)@next :- copy(V); pre(#b) :- last(#b, _); post(#b) :- last(#b, 2);";
     assert_eq!(verdict(text, "#b", ""), "violated");
     assert_eq!(verdict(&format!("{text} fifo; serial; drift 2;"), "#b", ""), "holds");
@@ -123,9 +137,11 @@ fn both_spellings_have_the_same_verdict() {
         copy(N, V)@next :- copy(N, V);
         pre(a, V) :- put_once(a, V); post(a, V) :- copy(b, V), copy(c, V);
         put_once(N, V) :- put(N, V); put_once(N, V)@next :- put_once(N, V);";
-    for (options, expected) in
-        [("", "holds"), ("--omissions 1", "violated by omission"), ("--crashes 1", "violated by crash")]
-    {
+    for (options, expected) in [
+        ("", "holds"),
+        ("--omissions 1", "violated by omission"),
+        ("--crashes 1", "violated by crash"),
+    ] {
         assert_eq!(verdict(hash, "#a, V", options), expected, "{options}");
         assert_eq!(verdict(first, "a, V", options), expected, "{options}");
     }

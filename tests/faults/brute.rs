@@ -1,5 +1,5 @@
-//! Simulates all fault sets of a specification. The results are the reference for the search. The time is exponential
-//! in the number of faults.
+//! Simulates all fault sets of a specification. The results are the reference for the search. The
+//! time is exponential in the number of faults.
 
 use dedalus::program::Program;
 use ldfi::judge::Judgement;
@@ -9,10 +9,19 @@ use semantics::rounds::specification::{Fault, FaultSet, Specification};
 use semantics::rounds::{RunError, run};
 
 /// Iterates over all fault sets that a specification allows. The empty set comes first.
-pub fn fault_sets(specification: &Specification, nodes: usize) -> impl Iterator<Item = FaultSet> + use<> {
-    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) =
-        specification.faults(nodes).into_iter().partition(|fault| matches!(fault, Fault::Omission(_)));
-    assert!(omissions.len() < 64, "internal error: {} omissions are too many to try all sets", omissions.len());
+pub fn fault_sets(
+    specification: &Specification,
+    nodes: usize,
+) -> impl Iterator<Item = FaultSet> + use<> {
+    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) = specification
+        .faults(nodes)
+        .into_iter()
+        .partition(|fault| matches!(fault, Fault::Omission(_)));
+    assert!(
+        omissions.len() < 64,
+        "internal error: {} omissions are too many to try all sets",
+        omissions.len()
+    );
     let mut crashed: Vec<FaultSet> = vec![FaultSet::none()];
     let mut last = 0;
     for _ in 0..specification.crashes {
@@ -30,8 +39,10 @@ pub fn fault_sets(specification: &Specification, nodes: usize) -> impl Iterator<
         }
     }
     (0..1u64 << omissions.len()).flat_map(move |chosen| {
-        let lost: Vec<Fault> =
-            (0..omissions.len()).filter(|at| chosen >> at & 1 == 1).map(|at| omissions[at]).collect();
+        let lost: Vec<Fault> = (0..omissions.len())
+            .filter(|at| chosen >> at & 1 == 1)
+            .map(|at| omissions[at])
+            .collect();
         let with = |crashes: &FaultSet| FaultSet::new(lost.iter().copied().chain(crashes.iter()));
         crashed.iter().map(with).collect::<Vec<_>>()
     })
@@ -44,7 +55,8 @@ pub fn number_of_fault_sets(specification: &Specification, nodes: usize) -> Opti
     // The number of ways in which k nodes crash, each in one of EOT − 1 rounds.
     let (mut of_these, mut crashes) = (1u64, 1u64);
     for k in 1..=specification.crashes.min(nodes) as u64 {
-        of_these = of_these.checked_mul(nodes as u64 + 1 - k)?.checked_mul(specification.eot - 1)? / k;
+        of_these =
+            of_these.checked_mul(nodes as u64 + 1 - k)?.checked_mul(specification.eot - 1)? / k;
         crashes = crashes.checked_add(of_these)?;
     }
     1u64.checked_shl(u32::try_from(omissions).ok()?)?.checked_mul(crashes)

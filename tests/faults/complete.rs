@@ -1,33 +1,48 @@
-//! Compares the search with an enumeration of all fault sets. Both must find the same minimal counterexamples. If some
-//! run fails with a runtime error, both must report it.
+//! Compares the search with an enumeration of all fault sets. Both must find the same minimal
+//! counterexamples. If some run fails with a runtime error, both must report it.
 
 use crate::faults::brute::minimal_counterexamples;
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::program;
 use crate::seeds;
 use dedalus::program::Program;
-use ldfi::{Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule, investigate, run};
+use ldfi::{
+    Answer, CrashMode, FaultSet, Judgement, Question, Specification, Verdict, VerdictRule,
+    investigate, run,
+};
 use proptest::prelude::*;
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::Global;
 use std::collections::BTreeMap;
 
 /// Compares both methods, and returns what they found.
-fn compare(program: &Program, specification: Specification, rule: VerdictRule) -> Result<&'static str, TestCaseError> {
+fn compare(
+    program: &Program,
+    specification: Specification,
+    rule: VerdictRule,
+) -> Result<&'static str, TestCaseError> {
     let budget = Budget { max_facts: 300, ..Budget::default() };
     let global = Global::new(program);
     // First only lineage guides the search. Then the solver gets the whole circuit at once.
-    let question = |max_lineage_runs| Question { specification, rule, most: usize::MAX, max_lineage_runs };
+    let question =
+        |max_lineage_runs| Question { specification, rule, most: usize::MAX, max_lineage_runs };
     let found = investigate(program, &question(u64::MAX), &budget);
     if let (Ok(found), Ok(answer)) = (&found, investigate(program, &question(0), &budget)) {
-        let sets = |answer: &Answer| answer.counterexamples.iter().map(|c| c.faults.clone()).collect::<Vec<_>>();
-        prop_assert_eq!((answer.verdict, answer.complete, sets(&answer)), (found.verdict, found.complete, sets(found)));
+        let sets = |answer: &Answer| {
+            answer.counterexamples.iter().map(|c| c.faults.clone()).collect::<Vec<_>>()
+        };
+        prop_assert_eq!(
+            (answer.verdict, answer.complete, sets(&answer)),
+            (found.verdict, found.complete, sets(found))
+        );
     }
-    let brute = run(program, &global, &specification, &FaultSet::none(), &budget).and_then(|free| {
-        let judgement = Judgement::new(program, rule, &free);
-        let all = minimal_counterexamples(program, &global, &specification, &judgement, &budget)?;
-        Ok((judgement.is_vacuous(), all))
-    });
+    let brute =
+        run(program, &global, &specification, &FaultSet::none(), &budget).and_then(|free| {
+            let judgement = Judgement::new(program, rule, &free);
+            let all =
+                minimal_counterexamples(program, &global, &specification, &judgement, &budget)?;
+            Ok((judgement.is_vacuous(), all))
+        });
     match (found, brute) {
         (Ok(answer), Ok((vacuous, all))) => {
             if vacuous {
@@ -37,10 +52,12 @@ fn compare(program: &Program, specification: Specification, rule: VerdictRule) -
             if answer.verdict == Verdict::Inconclusive(Bound::Facts) {
                 return Ok("too many facts");
             }
-            let sets: Vec<FaultSet> = answer.counterexamples.iter().map(|c| c.faults.clone()).collect();
+            let sets: Vec<FaultSet> =
+                answer.counterexamples.iter().map(|c| c.faults.clone()).collect();
             prop_assert_eq!(&sets, &all);
             prop_assert!(answer.complete);
-            let expected = if all.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
+            let expected =
+                if all.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
             prop_assert_eq!(answer.verdict, expected);
             Ok(match all.iter().map(FaultSet::len).max() {
                 None => "certified",
@@ -50,15 +67,21 @@ fn compare(program: &Program, specification: Specification, rule: VerdictRule) -
             })
         }
         (Err(failure), brute) => {
-            let again = run(program, &global, &specification, &failure.faults, &budget).expect_err("a run that errs");
+            let again = run(program, &global, &specification, &failure.faults, &budget)
+                .expect_err("a run that errs");
             prop_assert_eq!(again, failure.error);
             prop_assert!(brute.is_err());
             Ok("errs")
         }
         (Ok(answer), Err(_)) => {
-            let bound = matches!(answer.verdict, Verdict::Inconclusive(Bound::Facts | Bound::Integer));
+            let bound =
+                matches!(answer.verdict, Verdict::Inconclusive(Bound::Facts | Bound::Integer));
             // The search may find a counterexample before the run that exceeds a limit.
-            prop_assert!(bound || !answer.complete || answer.verdict == Verdict::Vacuous, "{:?}", answer.verdict);
+            prop_assert!(
+                bound || !answer.complete || answer.verdict == Verdict::Vacuous,
+                "{:?}",
+                answer.verdict
+            );
             Ok("bound")
         }
     }
@@ -88,7 +111,8 @@ proptest! {
     }
 }
 
-/// Returns small protocols, for all combinations of these rules. The combination decides which faults are harmful.
+/// Returns small protocols, for all combinations of these rules. The combination decides which
+/// faults are harmful.
 fn protocols() -> Vec<String> {
     let sends = [
         "m(Y, V)@async :- up(X, V), peer(X, Y);",
@@ -96,7 +120,8 @@ fn protocols() -> Vec<String> {
         "m(Y, V)@async :- up(X, V), peer(X, Y), notin heard(X, V);",
         "m(Y, V)@async :- up(X, V), peer(X, Y), notin done(X);",
     ];
-    let keeps = ["heard(X, V) :- m(X, V);", "heard(X, V) :- m(X, V); heard(X, V)@next :- heard(X, V);"];
+    let keeps =
+        ["heard(X, V) :- m(X, V);", "heard(X, V) :- m(X, V); heard(X, V)@next :- heard(X, V);"];
     let replies = [
         "",
         "ack(Y, X)@async :- m(X, V), peer(X, Y); ack(X, Y)@next :- ack(X, Y);",
@@ -132,15 +157,23 @@ fn protocols() -> Vec<String> {
 #[test]
 fn small_protocols() {
     let mut met: BTreeMap<&'static str, usize> = BTreeMap::new();
-    // Enumeration is slow, so only every fifth protocol is tested. Each rule still occurs with each other rule.
+    // Enumeration is slow, so only every fifth protocol is tested. Each rule still occurs with each
+    // other rule.
     for (at, text) in protocols().iter().enumerate().skip(1).step_by(5) {
-        let text = if text.contains("ack(Y, X)@async") { text.replace("input ack(node);", "") } else { text.clone() };
-        let text = if text.contains("done(X) :-") { text.replace("input done();", "") } else { text };
+        let text = if text.contains("ack(Y, X)@async") {
+            text.replace("input ack(node);", "")
+        } else {
+            text.clone()
+        };
+        let text =
+            if text.contains("done(X) :-") { text.replace("input done();", "") } else { text };
         let program = program(
-            &text.replace("input ack(node);", "input ack(node, other);").replace("input done();", "input done(node);"),
+            &text
+                .replace("input ack(node);", "input ack(node, other);")
+                .replace("input done();", "input done(node);"),
         );
-        // There are six channels. Either messages are lost in one round, possibly with crashes, or nodes only crash, in
-        // more rounds.
+        // There are six channels. Either messages are lost in one round, possibly with crashes, or
+        // nodes only crash, in more rounds.
         let (eot, eff, crashes) = [(4, 2, 1), (5, 0, 2), (4, 2, 0), (3, 2, 2)][at % 4];
         let crash_mode = if at % 3 == 0 { CrashMode::Stops } else { CrashMode::LosesSends };
         let rule = if at % 7 == 0 { VerdictRule::Baseline } else { VerdictRule::Invariant };
@@ -171,8 +204,8 @@ impl Numbers {
     }
 }
 
-/// Returns a small random program whose outcome depends on messages. Its relations `p0` to `p4` have a node and a
-/// value. A deductive rule negates only relations with lower numbers.
+/// Returns a small random program whose outcome depends on messages. Its relations `p0` to `p4`
+/// have a node and a value. A deductive rule negates only relations with lower numbers.
 fn small_program(seed: u64) -> String {
     let mut n = Numbers(seed);
     let three = n.below(3) == 0;
@@ -206,7 +239,10 @@ fn small_program(seed: u64) -> String {
             0 => format!("p{head}(X, V) :- p{}(X, V){rest}; ", n.below(head + 1)),
             1 => format!("p{head}(X, V)@next :- p{body}(X, V){rest}; "),
             2 => format!("p{head}(Y, V)@async :- p{body}(X, V), peer(X, Y){rest}; "),
-            _ => format!("p{head}(X, {}<V>)@next :- p{body}(X, V){rest}; ", n.of(&["count", "min", "max", "sum"])),
+            _ => format!(
+                "p{head}(X, {}<V>)@next :- p{body}(X, V){rest}; ",
+                n.of(&["count", "min", "max", "sum"])
+            ),
         };
     }
     for kept in 0..5 {
@@ -219,7 +255,9 @@ fn small_program(seed: u64) -> String {
     text + &match n.below(4) {
         0 => format!("pre(X, V) :- p{pre}(X, V){crash}; post(X, V) :- p{post}(X, V);"),
         1 => format!("pre(V) :- p{pre}(X, V){crash}; post(V) :- p{post}(X, V);"),
-        2 => format!("pre(V) :- p{pre}(X, V){crash}; post(V) :- p{post}(X, V), peer(X, Y), p{post}(Y, V);"),
+        2 => format!(
+            "pre(V) :- p{pre}(X, V){crash}; post(V) :- p{post}(X, V), peer(X, Y), p{post}(Y, V);"
+        ),
         _ => format!(
             "pre(V) :- p{pre}(X, V){crash}; post(V) :- p{pre}(X, V), notin bad(V); bad(V) :- p{post}(X, V), p{post}(Y, _), X < Y;"
         ),
@@ -233,7 +271,9 @@ fn small_random_programs() {
     let wanted = seeds::capped(seeds::size(40, 300)) as usize;
     let is_enough = |met: &BTreeMap<&'static str, usize>| {
         let judged: usize = outcomes.iter().filter_map(|name| met.get(name)).sum();
-        let is_common = |name| met.get(name).is_some_and(|&times| times >= wanted.div_ceil(seeds::size(40, 30)));
+        let is_common = |name| {
+            met.get(name).is_some_and(|&times| times >= wanted.div_ceil(seeds::size(40, 30)))
+        };
         judged >= wanted && outcomes.iter().all(is_common)
     };
     let mut seed = seeds::first();
@@ -243,9 +283,12 @@ fn small_random_programs() {
         let text = small_program(seed);
         let program = program(&text);
         let small = program.nodes.len() == 2;
-        let (eot, eff, crashes) = if small { (4, 3, seed as usize % 2) } else { (4, 2, seed as usize % 2) };
-        let crash_mode = if seed.is_multiple_of(5) { CrashMode::Stops } else { CrashMode::LosesSends };
-        let rule = if seed.is_multiple_of(3) { VerdictRule::Baseline } else { VerdictRule::Invariant };
+        let (eot, eff, crashes) =
+            if small { (4, 3, seed as usize % 2) } else { (4, 2, seed as usize % 2) };
+        let crash_mode =
+            if seed.is_multiple_of(5) { CrashMode::Stops } else { CrashMode::LosesSends };
+        let rule =
+            if seed.is_multiple_of(3) { VerdictRule::Baseline } else { VerdictRule::Invariant };
         let specification = Specification { eot, eff, crashes, crash_mode };
         let outcome = compare(&program, specification, rule)
             .unwrap_or_else(|error| panic!("{error}\n{seed}: {text}\n{specification:?} {rule:?}"));

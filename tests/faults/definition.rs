@@ -1,5 +1,5 @@
-//! Tests synchronous runs with faults. They are compared with results that were derived by hand, and with the local
-//! steps of each node.
+//! Tests synchronous runs with faults. They are compared with results that were derived by hand,
+//! and with the local steps of each node.
 
 use crate::faults::brute::{fault_sets, minimal_counterexamples};
 use crate::faults::random::{self, Choices, Fragment};
@@ -38,7 +38,10 @@ fn messages_arrive_in_the_next_round_or_never() {
     let spec = specification(3, 3, 1);
     let free = run_of(&program, &spec, &FaultSet::none());
     assert_eq!(round(&program, &free, 1), ["peer(a, b)", "peer(a, c)", "bcast(a, x)", "log(a, x)"]);
-    assert_eq!(round(&program, &free, 2), ["peer(a, b)", "peer(a, c)", "log(a, x)", "log(b, x)", "log(c, x)"]);
+    assert_eq!(
+        round(&program, &free, 2),
+        ["peer(a, b)", "peer(a, c)", "log(a, x)", "log(b, x)", "log(c, x)"]
+    );
     let one = FaultSet::new([omission(&program, 1, "a", "b")]);
     let run = run_of(&program, &spec, &one);
     assert_eq!(round(&program, &run, 2), ["peer(a, b)", "peer(a, c)", "log(a, x)", "log(c, x)"]);
@@ -54,7 +57,10 @@ fn a_crashed_node_sends_nothing_and_computes_or_stops() {
     let run = run_of(&program, &spec, &faults);
     assert_eq!(round(&program, &run, 4), ["peer(a, b)", "peer(a, c)", "log(a, x)", "log(c, x)"]);
     assert_eq!(outcome(&program, &run, "pre"), ["pre(x)"], "c is up");
-    assert_eq!(outcome(&program, &run, "crash"), ["crash(a, a, 2)", "crash(b, a, 2)", "crash(c, a, 2)"]);
+    assert_eq!(
+        outcome(&program, &run, "crash"),
+        ["crash(a, a, 2)", "crash(b, a, 2)", "crash(c, a, 2)"]
+    );
     spec.crash_mode = CrashMode::Stops;
     let run = run_of(&program, &spec, &faults);
     assert_eq!(round(&program, &run, 1), ["peer(a, b)", "peer(a, c)", "bcast(a, x)", "log(a, x)"]);
@@ -73,20 +79,23 @@ fn all_fault_sets_are_tried() {
         let free = run_of(&program, &spec, &FaultSet::none());
         let judgement = Judgement::new(&program, VerdictRule::Invariant, &free);
         assert!(!judgement.is_vacuous());
-        let found = minimal_counterexamples(&program, &global, &spec, &judgement, &Budget::default()).expect("runs");
+        let found =
+            minimal_counterexamples(&program, &global, &spec, &judgement, &Budget::default())
+                .expect("runs");
         assert_eq!(found.len(), expected, "{eot}/{eff}/{crashes}: {found:?}");
         assert!(found.iter().all(|faults| spec.allows(faults, 3) && !faults.is_empty()));
     }
     let spec = specification(2, 2, 0);
     assert_eq!(fault_sets(&spec, 3).count(), 64);
-    // Faults can only happen in round 1: at most one of three nodes crashes, and any of six messages are lost.
+    // Faults can only happen in round 1: at most one of three nodes crashes, and any of six
+    // messages are lost.
     assert_eq!(fault_sets(&specification(2, 2, 1), 3).count(), 64 * 4);
 }
 
 #[test]
 fn the_two_rules_of_judgement_differ() {
-    // If the message to b is lost, `pre(broken)` holds without `post(broken)`. In the run without faults,
-    // `post(broken)` is missing, too, so the baseline ignores it.
+    // If the message to b is lost, `pre(broken)` holds without `post(broken)`. In the run without
+    // faults, `post(broken)` is missing, too, so the baseline ignores it.
     let program = program(
         "nodes a, b; go(a, b)@1; fine(B)@async :- go(A, B); fine(B)@next :- fine(B); late(b)@1; late(B)@next :- late(B);
          pre(kept) :- fine(b); post(kept) :- fine(b); pre(broken) :- late(B), notin fine(B);",
@@ -125,14 +134,24 @@ fn rules_across_nodes_and_named_rounds() {
     // The first atom of the rule is at b, so `sent` is sent by b.
     let run = run_of(&program, &spec, &FaultSet::new([omission(&program, 1, "b", "a")]));
     assert!(!round(&program, &run, 2).contains(&"sent(a)".to_string()));
-    assert!(round(&program, &run, 2).contains(&"told(b, a)".to_string()), "what b sends itself is never lost");
+    assert!(
+        round(&program, &run, 2).contains(&"told(b, a)".to_string()),
+        "what b sends itself is never lost"
+    );
     let run = run_of(&program, &spec, &FaultSet::new([omission(&program, 1, "a", "b")]));
-    assert_eq!(round(&program, &run, 2), round(&program, &run_of(&program, &spec, &FaultSet::none()), 2));
+    assert_eq!(
+        round(&program, &run, 2),
+        round(&program, &run_of(&program, &spec, &FaultSet::none()), 2)
+    );
 }
 
-/// Returns the facts of each round. [`Naive::step`] computes them separately for each node. Returns an error if a node
-/// fails.
-fn node_by_node(program: &Program, spec: &Specification, faults: &FaultSet) -> Result<Vec<BTreeSet<LocatedFact>>, ()> {
+/// Returns the facts of each round. [`Naive::step`] computes them separately for each node. Returns
+/// an error if a node fails.
+fn node_by_node(
+    program: &Program,
+    spec: &Specification,
+    faults: &FaultSet,
+) -> Result<Vec<BTreeSet<LocatedFact>>, ()> {
     let mut naive = Naive::new(program, 150);
     let mut carried: Vec<BTreeSet<Fact>> = vec![BTreeSet::new(); program.nodes.len()];
     let mut arriving: Vec<LocatedFact> = Vec::new();
@@ -145,14 +164,25 @@ fn node_by_node(program: &Program, spec: &Specification, faults: &FaultSet) -> R
                 continue;
             }
             let mut input = std::mem::take(&mut carried[node.0 as usize]);
-            input.extend(arriving.iter().filter(|message| message.node == node).map(|message| message.fact.clone()));
-            let due =
-                program.facts.iter().filter(|f| f.node == node && [When::Always, When::Step(time)].contains(&f.when));
+            input.extend(
+                arriving
+                    .iter()
+                    .filter(|message| message.node == node)
+                    .map(|message| message.fact.clone()),
+            );
+            let due = program
+                .facts
+                .iter()
+                .filter(|f| f.node == node && [When::Always, When::Step(time)].contains(&f.when));
             input.extend(due.map(|f| f.fact.clone()));
-            let outcome = naive.step(node, &input).map_err(|error| assert!(!matches!(error, EvalError::Stopped(_))))?;
+            let outcome = naive
+                .step(node, &input)
+                .map_err(|error| assert!(!matches!(error, EvalError::Stopped(_))))?;
             derived.extend(outcome.derived.into_iter().map(|fact| LocatedFact { node, fact }));
             carried[node.0 as usize] = outcome.next;
-            sent.extend(outcome.sent.into_iter().filter(|message| !faults.loses(node, message.node, time)));
+            sent.extend(
+                outcome.sent.into_iter().filter(|message| !faults.loses(node, message.node, time)),
+            );
         }
         arriving = sent;
         rounds.push(derived);

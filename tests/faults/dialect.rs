@@ -1,5 +1,5 @@
-//! Tests programs that are written for Molly. There is a test for each special case that they rely on (semantics §5),
-//! with results that were derived by hand.
+//! Tests programs that are written for Molly. There is a test for each special case that they rely
+//! on (semantics §5), with results that were derived by hand.
 
 use crate::faults::text::{outcome, round};
 use dedalus::program::resolve::Options;
@@ -26,8 +26,10 @@ fn of_text(text: &str) -> Program {
 }
 
 fn run_with(program: &Program, faults: &FaultSet) -> Run {
-    let specification = Specification { eot: 4, eff: 3, crashes: 1, crash_mode: CrashMode::LosesSends };
-    run(program, &Global::new(program), &specification, faults, &Budget::default()).expect("no rule errs")
+    let specification =
+        Specification { eot: 4, eff: 3, crashes: 1, crash_mode: CrashMode::LosesSends };
+    run(program, &Global::new(program), &specification, faults, &Budget::default())
+        .expect("no rule errs")
 }
 
 fn node(program: &Program, name: &str) -> NodeId {
@@ -35,7 +37,11 @@ fn node(program: &Program, name: &str) -> NodeId {
 }
 
 fn omission(program: &Program, time: u64, from: &str, to: &str) -> FaultSet {
-    FaultSet::new([Fault::Omission(Omission { time, from: node(program, from), to: node(program, to) })])
+    FaultSet::new([Fault::Omission(Omission {
+        time,
+        from: node(program, from),
+        to: node(program, to),
+    })])
 }
 
 /// Returns the facts of a relation in one round of a run.
@@ -44,9 +50,9 @@ fn in_round(program: &Program, run: &Run, time: usize, relation: &str) -> Vec<St
     round(program, run, time).into_iter().filter(|fact| fact.starts_with(&named)).collect()
 }
 
-/// Returns the facts of a relation in each of four rounds without faults. A relation that is derived across nodes must
-/// be read by a rule at a node. Otherwise, it is an observer relation, which has no rounds. So the programs below copy
-/// such relations.
+/// Returns the facts of a relation in each of four rounds without faults. A relation that is
+/// derived across nodes must be read by a rule at a node. Otherwise, it is an observer relation,
+/// which has no rounds. So the programs below copy such relations.
 fn rounds(text: &str, relation: &str) -> [Vec<String>; 4] {
     let program = of_text(text);
     let run = run_with(&program, &FaultSet::none());
@@ -55,8 +61,10 @@ fn rounds(text: &str, relation: &str) -> [Vec<String>; 4] {
 
 #[test]
 fn rules_join_across_nodes() {
-    let found =
-        rounds(r#"q("a", "b")@1; r("b", "v")@1; p(X, V) :- q(X, Y), r(Y, V); kept(X, V)@next :- p(X, V);"#, "p");
+    let found = rounds(
+        r#"q("a", "b")@1; r("b", "v")@1; p(X, V) :- q(X, Y), r(Y, V); kept(X, V)@next :- p(X, V);"#,
+        "p",
+    );
     assert_eq!(found, [vec!["p(a, v)"], vec![], vec![], vec![]]);
 }
 
@@ -148,15 +156,18 @@ fn aggregates_group_by_the_other_columns() {
 
 #[test]
 fn an_aggregate_is_sent() {
-    let text =
-        r#"vote("a", "b")@1; vote("a", "c")@1; told("a", "b")@1; n(M, count<V>)@async :- vote(N, V), told(N, M);"#;
+    let text = r#"vote("a", "b")@1; vote("a", "c")@1; told("a", "b")@1; n(M, count<V>)@async :- vote(N, V), told(N, M);"#;
     assert_eq!(rounds(text, "n"), [vec![], vec!["n(b, 2)"], vec![], vec![]]);
 }
 
 #[test]
 fn timers_count_down() {
-    let text = r#"timer("a", 3)@1; timer(N, T - 1)@next :- timer(N, T), T > 1; rings(N) :- timer(N, 1);"#;
-    assert_eq!(rounds(text, "timer"), [vec!["timer(a, 3)"], vec!["timer(a, 2)"], vec!["timer(a, 1)"], vec![]]);
+    let text =
+        r#"timer("a", 3)@1; timer(N, T - 1)@next :- timer(N, T), T > 1; rings(N) :- timer(N, 1);"#;
+    assert_eq!(
+        rounds(text, "timer"),
+        [vec!["timer(a, 3)"], vec!["timer(a, 2)"], vec!["timer(a, 1)"], vec![]]
+    );
     assert_eq!(rounds(text, "rings"), [vec![], vec![], vec!["rings(a)"], vec![]]);
 }
 
@@ -181,7 +192,10 @@ fn specifications_can_read_several_nodes() {
         pre(P) :- log("a", P); post(P) :- log("a", P), log("b", P), log("c", P);"#,
     );
     assert_eq!(outcome(&program, &run_with(&program, &FaultSet::none()), "post"), ["post(x)"]);
-    assert_eq!(outcome(&program, &run_with(&program, &omission(&program, 1, "a", "c")), "post"), Vec::<String>::new());
+    assert_eq!(
+        outcome(&program, &run_with(&program, &omission(&program, 1, "a", "c")), "post"),
+        Vec::<String>::new()
+    );
 }
 
 #[test]
@@ -192,8 +206,7 @@ fn columns_may_be_left_unnamed() {
 
 #[test]
 fn the_order_of_symbols_is_that_of_their_bytes() {
-    let text =
-        r#"p("a", "x")@1; p("a", "B")@1; p("a", 7)@1; least(N, min<V>) :- p(N, V); low(N, V) :- p(N, V), V < "b";"#;
+    let text = r#"p("a", "x")@1; p("a", "B")@1; p("a", 7)@1; least(N, min<V>) :- p(N, V); low(N, V) :- p(N, V), V < "b";"#;
     let found = rounds(text, "low");
     assert_eq!(found[0], [r#"low(a, 7)"#, r#"low(a, "B")"#]);
     assert_eq!(rounds(text, "least")[0], ["least(a, 7)"]);
@@ -209,11 +222,17 @@ fn write(directory: &Path, name: &str, text: &str) {
 fn includes_are_searched_next_to_each_file_and_then_next_to_the_first() {
     let directory = tempfile::tempdir().expect("a temporary folder");
     write(directory.path(), "main.ded", r#"include "lib/outer.ded"; p("a", "x")@1;"#);
-    // `inner.ded` is in the folder of `outer.ded`, and `facts.ded` only in the folder of `main.ded`.
-    write(directory.path(), "lib/outer.ded", r#"include "inner.ded"; include "facts.ded"; q(N, V) :- p(N, V);"#);
+    // `inner.ded` is in the folder of `outer.ded`, and `facts.ded` only in the folder of
+    // `main.ded`.
+    write(
+        directory.path(),
+        "lib/outer.ded",
+        r#"include "inner.ded"; include "facts.ded"; q(N, V) :- p(N, V);"#,
+    );
     write(directory.path(), "lib/inner.ded", r#"r(N, V)@next :- q(N, V);"#);
     write(directory.path(), "facts.ded", r#"p("b", "y")@2;"#);
-    let program = given(Input::from_argument(directory.path().join("main.ded").display().to_string()));
+    let program =
+        given(Input::from_argument(directory.path().join("main.ded").display().to_string()));
     let run = run_with(&program, &FaultSet::none());
     assert_eq!(in_round(&program, &run, 2, "r"), ["r(a, x)"]);
     assert_eq!(in_round(&program, &run, 3, "r"), ["r(b, y)"]);

@@ -24,7 +24,8 @@ pub fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
 }
 
 pub fn run_of(program: &Program, specification: &Specification, faults: &FaultSet) -> Run {
-    run(program, &Global::new(program), specification, faults, &Budget::default()).expect("a run without mistakes")
+    run(program, &Global::new(program), specification, faults, &Budget::default())
+        .expect("a run without mistakes")
 }
 
 /// Returns the facts of one round, as the program writes them.
@@ -35,7 +36,11 @@ pub fn round(program: &Program, run: &Run, time: usize) -> Vec<String> {
 /// Returns the outcome of a relation, as the program writes it.
 pub fn outcome(program: &Program, run: &Run, relation: &str) -> Vec<String> {
     let of = program.relation_named(relation).expect("a relation");
-    run.outcome.iter().filter(|fact| fact.relation == of).map(|fact| program.show_global_fact(fact)).collect()
+    run.outcome
+        .iter()
+        .filter(|fact| fact.relation == of)
+        .map(|fact| program.show_global_fact(fact))
+        .collect()
 }
 
 pub fn node(program: &Program, name: &str) -> NodeId {

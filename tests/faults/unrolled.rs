@@ -13,7 +13,8 @@ use semantics::eval::{EvalError, RuntimeError};
 use semantics::rounds::global::Global;
 use std::collections::BTreeSet;
 
-/// Compares one run with the circuit. Also checks the bounds that the circuit gives if only some faults are known.
+/// Compares one run with the circuit. Also checks the bounds that the circuit gives if only some
+/// faults are known.
 fn compare(
     program: &Program,
     spec: &Specification,
@@ -32,7 +33,11 @@ fn compare(
             .collect()
     };
     let bounds = unrolled.circuit.bounds(&|gate, switch| {
-        if known >> (gate % 64) & 1 == 1 { Bounds::known(switch.is_on(faults)) } else { Bounds::OPEN }
+        if known >> (gate % 64) & 1 == 1 {
+            Bounds::known(switch.is_on(faults))
+        } else {
+            Bounds::OPEN
+        }
     });
     for (at, value) in values.iter().enumerate() {
         prop_assert!(!bounds[at].certain || *value, "{:?}", unrolled.circuit.gate(at as u32));
@@ -43,18 +48,22 @@ fn compare(
         Ok(found) => {
             prop_assert!(!errs, "the circuit errs");
             for (time, round) in found.rounds.iter().enumerate() {
-                let expected: BTreeSet<String> = round.derived.iter().map(|f| program.show_global_fact(f)).collect();
+                let expected: BTreeSet<String> =
+                    round.derived.iter().map(|f| program.show_global_fact(f)).collect();
                 prop_assert_eq!(expected, of(&unrolled.rounds[time]), "round {}", time + 1);
             }
-            let expected: BTreeSet<String> = found.outcome.iter().map(|f| program.show_global_fact(f)).collect();
+            let expected: BTreeSet<String> =
+                found.outcome.iter().map(|f| program.show_global_fact(f)).collect();
             prop_assert_eq!(expected, of(&unrolled.outcome), "outcome");
             Ok("runs")
         }
         Err(error) if matches!(error.error, EvalError::TooManyFacts { .. }) => Ok("too many facts"),
         Err(error) => {
             prop_assert!(errs, "the definition errs: {:?}", error);
-            let integer =
-                matches!(error.error, EvalError::RuntimeError { error: RuntimeError::IntegerBeyond64Bits, .. });
+            let integer = matches!(
+                error.error,
+                EvalError::RuntimeError { error: RuntimeError::IntegerBeyond64Bits, .. }
+            );
             Ok(if integer { "beyond 64 bits" } else { "errs" })
         }
     }
@@ -111,7 +120,10 @@ fn rules_across_nodes_named_rounds_and_crashes() {
         let spec = Specification { eot: 5, eff: 4, crashes: 2, crash_mode };
         for seed in seeds::range(seeds::capped(200)) {
             let faults = pick(&spec, &program, seed.wrapping_mul(0x2545_F491_4F6C_DD1D) | 1);
-            assert_eq!(compare(&program, &spec, &faults, seed.wrapping_mul(0xABCD_EF01)).expect("equal"), "runs");
+            assert_eq!(
+                compare(&program, &spec, &faults, seed.wrapping_mul(0xABCD_EF01)).expect("equal"),
+                "runs"
+            );
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Tests explanations. Some are compared with expected trees. Random ones must consist of true claims, and must be
-//! sufficient for the fact.
+//! Tests explanations. Some are compared with expected trees. Random ones must consist of true
+//! claims, and must be sufficient for the fact.
 
 use crate::faults::random::{self, Choices, Fragment};
 use crate::faults::text::{node, program, run_of, specification};
@@ -28,16 +28,30 @@ post(N, P) :- log(N, P), n(N, 1), notin crash(N, N, _);
 nodes a, b;";
 
 /// Returns the explanation of a fact as text, with the places of the rules.
-fn shown(text: &str, spec: &Specification, faults: &FaultSet, relation: &str, columns: [&str; 2]) -> String {
+fn shown(
+    text: &str,
+    spec: &Specification,
+    faults: &FaultSet,
+    relation: &str,
+    columns: [&str; 2],
+) -> String {
     let program = program(text);
     let mut sources = SourceMap::new();
     sources.add("p.ded", text.to_string());
     let run = run_of(&program, spec, faults);
-    let values = columns.map(|name| dedalus::program::Value::Symbol(program.symbols.get(name).expect("a symbol")));
-    let fact = Fact { relation: program.relation_named(relation).expect("a relation"), values: values.into() };
-    let found = why(&program, spec, (&run, faults), &fact, &Budget::default()).expect("within bounds");
+    let values = columns
+        .map(|name| dedalus::program::Value::Symbol(program.symbols.get(name).expect("a symbol")));
+    let fact = Fact {
+        relation: program.relation_named(relation).expect("a relation"),
+        values: values.into(),
+    };
+    let found =
+        why(&program, spec, (&run, faults), &fact, &Budget::default()).expect("within bounds");
     let (branches, _) = tree(&of_rounds(&program, &sources, 0, &found), true);
-    branches.iter().map(|line| format!("{}{}\n", "  ".repeat(line.depth), line.text.plain(usize::MAX))).collect()
+    branches
+        .iter()
+        .map(|line| format!("{}{}\n", "  ".repeat(line.depth), line.text.plain(usize::MAX)))
+        .collect()
 }
 
 #[test]
@@ -73,17 +87,24 @@ fn a_missing_fact_is_explained_by_lost_messages_and_failing_rules() {
     // If b crashes instead, the rule fails earlier, and its other atoms are not explained.
     let crash = FaultSet::new([Fault::Crash(Crash { time: 1, node: node(&text, "b") })]);
     let found = shown(RETRY, &specification(3, 2, 1), &crash, "post", ["b", "x"]);
-    assert!(found.contains("rule p.ded:8 fails in the outcome\n    crash(b, b, 1) in the outcome: a fault"), "{found}");
+    assert!(
+        found.contains(
+            "rule p.ded:8 fails in the outcome\n    crash(b, b, 1) in the outcome: a fault"
+        ),
+        "{found}"
+    );
 }
 
-/// Returns whether a claim is true of a run. Runs do not record what observers saw before the last round. So claims
-/// about that count as true.
+/// Returns whether a claim is true of a run. Runs do not record what observers saw before the last
+/// round. So claims about that count as true.
 fn is_true(program: &Program, run: &Run, claim: &Claim) -> bool {
     let facts = |when: When| match when {
         When::Round(round) => &run.rounds[round as usize - 1].derived,
         When::Observed(_) | When::Later(_) | When::End => &run.outcome,
     };
-    if let Claim::Holds(_, When::Observed(_)) | Claim::Absent(_, When::Observed(_) | When::Later(_)) = claim {
+    if let Claim::Holds(_, When::Observed(_))
+    | Claim::Absent(_, When::Observed(_) | When::Later(_)) = claim
+    {
         return true;
     }
     let known = |relation: RelationId| (relation.0 as usize) < program.relations.len();
@@ -92,21 +113,31 @@ fn is_true(program: &Program, run: &Run, claim: &Claim) -> bool {
         Claim::Absent(pattern, when) => {
             !known(pattern.relation) || !facts(*when).iter().any(|fact| pattern.matches(fact))
         }
-        Claim::Lost(sent, round) => sent.lost && run.rounds[*round as usize - 1].sent.contains(sent),
+        Claim::Lost(sent, round) => {
+            sent.lost && run.rounds[*round as usize - 1].sent.contains(sent)
+        }
         Claim::Fails(..) | Claim::Condition(_) => true,
     }
 }
 
-/// Checks that no claim that a fact holds depends on itself. Each of these claims also needs a rule, a message or a
-/// given fact as its reason.
+/// Checks that no claim that a fact holds depends on itself. Each of these claims also needs a
+/// rule, a message or a given fact as its reason.
 fn is_well_founded(why: &Why) -> Result<(), TestCaseError> {
     let mut done: BTreeSet<usize> = BTreeSet::new();
     let positive = |at: &usize| matches!(why.reasons[*at].claim, Claim::Holds(..));
     loop {
-        let ready =
-            |at: &usize| why.reasons[*at].parts.iter().filter(|part| positive(part)).all(|part| done.contains(part));
-        let more: Vec<usize> =
-            (0..why.reasons.len()).filter(positive).filter(|at| !done.contains(at)).filter(ready).collect();
+        let ready = |at: &usize| {
+            why.reasons[*at]
+                .parts
+                .iter()
+                .filter(|part| positive(part))
+                .all(|part| done.contains(part))
+        };
+        let more: Vec<usize> = (0..why.reasons.len())
+            .filter(positive)
+            .filter(|at| !done.contains(at))
+            .filter(ready)
+            .collect();
         if more.is_empty() {
             break;
         }
@@ -115,7 +146,11 @@ fn is_well_founded(why: &Why) -> Result<(), TestCaseError> {
     prop_assert_eq!(done.len(), (0..why.reasons.len()).filter(positive).count(), "a circle");
     for reason in &why.reasons {
         if let Claim::Holds(..) = reason.claim {
-            prop_assert!(!matches!(reason.how, How::Nothing | How::NoRule | How::Literal), "{:?}", reason);
+            prop_assert!(
+                !matches!(reason.how, How::Nothing | How::NoRule | How::Literal),
+                "{:?}",
+                reason
+            );
         }
     }
     Ok(())
@@ -130,9 +165,10 @@ fn all_other_losses(program: &Program, why: &Why, eot: u64) -> FaultSet {
             needed.insert(Omission { time, from, to });
         }
     }
-    let all =
-        Specification { eot, eff: eot, crashes: 0, crash_mode: CrashMode::LosesSends }.faults(program.nodes.len());
-    let is_needed = |fault: &Fault| matches!(fault, Fault::Omission(omission) if needed.contains(omission));
+    let all = Specification { eot, eff: eot, crashes: 0, crash_mode: CrashMode::LosesSends }
+        .faults(program.nodes.len());
+    let is_needed =
+        |fault: &Fault| matches!(fault, Fault::Omission(omission) if needed.contains(omission));
     FaultSet::new(all.into_iter().filter(|fault| !is_needed(fault)))
 }
 
@@ -170,7 +206,8 @@ fn explained(
             .entry(if sent { "run again" } else { "run again, alone" })
             .or_default() += 1;
         let rest = all_other_losses(program, &found, spec.eot);
-        let again = ldfi::run(program, &Global::new(program), spec, &rest, &budget).expect("fewer facts");
+        let again =
+            ldfi::run(program, &Global::new(program), spec, &rest, &budget).expect("fewer facts");
         prop_assert!(again.outcome.contains(fact), "{} is gone", program.show_global_fact(fact));
     }
     Ok(())
@@ -220,7 +257,8 @@ fn explanations_are_true_and_enough() {
     explanations();
     let met = MET.lock().expect("no other test failed");
     for (what, least) in [("with deliveries", 40), ("several reasons", 40), ("run again", 25)] {
-        // One program can have dozens of explanations of a kind, so these sums vary widely with the seed.
+        // One program can have dozens of explanations of a kind, so these sums vary widely with the
+        // seed.
         let is_enough = met.get(what).is_some_and(|&times| times >= seeds::size(least / 4, least));
         assert!(is_enough || !seeds::is_fixed(), "{what} is rare: {met:?}");
     }

@@ -1,5 +1,5 @@
-//! Tests graphs that are derived from programs. They must have the results of the Blazes paper, too. Other tests cover
-//! each rule of the derivation, and runs that confirm or refute labels.
+//! Tests graphs that are derived from programs. They must have the results of the Blazes paper,
+//! too. Other tests cover each rule of the derivation, and runs that confirm or refute labels.
 
 use super::{graph_of, label};
 use crate::seeds;
@@ -55,7 +55,9 @@ impl Written {
         let graph = self.described().graph();
         let between = |component: &blazes::flow::Component| {
             let paths = component.paths.iter();
-            let mine = paths.filter(|path| component.inputs[path.from] == from && component.outputs[path.to] == to);
+            let mine = paths.filter(|path| {
+                component.inputs[path.from] == from && component.outputs[path.to] == to
+            });
             mine.map(|path| path.annotation.to_string()).collect::<Vec<_>>()
         };
         graph.components.iter().flat_map(between).collect()
@@ -80,7 +82,12 @@ fn white(described: &Described) -> &WhiteBox {
 }
 
 fn found<'e>(described: &Described, examined: &'e Examined, stream: &str) -> &'e Found {
-    let at = described.graph().streams.iter().position(|known| known.name == stream).expect("the stream");
+    let at = described
+        .graph()
+        .streams
+        .iter()
+        .position(|known| known.name == stream)
+        .expect("the stream");
     &examined.evidence.as_ref().expect("a program")[at].contents.found
 }
 
@@ -91,9 +98,10 @@ fn check_runs(white: &WhiteBox, difference: &Difference) {
         let run = check_lasso(&white.program, schedule, &Budget::default()).expect("a fair run");
         match difference.claim {
             Claim::Ultimate => run.ultimate.contains(fact),
-            Claim::Carried => {
-                run.records.iter().any(|record| record.node == fact.node && record.derived.contains(&fact.fact))
-            }
+            Claim::Carried => run
+                .records
+                .iter()
+                .any(|record| record.node == fact.node && record.derived.contains(&fact.fact)),
         }
     });
     assert_eq!(carried, [true, false], "{}", white.program.show_fact(fact.node, &fact.fact));
@@ -111,7 +119,8 @@ fn rules_have_the_labels_of_the_annotations() {
         ("ads-window-sealed", &[]),
         ("ads-campaign-window-sealed", &["answer", "gossip", "response"]),
     ] {
-        let text = std::fs::read_to_string(corpus(&format!("{file}.yaml"))).expect("the annotations");
+        let text =
+            std::fs::read_to_string(corpus(&format!("{file}.yaml"))).expect("the annotations");
         let annotated = graph_of(&text);
         let by_annotations = analyse(&annotated);
         let read = read(&Input::Path(corpus(&format!("{file}-rules.yaml"))));
@@ -128,7 +137,9 @@ fn rules_have_the_labels_of_the_annotations() {
                     assert!(differ.contains(&stream.name.as_str()), "{file}, {}", stream.name);
                     check_runs(white(&described), difference);
                 }
-                Found::Same(_) => assert!(!differ.contains(&stream.name.as_str()), "{file}, {}", stream.name),
+                Found::Same(_) => {
+                    assert!(!differ.contains(&stream.name.as_str()), "{file}, {}", stream.name)
+                }
                 Found::Open(bound) => panic!("{file}, {}: {bound}", stream.name),
             }
         }
@@ -138,14 +149,17 @@ fn rules_have_the_labels_of_the_annotations() {
 }
 
 /// A writer `w` sends to a keeper `k`, which sends to a reader `r`.
-const HEAD: &str = "nodes w, k, r; e(#w, a, x)@1; e(#w, a, y)@1; e(#w, b, x)@1; f(#w, a)@1; s(#k, a); output seen;
+const HEAD: &str =
+    "nodes w, k, r; e(#w, a, x)@1; e(#w, a, y)@1; e(#w, b, x)@1; f(#w, a)@1; s(#k, a); output seen;
 m(#k, G, X)@async :- e(G, X); q(#k, G)@async :- f(G); seen(#r, G)@async :- out(G);";
 
 /// Checks the paths from `m` and `q` to `seen`, if the keeper has these rules.
 fn keeper(rules: &str, from_m: &[&str], from_q: &[&str]) {
     let relations = ["seen", "out", "c", "p", "l", "h"];
-    let used: Vec<&str> =
-        relations.into_iter().filter(|name| *name == "seen" || rules.contains(&format!("{name}("))).collect();
+    let used: Vec<&str> = relations
+        .into_iter()
+        .filter(|name| *name == "seen" || rules.contains(&format!("{name}(")))
+        .collect();
     let streams = if rules.contains("m(") { "streams: { m: { columns: [g, x] } }" } else { "" };
     let parts = format!("components: {{ K: {{ rules: [{}] }} }}\n{streams}", used.join(", "));
     let written = written(&format!("{HEAD} {rules}"), &parts);
@@ -162,8 +176,16 @@ fn literals_and_persistence_make_the_annotations() {
     keeper(&format!("{KEPT} out(G) :- q(G), m(G, _);"), &["CW"], &["CW"]);
     keeper(&format!("{KEPT} out(G) :- q(G), notin m(G, _);"), &["CW", "OR[g]"], &["CW"]);
     keeper(&format!("{KEPT} out(G) :- q(G), notin m(G, x);"), &["CW", "OR[g, x]"], &["CW"]);
-    keeper(&format!("{KEPT} c(G, count<X>) :- m(G, X); out(G) :- q(G), c(G, 2);"), &["CW", "OR[g]"], &["CW"]);
-    keeper(&format!("{KEPT} c(count<X>) :- m(_, X); out(G) :- q(G), c(2);"), &["CW", "OR[]"], &["CW"]);
+    keeper(
+        &format!("{KEPT} c(G, count<X>) :- m(G, X); out(G) :- q(G), c(G, 2);"),
+        &["CW", "OR[g]"],
+        &["CW"],
+    );
+    keeper(
+        &format!("{KEPT} c(count<X>) :- m(_, X); out(G) :- q(G), c(2);"),
+        &["CW", "OR[]"],
+        &["CW"],
+    );
     // If the result of a race is kept, the state itself depends on message order.
     keeper(
         &format!("{KEPT} p(G) :- q(G), notin m(G, _); p(G)@next :- p(G); out(G) :- p(G);"),
@@ -173,7 +195,11 @@ fn literals_and_persistence_make_the_annotations() {
     // Negating a relation that never changes has no effect on the annotation.
     keeper(&format!("{KEPT} out(G) :- m(G, _), notin s(G);"), &["CW"], &[]);
     // A count that only grows passes a threshold forever.
-    keeper(&format!("{KEPT} c(G, count<X>) :- m(G, X); out(G) :- q(G), c(G, N), N >= 2;"), &["CW"], &["CW"]);
+    keeper(
+        &format!("{KEPT} c(G, count<X>) :- m(G, X); out(G) :- q(G), c(G, N), N >= 2;"),
+        &["CW"],
+        &["CW"],
+    );
     // A threshold does not help if the counted facts come from a race.
     keeper(
         &format!(
@@ -192,9 +218,18 @@ fn momentary_races_have_no_gate() {
     keeper("m(G, X)@next :- m(G, X); out(G) :- q(G), notin m(G, _);", &["CW", "OR[*]"], &["OR[*]"]);
     keeper("out(G) :- q(G), s(G);", &[], &["CR"]);
     // If another message can remove a fact, the fact is not kept forever.
-    keeper("p(G) :- m(G, _); p(G)@next :- p(G), notin q(G); out(G) :- p(G);", &["CW", "OW[*]"], &["OW[*]"]);
-    // The relation `l` depends on the node's clock and not on a message. It cannot wait for a seal either.
-    keeper("m(G, X)@next :- m(G, X); l()@next :- s(_); out(G) :- m(G, _), notin l();", &["CW", "OR[*]"], &[]);
+    keeper(
+        "p(G) :- m(G, _); p(G)@next :- p(G), notin q(G); out(G) :- p(G);",
+        &["CW", "OW[*]"],
+        &["OW[*]"],
+    );
+    // The relation `l` depends on the node's clock and not on a message. It cannot wait for a seal
+    // either.
+    keeper(
+        "m(G, X)@next :- m(G, X); l()@next :- s(_); out(G) :- m(G, _), notin l();",
+        &["CW", "OR[*]"],
+        &[],
+    );
 }
 
 #[test]
@@ -218,14 +253,15 @@ fn columns_are_traced_through_rules() {
 fn a_seal_protects_only_gates_that_determine_its_key() {
     let rules = "c(G, count<X>) :- m(G, X); out(G) :- q(G), c(G, 2);";
     let sealed = |key: &str| {
-        let parts = "components: { K: { rules: [seen, out, c] } }\nstreams: { m: { columns: [g, x], seal: ";
+        let parts =
+            "components: { K: { rules: [seen, out, c] } }\nstreams: { m: { columns: [g, x], seal: ";
         written(&format!("{HEAD} {KEPT} {rules}"), &format!("{parts}[{key}] }} }}"))
     };
     assert_eq!(sealed("g").label("seen"), "Async", "only the counted facts need a seal");
     assert_eq!(sealed("x").label("seen"), "Run");
     assert_eq!(sealed("g, x").label("seen"), "Run");
-    // The component does not wait for the seal. That does not matter here, because group a has only two facts. With a
-    // third one, the count would be 2 for a while only.
+    // The component does not wait for the seal. That does not matter here, because group a has only
+    // two facts. With a third one, the count would be 2 for a while only.
     let described = sealed("g");
     let examined = examined(described.described());
     assert!(
@@ -242,16 +278,25 @@ streams: { tweets: { seal: [batch] } }";
     let program = std::fs::read_to_string(corpus("word-count.ded")).expect("the program");
     let written = written(&program, sealed);
     let described = written.described();
-    assert_eq!((written.label("words"), written.label("db")), ("Seal[batch]".to_string(), "Async".to_string()));
+    assert_eq!(
+        (written.label("words"), written.label("db")),
+        ("Seal[batch]".to_string(), "Async".to_string())
+    );
     let examined = examined(described);
     assert_eq!(examined.verdict(), Verdict::Anomaly);
-    let names: Vec<&str> =
-        examined.refuted().into_iter().map(|stream| described.graph().streams[stream].name.as_str()).collect();
+    let names: Vec<&str> = examined
+        .refuted()
+        .into_iter()
+        .map(|stream| described.graph().streams[stream].name.as_str())
+        .collect();
     assert_eq!(names, ["counts", "db"]);
-    let warnings: Vec<&str> = examined.warnings(described.graph()).iter().map(|warning| warning.code.0).collect();
+    let warnings: Vec<&str> =
+        examined.warnings(described.graph()).iter().map(|warning| warning.code.0).collect();
     assert_eq!(warnings, ["W1004", "W1004"]);
     for name in names {
-        let Found::Different(difference) = found(described, &examined, name) else { panic!("{name}") };
+        let Found::Different(difference) = found(described, &examined, name) else {
+            panic!("{name}")
+        };
         check_runs(white(described), difference);
     }
 }
@@ -259,11 +304,15 @@ streams: { tweets: { seal: [batch] } }";
 #[test]
 fn components_with_shared_inputs_are_replicated() {
     let rep = |address: &str, facts: &str| {
-        let program =
-            format!("nodes w, a, b; e(#w, x)@1; e(#w, y)@1; {facts} m(#{address}; k(X) :- m(X); k(X)@next :- k(X);");
+        let program = format!(
+            "nodes w, a, b; e(#w, x)@1; e(#w, y)@1; {facts} m(#{address}; k(X) :- m(X); k(X)@next :- k(X);"
+        );
         written(&program, "components: { K: { rules: [k] } }").is_replicated("K")
     };
-    assert!(rep("N, X)@async :- e(X), copy(N)", "copy(#w, a); copy(#w, b);"), "both copies get all messages");
+    assert!(
+        rep("N, X)@async :- e(X), copy(N)", "copy(#w, a); copy(#w, b);"),
+        "both copies get all messages"
+    );
     assert!(rep("N, X)@async :- e(X)", ""), "to every node");
     assert!(rep("a, X)@async :- e(X); m(#b, X)@async :- e(X)", ""), "two rules");
     assert!(!rep("N, X)@async :- e(X), copy(N)", "copy(#w, a);"), "one copy");
@@ -272,10 +321,14 @@ fn components_with_shared_inputs_are_replicated() {
         "each message goes to one copy"
     );
     assert!(
-        rep("N, X)@async :- e(X), shard(X, N)", "shard(#w, x, a); shard(#w, x, b); shard(#w, y, b);"),
+        rep(
+            "N, X)@async :- e(X), shard(X, N)",
+            "shard(#w, x, a); shard(#w, x, b); shard(#w, y, b);"
+        ),
         "both copies get x"
     );
-    let program = "nodes a, b; e(#a, x)@1; m(#N, X)@async :- k(X), peer(N); peer(#a, b); peer(#b, a);
+    let program =
+        "nodes a, b; e(#a, x)@1; m(#N, X)@async :- k(X), peer(N); peer(#a, b); peer(#b, a);
 k(X) :- e(X); k(X) :- m(X); k(X)@next :- k(X);";
     assert!(
         written(program, "components: { K: { rules: [k, m] } }").is_replicated("K"),
@@ -287,8 +340,8 @@ k(X) :- e(X); k(X) :- m(X); k(X)@next :- k(X);";
     );
 }
 
-/// There are two copies of a register. Each copy sees both values and ends with one of them. So runs carry the same
-/// facts, but end with different ones, and the copies can end differently, too.
+/// There are two copies of a register. Each copy sees both values and ends with one of them. So
+/// runs carry the same facts, but end with different ones, and the copies can end differently, too.
 #[test]
 fn copies_that_end_differently_are_named() {
     let program = "nodes w, v, a, b; put(#w, x)@1; put(#v, y)@1; copy(a); copy(b); output value;
@@ -300,41 +353,60 @@ replaced(X) :- value(X), set(Y), X != Y;";
     let described = written.described();
     assert_eq!(written.label("value"), "Diverge");
     let examined = examined(described);
-    let Found::Different(difference) = found(described, &examined, "value") else { panic!("two puts in two orders") };
+    let Found::Different(difference) = found(described, &examined, "value") else {
+        panic!("two puts in two orders")
+    };
     assert_eq!(difference.claim, Claim::Ultimate);
     check_runs(white(described), difference);
     count_runs_with_different_copies(&written, &examined, "value");
 }
 
-/// Checks that the evidence names a kept fact in exactly those runs in which the copies `a` and `b` end differently.
-/// Returns the number of these runs.
+/// Checks that the evidence names a kept fact in exactly those runs in which the copies `a` and `b`
+/// end differently. Returns the number of these runs.
 fn count_runs_with_different_copies(written: &Written, examined: &Examined, stream: &str) -> usize {
     let described = written.described();
-    let at = described.graph().streams.iter().position(|known| known.name == stream).expect("the stream");
+    let at = described
+        .graph()
+        .streams
+        .iter()
+        .position(|known| known.name == stream)
+        .expect("the stream");
     let evidence = &examined.evidence.as_ref().expect("a program")[at];
-    let Found::Different(difference) = &evidence.contents.found else { panic!("{stream} does not differ") };
+    let Found::Different(difference) = &evidence.contents.found else {
+        panic!("{stream} does not differ")
+    };
     let program = &white(described).program;
     let state = |run: usize, node: &str| -> Vec<String> {
         let facts = difference.runs[run].ultimate.iter();
-        let mine = facts
-            .filter(|fact| fact.fact.relation == difference.fact.fact.relation && program.show_node(fact.node) == node);
+        let mine = facts.filter(|fact| {
+            fact.fact.relation == difference.fact.fact.relation
+                && program.show_node(fact.node) == node
+        });
         mine.map(|fact| format!("{:?}", fact.fact.values)).collect()
     };
     let differing = (0..2).filter(|&run| {
         let differ = state(run, "a") != state(run, "b");
-        assert_eq!(evidence.apart.iter().any(|apart| apart.run == run && apart.keeps.is_some()), differ, "run {run}");
+        assert_eq!(
+            evidence.apart.iter().any(|apart| apart.run == run && apart.keeps.is_some()),
+            differ,
+            "run {run}"
+        );
         differ
     });
     differing.count()
 }
 
-/// One copy sees the values one after the other, and the other copy sees both at once. Then the copies end differently,
-/// and the evidence names the difference.
+/// One copy sees the values one after the other, and the other copy sees both at once. Then the
+/// copies end differently, and the evidence names the difference.
 #[test]
 fn copies_can_differ_in_facts_that_may_be_replaced() {
     let program = std::fs::read_to_string(corpus("../kvs/diverging.ded")).expect("the program");
-    let program = program.replace("nodes c, d, r, s", "nodes c, d, a, b").replace("replica(r)", "replica(a)");
-    let written = written(&program.replace("replica(s)", "replica(b)"), "components: { Store: { rules: [value] } }");
+    let program =
+        program.replace("nodes c, d, r, s", "nodes c, d, a, b").replace("replica(r)", "replica(a)");
+    let written = written(
+        &program.replace("replica(s)", "replica(b)"),
+        "components: { Store: { rules: [value] } }",
+    );
     assert_eq!(written.label("value"), "Diverge");
     let examined = examined(written.described());
     assert!(
@@ -356,14 +428,21 @@ first(X)@next :- first(X);";
     let described = written.described();
     assert_eq!(written.label("first"), "Diverge");
     let examined = examined(described);
-    let Found::Different(difference) = found(described, &examined, "first") else { panic!("two puts in two orders") };
+    let Found::Different(difference) = found(described, &examined, "first") else {
+        panic!("two puts in two orders")
+    };
     assert_eq!(difference.claim, Claim::Carried);
-    let at = described.graph().streams.iter().position(|stream| stream.name == "first").expect("first");
+    let at =
+        described.graph().streams.iter().position(|stream| stream.name == "first").expect("first");
     let apart = &examined.evidence.as_ref().expect("a program")[at].apart;
-    let differing = apart.iter().find(|apart| apart.keeps.is_some()).expect("a run in which copies end differently");
+    let differing = apart
+        .iter()
+        .find(|apart| apart.keeps.is_some())
+        .expect("a run in which copies end differently");
     let run = &difference.runs[differing.run];
     let kept = differing.keeps.clone().expect("what one of them keeps");
-    let holds = |node| run.ultimate.contains(&dedalus::program::LocatedFact { node, fact: kept.clone() });
+    let holds =
+        |node| run.ultimate.contains(&dedalus::program::LocatedFact { node, fact: kept.clone() });
     assert!(holds(differing.one) && !holds(differing.other), "{differing:?}");
 }
 
@@ -384,13 +463,15 @@ fn a_bound_leaves_sealed_labels_open() {
     let read = read(&Input::Path(corpus("ads-campaign-sealed-rules.yaml")));
     let described = read.described.expect("a graph");
     let budget = Budget { max_states: 2, ..Budget::default() };
-    let examined = examine(&described, &budget, Plan::CHECK.without_proofs(), &mut |_| ()).expect("no rule errs");
+    let examined = examine(&described, &budget, Plan::CHECK.without_proofs(), &mut |_| ())
+        .expect("no rule errs");
     assert!(matches!(examined.verdict(), Verdict::Inconclusive(_)), "{:?}", examined.verdict());
 }
 
 #[test]
 fn mistakes_have_codes() {
-    let program = "nodes w, k; e(#w, a)@1; m(#k, X)@async :- e(X); k(X) :- m(X); k(X)@next :- k(X);";
+    let program =
+        "nodes w, k; e(#w, a)@1; m(#k, X)@async :- e(X); k(X) :- m(X); k(X)@next :- k(X);";
     let parts = "components: { K: { rules: [k] } }\n";
     for (description, code) in [
         ("components: { K: { rules: [kk] } }", "E1011"),
@@ -409,17 +490,27 @@ fn mistakes_have_codes() {
     ] {
         assert_eq!(written(program, description).codes().first(), Some(&code), "{description}");
     }
-    assert!(written(program, &format!("{parts}streams: {{ m: {{ seal: [x] }} }}")).codes().is_empty());
+    assert!(
+        written(program, &format!("{parts}streams: {{ m: {{ seal: [x] }} }}")).codes().is_empty()
+    );
     assert_eq!(
         written("nodes k; k(X) :- ", parts).codes().first().map(|code| &code[..3]),
         Some("E01"),
         "of the program"
     );
     let unplaced = "e(#N, X)@async :- g(X), n(N); k(X) :- e(X);";
-    assert_eq!(written(unplaced, parts).codes().last(), Some(&"E0507"), "{:?}", written(unplaced, parts).codes());
+    assert_eq!(
+        written(unplaced, parts).codes().last(),
+        Some(&"E0507"),
+        "{:?}",
+        written(unplaced, parts).codes()
+    );
     let raced = "nodes w, k; e(#w, a)@1; e(#w, b)@1; x(#w, X)@async :- e(X); m(#k, X)@async :- x(X), x(Y), X != Y; k(X) :- m(X); k(X)@next :- k(X);";
     assert_eq!(written(raced, parts).codes(), ["E1014"]);
-    let missing = read(&Input::Text { name: "p.yaml".to_string(), text: format!("program: no/such.ded\n{parts}") });
+    let missing = read(&Input::Text {
+        name: "p.yaml".to_string(),
+        text: format!("program: no/such.ded\n{parts}"),
+    });
     assert_eq!(missing.diagnostics[0].code.0, "E1010");
 }
 

@@ -1,5 +1,5 @@
-//! Runs the inputs of one target in this process: first the corpus, then mutants. Measures the time and the memory of
-//! each input.
+//! Runs the inputs of one target in this process: first the corpus, then mutants. Measures the time
+//! and the memory of each input.
 
 use crate::shared::mutate::{LONGEST_SEED, Mutator};
 use crate::shared::target::{Limits, Target, Trail};
@@ -15,11 +15,12 @@ use std::time::{Duration, Instant};
 /// The maximum time for one input. After that, the process is aborted.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// The number of inputs in a window. The memory that inputs do not free is checked once for each window.
+/// The number of inputs in a window. The memory that inputs do not free is checked once for each
+/// window.
 const WINDOW: u64 = 1000;
 
-/// The maximum number of bytes that the inputs of a window may leave allocated. The first window is not checked,
-/// because some tables are created on first use.
+/// The maximum number of bytes that the inputs of a window may leave allocated. The first window is
+/// not checked, because some tables are created on first use.
 const SLACK: usize = 64 << 10;
 
 /// The maximum length of a mutant, in bytes.
@@ -35,13 +36,13 @@ struct Campaign {
     valid: u64,
     /// The time, the number and the text of the slowest input.
     slowest: (Duration, u64, Vec<u8>),
-    /// The number of bytes that inputs allocated and did not free: in this window, and in total. Inputs that reach
-    /// something new do not count, because the campaign stores what they reached.
+    /// The number of bytes that inputs allocated and did not free: in this window, and in total.
+    /// Inputs that reach something new do not count, because the campaign stores what they reached.
     kept: [isize; 2],
 }
 
-/// Runs a campaign, or the single input of `--file`. Returns whether memory use stayed constant. Writes each input to
-/// `note` before it runs it.
+/// Runs a campaign, or the single input of `--file`. Returns whether memory use stayed constant.
+/// Writes each input to `note` before it runs it.
 pub fn run(target: Target, arguments: &Arguments, note: &Path) -> bool {
     let mut campaign = Campaign {
         target,
@@ -73,7 +74,8 @@ pub fn run(target: Target, arguments: &Arguments, note: &Path) -> bool {
     let all = [stored, fresh].concat();
     println!("{} seeds reach {} marks", all.len(), campaign.reached.len());
     let flat = campaign.mutants(arguments, all, &corpus);
-    fs::write(note.with_extension("slowest"), &campaign.slowest.2).expect("the slowest input can be written");
+    fs::write(note.with_extension("slowest"), &campaign.slowest.2)
+        .expect("the slowest input can be written");
     flat
 }
 
@@ -119,7 +121,10 @@ impl Campaign {
 
     /// Runs an input. Returns whether it reached something new.
     fn put(&mut self, input: &[u8], number: u64) -> bool {
-        self.note.rewind().and_then(|()| self.note.write_all(input)).expect("the note can be written");
+        self.note
+            .rewind()
+            .and_then(|()| self.note.write_all(input))
+            .expect("the note can be written");
         self.note.set_len(input.len() as u64).expect("the note can be written");
         let before = MEMORY.allocated();
         let (trail, mut taken) = self.watch.time(|| self.target.run(input, &self.limits));
@@ -134,7 +139,8 @@ impl Campaign {
             self.kept = self.kept.map(|sum| sum + kept);
         }
         if taken > self.slowest.0 {
-            // Measure a second time, because other programs on the machine may have slowed down the first run.
+            // Measure a second time, because other programs on the machine may have slowed down the
+            // first run.
             taken = taken.min(self.watch.time(|| self.target.run(input, &self.limits)).1);
             if taken > self.slowest.0 {
                 self.slowest = (taken, number, input.to_vec());
@@ -148,5 +154,6 @@ fn keep(corpus: &Path, input: &[u8]) {
     let mut hasher = DefaultHasher::new();
     input.hash(&mut hasher);
     fs::create_dir_all(corpus).expect("the corpus can be written");
-    fs::write(corpus.join(format!("{:016x}", hasher.finish())), input).expect("the corpus can be written");
+    fs::write(corpus.join(format!("{:016x}", hasher.finish())), input)
+        .expect("the corpus can be written");
 }

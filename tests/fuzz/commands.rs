@@ -1,7 +1,8 @@
-//! Runs the built `watershed` on mutated programs. No command may panic, or exceed its limits on time and memory.
+//! Runs the built `watershed` on mutated programs. No command may panic, or exceed its limits on
+//! time and memory.
 //!
-//! The other targets call the library. This one starts processes, because only they have an exit code and a memory use
-//! of their own.
+//! The other targets call the library. This one starts processes, because only they have an exit
+//! code and a memory use of their own.
 
 use crate::seeds;
 use crate::shared::mutate::Mutator;
@@ -43,8 +44,8 @@ struct Used {
     memory: u64,
 }
 
-/// Runs all commands on `inputs` programs: first those of the benchmarks, then mutants. Returns whether no command
-/// failed. Writes programs for which a command failed to `crashes`.
+/// Runs all commands on `inputs` programs: first those of the benchmarks, then mutants. Returns
+/// whether no command failed. Writes programs for which a command failed to `crashes`.
 pub fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
     let example = std::env::current_exe().expect("this program has a path");
     let binary = example.ancestors().nth(2).expect("a directory of examples").join("watershed");
@@ -82,7 +83,8 @@ pub fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
     println!("{inputs} inputs, {} commands, {failures} failures", used.len());
     for command in COMMANDS {
         let of = || used.iter().filter(|used| used.command == command);
-        if let (Some(slowest), Some(largest)) = (of().max_by_key(|used| used.time), of().max_by_key(|used| used.memory))
+        if let (Some(slowest), Some(largest)) =
+            (of().max_by_key(|used| used.time), of().max_by_key(|used| used.memory))
         {
             println!(
                 "{command}: {} runs, slowest {:.2} s (input {}), largest {} MB (input {})",
@@ -98,7 +100,12 @@ pub fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
 }
 
 /// Runs one command. Returns the time and memory that it used, and the reason if it failed.
-fn put(binary: &Path, command: &'static str, [program, witness]: [&PathBuf; 2], input: u64) -> (Used, Option<String>) {
+fn put(
+    binary: &Path,
+    command: &'static str,
+    [program, witness]: [&PathBuf; 2],
+    input: u64,
+) -> (Used, Option<String>) {
     let mut words = command.split(' ');
     let mut started = Command::new(binary);
     // The limits come before the other words, because everything after `--` is a file.
@@ -111,7 +118,8 @@ fn put(binary: &Path, command: &'static str, [program, witness]: [&PathBuf; 2], 
         };
     }
     let start = Instant::now();
-    let mut child = started.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the command starts");
+    let mut child =
+        started.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the command starts");
     let ended = child.wait4().expect("the command ends");
     let (time, memory) = (start.elapsed(), ended.rusage.maxrss);
     let failure = match ended.status.code() {

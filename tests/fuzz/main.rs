@@ -1,9 +1,16 @@
-//! Runs Watershed on mutated inputs: `cargo run --example fuzz -- classify --inputs 1000000 --seed 1`.
+//! Runs Watershed on mutated inputs:
+//! `cargo run --example fuzz -- classify --inputs 1000000 --seed 1`.
 //!
-//! A child process does the work, and this process supervises it. The reason is that a stack overflow, exhausted memory
-//! or a hang ends the whole process. The child writes each input to a file before it runs it. If the child fails, that
-//! file is moved to `tests/fuzz/crashes/`, and the exit code is 1.
-#![allow(clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout, clippy::print_stderr)]
+//! A child process does the work, and this process supervises it. The reason is that a stack
+//! overflow, exhausted memory or a hang ends the whole process. The child writes each input to a
+//! file before it runs it. If the child fails, that file is moved to `tests/fuzz/crashes/`, and the
+//! exit code is 1.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stdout,
+    clippy::print_stderr
+)]
 
 mod campaign;
 mod commands;
@@ -93,11 +100,13 @@ fn main() -> ExitCode {
     };
     match &arguments.note {
         Some(note) => {
-            // This is a quarter of the main thread's stack. So an input fails here before it comes close to an overflow
-            // there.
+            // This is a quarter of the main thread's stack. So an input fails here before it comes
+            // close to an overflow there.
             let stack = std::thread::Builder::new().stack_size(2 << 20);
             let note = note.clone();
-            let worker = stack.spawn(move || campaign::run(target, &arguments, &note)).expect("a thread starts");
+            let worker = stack
+                .spawn(move || campaign::run(target, &arguments, &note))
+                .expect("a thread starts");
             if worker.join().is_ok_and(|flat| flat) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
         }
         None => supervise(&arguments),

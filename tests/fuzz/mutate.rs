@@ -1,13 +1,15 @@
-//! Creates mutants of programs, witness files and schedules. It moves, deletes, inserts and exchanges tokens and items,
-//! damages bytes, and nests and repeats parts.
+//! Creates mutants of programs, witness files and schedules. It moves, deletes, inserts and
+//! exchanges tokens and items, damages bytes, and nests and repeats parts.
 //!
-//! The mutants depend only on the seed and on the added inputs, so they are the same on every machine.
+//! The mutants depend only on the seed and on the added inputs, so they are the same on every
+//! machine.
 
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::ops::Range;
 
-/// Words to insert: parts of programs, schedules and witness files, including invalid words and extreme values.
+/// Words to insert: parts of programs, schedules and witness files, including invalid words and
+/// extreme values.
 const WORDS: &[&str] = &[
     ";",
     ".",
@@ -224,8 +226,11 @@ impl Mutator {
 
     /// Replaces the token at `at` by a random token of the same kind from `other`.
     fn replace_by_like(&mut self, input: &mut Vec<u8>, at: Range<usize>, kind: Kind, other: &[u8]) {
-        let like: Vec<Range<usize>> =
-            tokens(other).into_iter().filter(|(_, of)| *of == kind).map(|(range, _)| range).collect();
+        let like: Vec<Range<usize>> = tokens(other)
+            .into_iter()
+            .filter(|(_, of)| *of == kind)
+            .map(|(range, _)| range)
+            .collect();
         if !like.is_empty() {
             let from = like[self.below(like.len())].clone();
             splice(input, at, &other[from]);
@@ -278,7 +283,8 @@ impl Mutator {
         let (open, close) = NESTS[self.below(NESTS.len())];
         let depth = 1 << self.below(15);
         let inner = input[at.clone()].to_vec();
-        let nested = [open.as_bytes().repeat(depth), inner, close.as_bytes().repeat(depth)].concat();
+        let nested =
+            [open.as_bytes().repeat(depth), inner, close.as_bytes().repeat(depth)].concat();
         splice(input, at, &nested);
     }
 
@@ -287,7 +293,8 @@ impl Mutator {
         let own = items(input);
         let at = own[self.below(own.len())].clone();
         let start = at.start + self.below(at.len());
-        let at = if self.below(2) == 0 { at } else { start..(start + self.below(20)).min(input.len()) };
+        let at =
+            if self.below(2) == 0 { at } else { start..(start + self.below(20)).min(input.len()) };
         let many = input[at.clone()].repeat(1 << self.below(9));
         splice(input, at, &many);
     }
@@ -310,7 +317,8 @@ fn tokens(input: &[u8]) -> Vec<(Range<usize>, Kind)> {
             byte if byte.is_ascii_uppercase() || byte == b'_' => (run(word), Kind::Variable),
             byte if byte.is_ascii_alphabetic() => (run(word), Kind::Name),
             b'"' => {
-                let inner = input[start + 1..].iter().position(|&byte| byte == b'"' || byte == b'\n');
+                let inner =
+                    input[start + 1..].iter().position(|&byte| byte == b'"' || byte == b'\n');
                 (inner.map_or(1, |inner| inner + 2), Kind::Text)
             }
             _ => (1, Kind::Mark),
@@ -321,7 +329,8 @@ fn tokens(input: &[u8]) -> Vec<(Range<usize>, Kind)> {
     tokens
 }
 
-/// Splits a program into items. An item ends with a `;` at the end of a line. The result is never empty.
+/// Splits a program into items. An item ends with a `;` at the end of a line. The result is never
+/// empty.
 fn items(input: &[u8]) -> Vec<Range<usize>> {
     let mut items = Vec::new();
     let mut start = 0;

@@ -1,4 +1,5 @@
-//! Reads the inputs that mutants are based on: the stored corpus, and the programs of the benchmarks.
+//! Reads the inputs that mutants are based on: the stored corpus, and the programs of the
+//! benchmarks.
 
 use crate::home;
 use crate::shared::target::{DIVIDER, Limits, Target, witness_file};
@@ -13,7 +14,10 @@ use verify::{Plan, Problem, decide};
 
 /// Returns the inputs in a directory of the corpus, sorted by file name.
 pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
-    files(directory).iter().map(|path| fs::read(path).expect("a stored input can be read")).collect()
+    files(directory)
+        .iter()
+        .map(|path| fs::read(path).expect("a stored input can be read"))
+        .collect()
 }
 
 /// Returns inputs for a target that are made from the programs of the benchmarks.
@@ -38,21 +42,26 @@ pub fn fresh(target: Target) -> Vec<Vec<u8>> {
 
 fn files(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten();
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("a directory can be read").path()).collect();
+    let mut files: Vec<PathBuf> =
+        entries.map(|entry| entry.expect("a directory can be read").path()).collect();
     files.sort();
     files
 }
 
-/// Returns inputs for [`Target::Replay`]: the program with the witness file that `check` finds, and the program with
-/// one of the schedules. Returns nothing if there is no witness.
+/// Returns inputs for [`Target::Replay`]: the program with the witness file that `check` finds, and
+/// the program with one of the schedules. Returns nothing if there is no witness.
 fn with_witness(text: &str) -> Vec<Vec<u8>> {
     let loaded = load(&[Input::Text { name: "seed.ded".to_string(), text: text.to_string() }]);
-    let (Some(program), _) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default()) else {
+    let (Some(program), _) =
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default())
+    else {
         return Vec::new();
     };
     let budget = Budget { max_states: 2000, ..Budget::default() };
     let options = Plan::CHECK.without_proofs();
-    let Ok(answer) = decide(&Problem::new(&program, &analyse(&program)), options, &budget, &mut |_| {}) else {
+    let Ok(answer) =
+        decide(&Problem::new(&program, &analyse(&program)), options, &budget, &mut |_| {})
+    else {
         return Vec::new();
     };
     let file = witness_file(&program, &answer).map(|file| file.to_json());

@@ -1,5 +1,5 @@
-//! Runs one input through a part of Watershed. A target panics if it finds a bug, and otherwise returns what the input
-//! reached.
+//! Runs one input through a part of Watershed. A target panics if it finds a bug, and otherwise
+//! returns what the input reached.
 
 use analysis::{Analysis, analyse, dot};
 use dedalus::diagnostic::{Diagnostic, any_error, render};
@@ -24,19 +24,21 @@ use witness::file;
 /// Separates the program from the witness file or schedule in an input of [`Target::Replay`].
 pub const DIVIDER: &str = "\n%%%%\n";
 
-/// What an input reached, as kinds and values: diagnostic codes, the class, the theorem, the verdict and others. An
-/// input is new if its trail contains a pair that no earlier trail contains.
+/// What an input reached, as kinds and values: diagnostic codes, the class, the theorem, the
+/// verdict and others. An input is new if its trail contains a pair that no earlier trail contains.
 pub type Trail = BTreeSet<(&'static str, &'static str)>;
 
 /// The parts of the library that are fuzzed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target {
-    /// Takes any bytes. Parses, prints and parses them again, and then resolves and analyzes the program.
+    /// Takes any bytes. Parses, prints and parses them again, and then resolves and analyzes the
+    /// program.
     Classify,
-    /// Takes a program. Does the same as [`Target::Classify`], checks the program, and replays the resulting witness
-    /// file.
+    /// Takes a program. Does the same as [`Target::Classify`], checks the program, and replays the
+    /// resulting witness file.
     Check,
-    /// Takes a program and a witness file or schedule. Does the same as [`Target::Classify`], and replays the runs.
+    /// Takes a program and a witness file or schedule. Does the same as [`Target::Classify`], and
+    /// replays the runs.
     Replay,
 }
 
@@ -107,9 +109,16 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     if diagnostics.is_empty() {
         let printed = print::print(&tree);
         let (_, again, diagnostics) = parsed(&printed);
-        assert!(diagnostics.is_empty(), "what was printed does not parse: {diagnostics:?}\n{printed}");
+        assert!(
+            diagnostics.is_empty(),
+            "what was printed does not parse: {diagnostics:?}\n{printed}"
+        );
         assert_eq!(print::print(&again), printed, "printing is not idempotent");
-        assert_eq!(again.without_spans(), tree.clone().without_spans(), "printing changed the tree:\n{printed}");
+        assert_eq!(
+            again.without_spans(),
+            tree.clone().without_spans(),
+            "printing changed the tree:\n{printed}"
+        );
     }
     let mut trees = vec![tree];
     let mut expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
@@ -118,7 +127,11 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     let sound = sound && !any_error(&expansion);
     let (program, diagnostics) = resolve::resolve(&sources, &trees, &resolve::Options::default());
     codes(&sources, &diagnostics, trail);
-    assert_eq!(program.is_none(), any_error(&diagnostics), "a program comes out unless there are errors");
+    assert_eq!(
+        program.is_none(),
+        any_error(&diagnostics),
+        "a program comes out unless there are errors"
+    );
     let synchronous = resolve::Options { synchronous: true, ..resolve::Options::default() };
     let (_, diagnostics) = resolve::resolve(&sources, &trees, &synchronous);
     codes(&sources, &diagnostics, trail);
@@ -140,8 +153,14 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     Some((sources, program, analysis))
 }
 
-fn answer(program: &Program, analysis: &Analysis, limits: &Limits, theorems: bool) -> Option<Answer> {
-    let mut options = if theorems { Plan::CHECK.without_proofs() } else { Plan::CHECK.without_theorems() };
+fn answer(
+    program: &Program,
+    analysis: &Analysis,
+    limits: &Limits,
+    theorems: bool,
+) -> Option<Answer> {
+    let mut options =
+        if theorems { Plan::CHECK.without_proofs() } else { Plan::CHECK.without_theorems() };
     options.search.max_models = 100;
     match decide(&Problem::new(program, analysis), options, &limits.budget(), &mut |_| {}) {
         Ok(answer) => Some(answer),
@@ -152,7 +171,8 @@ fn answer(program: &Program, analysis: &Analysis, limits: &Limits, theorems: boo
     }
 }
 
-/// Returns the witness file that `check` would write for `answer`, or `None` if there are no runs to save.
+/// Returns the witness file that `check` would write for `answer`, or `None` if there are no runs
+/// to save.
 pub fn witness_file(program: &Program, answer: &Answer) -> Option<file::WitnessFile> {
     let witness = answer.witness.as_ref().map(|witness| {
         let [holds, lacks] = &witness.runs;
@@ -161,7 +181,8 @@ pub fn witness_file(program: &Program, answer: &Answer) -> Option<file::WitnessF
     let violations: Vec<_> = (answer.violations.iter())
         .map(|found| file::InvariantObject::violated(program, &found.property, &found.violation))
         .collect();
-    (witness.is_some() || !violations.is_empty()).then(|| file::WitnessFile::new(program, "check", witness, violations))
+    (witness.is_some() || !violations.is_empty())
+        .then(|| file::WitnessFile::new(program, "check", witness, violations))
 }
 
 fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
@@ -177,7 +198,8 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
         }
         if let Some(file) = witness_file(&program, &answer) {
             let json = file.to_json();
-            let claims = file::read(&program, "witness.json", &json).expect("a written witness is read");
+            let claims =
+                file::read(&program, "witness.json", &json).expect("a written witness is read");
             claims.check(&program, &limits.budget()).expect("a written witness replays");
             trail.insert(("witness", "replayed"));
         }
@@ -188,7 +210,8 @@ fn checked(text: &str, limits: &Limits, trail: &mut Trail) {
     }
 }
 
-/// Checks the answer as a web page. The symbols of the program must not add an element that runs code or loads a file.
+/// Checks the answer as a web page. The symbols of the program must not add an element that runs
+/// code or loads a file.
 fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer: &Answer) {
     let files = ["fuzz.ded".to_string()];
     let case = Case {
@@ -208,9 +231,12 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         instance: None,
         valuations: None,
     };
-    let page = page::write(&view::document(&case, &Statistics::default()), case.command, &files, true);
+    let page =
+        page::write(&view::document(&case, &Statistics::default()), case.command, &files, true);
     assert!(page.ends_with("</html>\n"));
-    for (element, times) in [("<script", 0), ("<style", 1), ("<img", 0), ("<iframe", 0), ("<link", 0)] {
+    for (element, times) in
+        [("<script", 0), ("<style", 1), ("<img", 0), ("<iframe", 0), ("<link", 0)]
+    {
         assert_eq!(page.matches(element).count(), times, "{element} in a page");
     }
     assert!(page.len() < 4_000_000, "a page of {} bytes", page.len());
@@ -258,7 +284,11 @@ fn replayed(text: &str, rest: &str, limits: &Limits, trail: &mut Trail) {
         Ok(read) => {
             let shown = read.show(&program);
             let again = schedule::parse::parse(&program, "schedule", &shown).ok();
-            assert_eq!(again.as_ref(), Some(&read), "a schedule that is shown is read as it was: {shown}");
+            assert_eq!(
+                again.as_ref(),
+                Some(&read),
+                "a schedule that is shown is read as it was: {shown}"
+            );
             let possible = replay::replay(&program, &read, &budget);
             trail.insert(("schedule", if possible.is_ok() { "possible" } else { "impossible" }));
             match replay::check_lasso(&program, &read, &budget) {

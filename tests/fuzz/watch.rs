@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 /// Measures the time of one input after another.
 pub struct Watch {
     origin: Instant,
-    /// The time at which the current input started: milliseconds since `origin`, plus 1. It is 0 if no input is
-    /// running.
+    /// The time at which the current input started: milliseconds since `origin`, plus 1. It is 0 if
+    /// no input is running.
     started: Arc<AtomicU64>,
 }
 

@@ -1,6 +1,7 @@
 //! Separates the code of a source file from its comments, its strings and its tests.
 
-/// Returns the text without its comments, its test module, and the contents of strings and characters.
+/// Returns the text without its comments, its test module, and the contents of strings and
+/// characters.
 pub fn code_of(text: &str) -> String {
     let mut code = String::new();
     let mut rest = without_tests(text);
@@ -9,7 +10,9 @@ pub fn code_of(text: &str) -> String {
             rest.find('\n').unwrap_or(rest.len())
         } else if rest.starts_with("/*") {
             rest.find("*/").map_or(rest.len(), |end| end + 2)
-        } else if let Some(hashes) = raw_string(rest).filter(|_| !code.ends_with(|c: char| c.is_alphanumeric())) {
+        } else if let Some(hashes) =
+            raw_string(rest).filter(|_| !code.ends_with(|c: char| c.is_alphanumeric()))
+        {
             let close = format!("\"{}", "#".repeat(hashes));
             let open = hashes + 2;
             rest[open..].find(&close).map_or(rest.len(), |end| open + end + close.len())
@@ -50,7 +53,8 @@ fn quoted(rest: &str, quote: char) -> usize {
     rest.len()
 }
 
-/// Returns the text before its `#[cfg(test)]` module, which by convention is the last item of a file.
+/// Returns the text before its `#[cfg(test)]` module, which by convention is the last item of a
+/// file.
 fn without_tests(text: &str) -> &str {
     text.find("\n#[cfg(test)]\nmod ").map_or(text, |at| &text[..at + 1])
 }

@@ -1,4 +1,5 @@
-//! A program with a runtime error has no answer, whichever jobs decide its goals before the search gets to the error.
+//! A program with a runtime error has no answer, whichever jobs decide its goals before the search
+//! gets to the error.
 
 use watershed::{Checker, Error};
 
@@ -7,7 +8,8 @@ const PROTOCOL: &str = "nodes a, b; keep got;
     value(#a, 1); value(#a, 2); value(#a, 3);
     got(#b, X)@async :- value(#a, X);";
 
-/// Goals that hold: by a theorem, in the initial state, after one step, and only after a whole search.
+/// Goals that hold: by a theorem, in the initial state, after one step, and only after a whole
+/// search.
 const GOALS: [&str; 5] = [
     "output got;",
     "reachable waiting; waiting() :- value(#a, 1), notin got(#b, 1);",
@@ -26,12 +28,19 @@ const FAILING: [&str; 2] = [
 #[test]
 fn goals_that_hold_hide_no_runtime_error() -> Result<(), Error> {
     for subset in 1..1 << GOALS.len() {
-        let goals: String = (0..GOALS.len()).filter(|at| subset >> at & 1 == 1).map(|at| GOALS[at]).collect();
+        let goals: String =
+            (0..GOALS.len()).filter(|at| subset >> at & 1 == 1).map(|at| GOALS[at]).collect();
         for rules in FAILING {
-            let plain = Checker::from_text(format!("const total = 5; {PROTOCOL} {goals} {rules}")).threads(1);
-            for checker in [plain.clone().reductions(false), plain.clone().keep_going(true), plain] {
+            let plain = Checker::from_text(format!("const total = 5; {PROTOCOL} {goals} {rules}"))
+                .threads(1);
+            for checker in [plain.clone().reductions(false), plain.clone().keep_going(true), plain]
+            {
                 for answer in [checker.check(), checker.explore()] {
-                    assert_eq!(answer.err().map(|error| error.codes()), Some(vec!["E0801"]), "{goals} {rules}");
+                    assert_eq!(
+                        answer.err().map(|error| error.codes()),
+                        Some(vec!["E0801"]),
+                        "{goals} {rules}"
+                    );
                 }
                 checker.constant("total", 7).check()?.assert_holds();
             }

@@ -30,8 +30,10 @@ impl Client {
     /// Starts the server and a session. `capabilities` are those of the client.
     pub fn start(capabilities: Value) -> Client {
         let mut client = Client::connect();
-        let answer =
-            client.request("initialize", json!({ "processId": null, "rootUri": null, "capabilities": capabilities }));
+        let answer = client.request(
+            "initialize",
+            json!({ "processId": null, "rootUri": null, "capabilities": capabilities }),
+        );
         client.capabilities = answer["capabilities"].clone();
         client.notify("initialized", json!({}));
         client
@@ -104,7 +106,9 @@ impl Client {
     pub fn ask(&mut self, method: &str, params: Value) -> i64 {
         self.requests += 1;
         let id = self.requests;
-        self.send(&json!({ "jsonrpc": "2.0", "id": id, "method": method, "params": params }).to_string());
+        self.send(
+            &json!({ "jsonrpc": "2.0", "id": id, "method": method, "params": params }).to_string(),
+        );
         id
     }
 
@@ -123,7 +127,10 @@ impl Client {
         let id = self.ask(method, params);
         let answer = self.answer(id);
         assert!(answer.get("result").is_some(), "{method}: {answer}");
-        assert!(!has_null_field(&answer["result"]), "editors reject `null` for an optional field: {answer}");
+        assert!(
+            !has_null_field(&answer["result"]),
+            "editors reject `null` for an optional field: {answer}"
+        );
         answer["result"].clone()
     }
 
@@ -131,17 +138,22 @@ impl Client {
     pub fn refused(&mut self, method: &str, params: Value) -> String {
         let id = self.ask(method, params);
         let answer = self.answer(id);
-        answer["error"]["message"].as_str().unwrap_or_else(|| panic!("{method}: {answer}")).to_string()
+        answer["error"]["message"]
+            .as_str()
+            .unwrap_or_else(|| panic!("{method}: {answer}"))
+            .to_string()
     }
 
     /// Returns the next message, and records what it says.
     fn next(&mut self) -> Value {
-        let (arrived, text) = self.messages.recv_timeout(REPLY_TIMEOUT).expect("a message of the server");
+        let (arrived, text) =
+            self.messages.recv_timeout(REPLY_TIMEOUT).expect("a message of the server");
         self.arrived = arrived;
         let message: Value = serde_json::from_slice(&text).expect("JSON");
         if message["method"] == "textDocument/publishDiagnostics" {
             let uri = message["params"]["uri"].as_str().expect("a URI").to_string();
-            self.diagnostics.insert(uri, message["params"]["diagnostics"].as_array().expect("a list").clone());
+            self.diagnostics
+                .insert(uri, message["params"]["diagnostics"].as_array().expect("a list").clone());
         } else if message.get("method").is_some() {
             self.received.push(message.clone());
         }
@@ -157,8 +169,15 @@ impl Client {
     pub fn change(&mut self, uri: &str, range: Value, text: &str) {
         self.version += 1;
         let document = json!({ "uri": uri, "version": self.version });
-        let change = if range.is_null() { json!({ "text": text }) } else { json!({ "range": range, "text": text }) };
-        self.notify("textDocument/didChange", json!({ "textDocument": document, "contentChanges": [change] }));
+        let change = if range.is_null() {
+            json!({ "text": text })
+        } else {
+            json!({ "range": range, "text": text })
+        };
+        self.notify(
+            "textDocument/didChange",
+            json!({ "textDocument": document, "contentChanges": [change] }),
+        );
     }
 
     /// Returns the codes of the diagnostics of a file after the analysis of all changes so far.
@@ -185,7 +204,9 @@ impl Client {
 
 fn has_null_field(value: &Value) -> bool {
     match value {
-        Value::Object(fields) => fields.values().any(|field| field.is_null() || has_null_field(field)),
+        Value::Object(fields) => {
+            fields.values().any(|field| field.is_null() || has_null_field(field))
+        }
         Value::Array(elements) => elements.iter().any(has_null_field),
         _ => false,
     }
@@ -196,7 +217,8 @@ pub fn at(uri: &str, line: usize, character: usize) -> Value {
     json!({ "textDocument": { "uri": uri }, "position": { "line": line, "character": character } })
 }
 
-/// Returns the parameters of a request about the first place of `part` in a text, which must be ASCII.
+/// Returns the parameters of a request about the first place of `part` in a text, which must be
+/// ASCII.
 pub fn on(uri: &str, text: &str, part: &str) -> Value {
     let start = text.find(part).unwrap_or_else(|| panic!("`{part}` is in the text"));
     let line = text[..start].matches('\n').count();

@@ -4,7 +4,8 @@ use super::client::{Client, on};
 use super::{REGISTER, URI};
 use serde_json::json;
 
-/// Starts a session about a type with this number of values. Its check takes cubic time and quadratic memory.
+/// Starts a session about a type with this number of values. Its check takes cubic time and
+/// quadratic memory.
 fn session(limits: &[&str], values: usize) -> Client {
     let mut client = Client::with(limits, &[]);
     client.request("initialize", json!({ "capabilities": {} }));
@@ -32,14 +33,17 @@ fn a_program_that_takes_too_much_time() {
 #[test]
 fn a_deeply_nested_type_is_a_syntax_error() {
     let mut client = super::session(&format!("lattice r(V: {}max", "map<".repeat(200_000)));
-    assert!(client.codes(URI).contains(&dedalus::diagnostic::codes::NESTING_TOO_DEEP.0.to_string()));
+    assert!(
+        client.codes(URI).contains(&dedalus::diagnostic::codes::NESTING_TOO_DEEP.0.to_string())
+    );
     assert_eq!(client.end(), Some(0));
 }
 
 #[test]
 fn a_damaged_header_loses_only_its_own_message() {
     let mut client = super::session(REGISTER);
-    let lengths = ["99999999999999", "18446744073709551615", "99999999999999999999999", "-1", "many"];
+    let lengths =
+        ["99999999999999", "18446744073709551615", "99999999999999999999999", "-1", "many"];
     let messages = lengths.map(|length| format!("Content-Length: {length}\r\n\r\n{{}}"));
     let endless_line = "x".repeat(16 << 20);
     for damaged in messages.iter().chain([&endless_line]) {

@@ -1,7 +1,9 @@
-//! Enumerates all runs of a program by the definition (semantics §2 and §5), to check Watershed against it.
+//! Enumerates all runs of a program by the definition (semantics §2 and §5), to check Watershed
+//! against it.
 //!
-//! A program that sends again and again has infinitely many states. Its graph is *cut*: it lacks the transitions that
-//! lead to many copies of a message. Each run of such a graph is still a run of the program.
+//! A program that sends again and again has infinitely many states. Its graph is *cut*: it lacks
+//! the transitions that lead to many copies of a message. Each run of such a graph is still a run
+//! of the program.
 
 use super::evaluate::{Facts, Instance, Local, of};
 use super::program::{CRASHED, Fact, Faults, Node, Program, Property, RelationId, RuleKind};
@@ -9,7 +11,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 use std::rc::Rc;
 
-/// The maximum number of copies of a message in flight to one node, not counting those from duplications.
+/// The maximum number of copies of a message in flight to one node, not counting those from
+/// duplications.
 const MAX_COPIES: usize = 2;
 
 /// The maximum number of messages and timers that wait for one node.
@@ -21,7 +24,8 @@ type Channel = (Node, Option<(Node, usize)>);
 /// A message or a timer that can arrive now, or a fact that a `must` rule offers.
 pub type Waiting = (Channel, usize);
 
-/// The messages in flight: for each channel, a sequence of sorted multisets. An unordered channel has one multiset.
+/// The messages in flight: for each channel, a sequence of sorted multisets. An unordered channel
+/// has one multiset.
 type InFlight = BTreeMap<Channel, Vec<Vec<usize>>>;
 
 /// All reachable states and transitions.
@@ -29,7 +33,8 @@ type InFlight = BTreeMap<Channel, Vec<Vec<usize>>>;
 pub struct Graph {
     pub states: Vec<Summary>,
     pub transitions: Vec<Transition>,
-    /// The relations whose property some step or snapshot decides, with the number of steps of a shortest such run.
+    /// The relations whose property some step or snapshot decides, with the number of steps of a
+    /// shortest such run.
     pub witnessed: BTreeMap<RelationId, usize>,
     pub is_cut: bool,
 }
@@ -106,14 +111,16 @@ impl<T: Clone + Eq + Hash> Numbering<T> {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 struct State {
     locals: [usize; 3],
-    /// For each node, the number of steps more than the slowest running node. Only counted with `drift`.
+    /// For each node, the number of steps more than the slowest running node. Only counted with
+    /// `drift`.
     lead: [u8; 3],
     crashed: Vec<Node>,
     in_flight: InFlight,
     /// The faults that can still happen.
     left: Faults,
     history: usize,
-    /// The sorted indices of the `may` rules with a limit, once for each time that the rule was applied.
+    /// The sorted indices of the `may` rules with a limit, once for each time that the rule was
+    /// applied.
     applied: Vec<usize>,
     /// The facts that each node has got from `may` rules, in order. Only recorded for confluence.
     inputs: [Vec<usize>; 3],
@@ -166,13 +173,18 @@ impl Enumeration<'_> {
             let from = self.graph.states.len();
             self.summarize(&state, depths[from]);
             let is_quiet = self.is_quiet(&state);
-            let may_step = |node: &Node| program.drift.is_none_or(|drift| state.lead[*node] < drift);
+            let may_step =
+                |node: &Node| program.drift.is_none_or(|drift| state.lead[*node] < drift);
             for node in running(program, &state).filter(may_step) {
                 for Choice { arrived, input, rest } in self.choices(&state, node)? {
-                    let received = arrived.iter().map(|&(_, message)| message).chain(input).collect();
+                    let received =
+                        arrived.iter().map(|&(_, message)| message).chain(input).collect();
                     let step = self.step(state.locals[node], received);
-                    step.witnessed.iter().for_each(|&relation| self.witness(relation, depths[from] + 1));
-                    let is_early = !is_quiet && arrived.iter().any(|&(_, message)| self.is_timer(message));
+                    step.witnessed
+                        .iter()
+                        .for_each(|&relation| self.witness(relation, depths[from] + 1));
+                    let is_early =
+                        !is_quiet && arrived.iter().any(|&(_, message)| self.is_timer(message));
                     let (arrived, has_input) = (Rc::from(arrived), input.is_some());
                     for mut next in self.successors(rest, node, &step) {
                         if has_too_many_copies(program, &next.in_flight) {
@@ -215,44 +227,67 @@ impl Enumeration<'_> {
     fn summarize(&mut self, state: &State, depth: usize) {
         let program = self.program;
         let whole = self.snapshot(state, (0..program.nodes).collect());
-        for (relation, property) in program.properties().filter(|&(relation, _)| program.is_global(relation)) {
-            if matches!(property, Property::Never | Property::Reachable) && of(&whole, relation).next().is_some() {
+        for (relation, property) in
+            program.properties().filter(|&(relation, _)| program.is_global(relation))
+        {
+            if matches!(property, Property::Never | Property::Reachable)
+                && of(&whole, relation).next().is_some()
+            {
                 self.witness(relation, depth);
             }
         }
         let seen = Some(self.snapshot(state, running(program, state).collect()));
-        let mut waiting = Vec::from_iter(running(program, state).flat_map(|node| self.timers(state, node)));
+        let mut waiting =
+            Vec::from_iter(running(program, state).flat_map(|node| self.timers(state, node)));
         for (&channel, sequence) in &state.in_flight {
             waiting.extend(sequence[0].iter().map(|&message| (channel, message)));
         }
-        let timers = waiting.iter().copied().filter(|&(_, message)| self.is_timer(message)).collect();
+        let timers =
+            waiting.iter().copied().filter(|&(_, message)| self.is_timer(message)).collect();
         waiting.extend(running(program, state).flat_map(|node| self.obligations(state, node)));
         let representative = self.representative(state);
         let (crashed, inputs) = (state.crashed.clone(), state.inputs.clone());
-        self.graph.states.push(Summary { waiting, timers, representative, crashed, left: state.left, inputs, seen });
+        self.graph.states.push(Summary {
+            waiting,
+            timers,
+            representative,
+            crashed,
+            left: state.left,
+            inputs,
+            seen,
+        });
     }
 
     /// Returns the global snapshot with the facts of these nodes.
     fn snapshot(&mut self, state: &State, nodes: Vec<Node>) -> Rc<Facts> {
-        let key = (nodes.iter().map(|&node| state.locals[node]).collect(), state.history, state.crashed.clone());
+        let key = (
+            nodes.iter().map(|&node| state.locals[node]).collect(),
+            state.history,
+            state.crashed.clone(),
+        );
         let snapshot = self.snapshots.entry(key).or_insert_with(|| {
             let mut facts = &self.histories.values[state.history] | &crashes(state);
             for node in nodes {
                 let latest = self.locals.values[state.locals[node]].latest.clone();
-                facts.extend(latest.unwrap_or_else(|| self.instance.shown_at_start(&Local::initial(node))));
+                facts.extend(
+                    latest.unwrap_or_else(|| self.instance.shown_at_start(&Local::initial(node))),
+                );
             }
             Rc::new(self.instance.observe(facts))
         });
         Rc::clone(snapshot)
     }
 
-    /// Returns the history with what a step adds. The state has the earlier history, and the crashes up to this step.
+    /// Returns the history with what a step adds. The state has the earlier history, and the
+    /// crashes up to this step.
     fn remember(&mut self, step: &NumberedStep, state: &State) -> usize {
-        *self.memories.entry((step.number, state.history, state.crashed.clone())).or_insert_with(|| {
-            let earlier = &self.histories.values[state.history];
-            let added = self.instance.remember(&(&(earlier | &step.derived) | &crashes(state)));
-            self.histories.number(earlier | &added)
-        })
+        *self.memories.entry((step.number, state.history, state.crashed.clone())).or_insert_with(
+            || {
+                let earlier = &self.histories.values[state.history];
+                let added = self.instance.remember(&(&(earlier | &step.derived) | &crashes(state)));
+                self.histories.number(earlier | &added)
+            },
+        )
     }
 
     fn timers(&mut self, state: &State, node: Node) -> Vec<Waiting> {
@@ -260,10 +295,14 @@ impl Enumeration<'_> {
         timers.iter().map(|timer| ((node, None), self.messages.number(timer.clone()))).collect()
     }
 
-    /// Returns the facts that the `must` rules of a node offer. Each rule has a channel of its own, without a sender.
+    /// Returns the facts that the `must` rules of a node offer. Each rule has a channel of its own,
+    /// without a sender.
     fn obligations(&mut self, state: &State, node: Node) -> Vec<Waiting> {
         let idle = self.step(state.locals[node], Vec::new());
-        let fair = idle.offers.iter().filter(|&&(rule, _)| self.program.is_must(&self.program.rules[rule]));
+        let fair = idle
+            .offers
+            .iter()
+            .filter(|&&(rule, _)| self.program.is_must(&self.program.rules[rule]));
         fair.map(|&(rule, fact)| ((node, Some((Node::MAX, rule))), fact)).collect()
     }
 
@@ -277,44 +316,62 @@ impl Enumeration<'_> {
             local.latest = None;
             self.locals.number(local)
         });
-        *self.representatives.entry(State { locals, history: 0, ..state.clone() }).or_insert(self.graph.states.len())
+        *self
+            .representatives
+            .entry(State { locals, history: 0, ..state.clone() })
+            .or_insert(self.graph.states.len())
     }
 
-    /// Returns whether no message is in flight, no `must` step is possible, and no idle step would change a node or send.
+    /// Returns whether no message is in flight, no `must` step is possible, and no idle step would
+    /// change a node or send.
     fn is_quiet(&mut self, state: &State) -> bool {
         state.in_flight.is_empty()
             && running(self.program, state).all(|node| self.obligations(state, node).is_empty())
             && running(self.program, state).all(|node| {
                 let idle = self.step(state.locals[node], Vec::new());
-                idle.sent.is_empty() && self.locals.values[idle.next].acts_like(&self.locals.values[state.locals[node]])
+                idle.sent.is_empty()
+                    && self.locals.values[idle.next]
+                        .acts_like(&self.locals.values[state.locals[node]])
             })
     }
 
-    /// Returns all that a node can get in one step: messages and timers, or an input. Returns `None` if it is too much.
+    /// Returns all that a node can get in one step: messages and timers, or an input. Returns
+    /// `None` if it is too much.
     fn choices(&mut self, state: &State, node: Node) -> Option<Vec<Choice>> {
         let program = self.program;
         let timers = self.timers(state, node);
         let channels = state.in_flight.iter().filter(|((to, _), _)| *to == node);
-        let waiting = timers.len() + channels.flat_map(|(_, sequence)| sequence).map(Vec::len).sum::<usize>();
+        let waiting =
+            timers.len() + channels.flat_map(|(_, sequence)| sequence).map(Vec::len).sum::<usize>();
         if waiting > MAX_WAITING {
             return None;
         }
         let most = if program.serial.contains(&node) { 1 } else { waiting };
         let mut choices = Vec::new();
         for (messages, in_flight) in deliveries(&state.in_flight, node, most) {
-            for fired in subsets(&timers).into_iter().filter(|fired| messages.len() + fired.len() <= most) {
+            for fired in
+                subsets(&timers).into_iter().filter(|fired| messages.len() + fired.len() <= most)
+            {
                 let rest = State { in_flight: in_flight.clone(), ..state.clone() };
-                choices.push(Choice { arrived: [messages.clone(), fired].concat(), input: None, rest });
+                choices.push(Choice {
+                    arrived: [messages.clone(), fired].concat(),
+                    input: None,
+                    rest,
+                });
             }
         }
         for obligation in self.obligations(state, node) {
             choices.push(Choice { arrived: vec![obligation], input: None, rest: state.clone() });
         }
         let idle = self.step(state.locals[node], Vec::new());
-        for &(rule, input) in idle.offers.iter().filter(|&&(rule, _)| !program.is_must(&program.rules[rule])) {
+        for &(rule, input) in
+            idle.offers.iter().filter(|&&(rule, _)| !program.is_must(&program.rules[rule]))
+        {
             let mut rest = state.clone();
             if let RuleKind::May(Some(limit)) = program.rules[rule].kind {
-                if rest.applied.iter().filter(|&&applied| applied == rule).count() == usize::from(limit) {
+                if rest.applied.iter().filter(|&&applied| applied == rule).count()
+                    == usize::from(limit)
+                {
                     continue;
                 }
                 rest.applied.push(rule);
@@ -329,16 +386,22 @@ impl Enumeration<'_> {
     fn step(&mut self, local: usize, received: Vec<usize>) -> Rc<NumberedStep> {
         let (program, number) = (self.program, self.steps.len());
         let step = self.steps.entry((local, received)).or_insert_with_key(|(_, received)| {
-            let received = received.iter().map(|&message| self.messages.values[message].clone()).collect();
+            let received =
+                received.iter().map(|&message| self.messages.values[message].clone()).collect();
             let step = self.instance.step(&self.locals.values[local], received);
-            let is_compared =
-                |fact: &&Fact| program.is_output(fact.relation) || program.relations[fact.relation].choice;
+            let is_compared = |fact: &&Fact| {
+                program.is_output(fact.relation) || program.relations[fact.relation].choice
+            };
             Rc::new(NumberedStep {
                 number,
                 outputs: Rc::new(step.derived.iter().filter(is_compared).cloned().collect()),
                 derived: step.derived,
                 sent: step.sent.into_iter().map(|message| self.messages.number(message)).collect(),
-                offers: step.offers.into_iter().map(|(rule, input)| (rule, self.messages.number(input))).collect(),
+                offers: step
+                    .offers
+                    .into_iter()
+                    .map(|(rule, input)| (rule, self.messages.number(input)))
+                    .collect(),
                 witnessed: step.witnessed,
                 next: self.locals.number(step.next),
                 restarted: self.locals.number(step.restarted),
@@ -354,7 +417,9 @@ impl Enumeration<'_> {
         let addressees: Vec<Node> = running(program, &state).collect();
         state.locals[node] = step.next;
         state.lead[node] += u8::from(program.drift.is_some());
-        let mut all = Vec::from_iter((may_fail && state.left.crashes > 0).then(|| crash(state.clone(), node)));
+        let mut all = Vec::from_iter(
+            (may_fail && state.left.crashes > 0).then(|| crash(state.clone(), node)),
+        );
         if may_fail && state.left.restarts > 0 {
             let mut restarted = state.clone();
             restarted.left.restarts -= 1;
@@ -363,10 +428,17 @@ impl Enumeration<'_> {
         }
         all.push(state);
         for to in addressees {
-            let sent: Vec<usize> =
-                step.sent.iter().copied().filter(|&sent| self.messages.values[sent].node == to).collect();
+            let sent: Vec<usize> = step
+                .sent
+                .iter()
+                .copied()
+                .filter(|&sent| self.messages.values[sent].node == to)
+                .collect();
             if !sent.is_empty() {
-                all = all.iter().flat_map(|state| self.transmit(state, node, to, &sent, may_fail)).collect();
+                all = all
+                    .iter()
+                    .flat_map(|state| self.transmit(state, node, to, &sent, may_fail))
+                    .collect();
             }
         }
         for state in &mut all {
@@ -376,8 +448,16 @@ impl Enumeration<'_> {
         all
     }
 
-    /// Returns the states after a step has sent messages to one node. Some of them can be lost, and some doubled.
-    fn transmit(&self, state: &State, from: Node, to: Node, sent: &[usize], may_fail: bool) -> Vec<State> {
+    /// Returns the states after a step has sent messages to one node. Some of them can be lost, and
+    /// some doubled.
+    fn transmit(
+        &self,
+        state: &State,
+        from: Node,
+        to: Node,
+        sent: &[usize],
+        may_fail: bool,
+    ) -> Vec<State> {
         let crashes = state.crashed.contains(&from);
         if crashes && to == from {
             return vec![state.clone()];
@@ -403,9 +483,14 @@ impl Enumeration<'_> {
         let mut by_channel = BTreeMap::<Channel, Vec<usize>>::new();
         for &number in sent {
             let message = &self.messages.values[number];
-            let carries = |relations: &Vec<RelationId>| relations.is_empty() || relations.contains(&message.relation);
+            let carries = |relations: &Vec<RelationId>| {
+                relations.is_empty() || relations.contains(&message.relation)
+            };
             let connection = self.program.connections.iter().position(carries);
-            by_channel.entry((message.node, connection.map(|connection| (from, connection)))).or_default().push(number);
+            by_channel
+                .entry((message.node, connection.map(|connection| (from, connection))))
+                .or_default()
+                .push(number);
         }
         for (channel, mut copies) in by_channel {
             let sequence = in_flight.entry(channel).or_default();
@@ -443,12 +528,14 @@ fn has_too_many_copies(program: &Program, in_flight: &InFlight) -> bool {
 }
 
 fn subsets<T: Copy>(items: &[T]) -> Vec<Vec<T>> {
-    let subset =
-        |bits: usize| (0..items.len()).filter(|index| bits >> index & 1 == 1).map(|index| items[index]).collect();
+    let subset = |bits: usize| {
+        (0..items.len()).filter(|index| bits >> index & 1 == 1).map(|index| items[index]).collect()
+    };
     (0..1 << items.len()).map(subset).collect()
 }
 
-/// Returns each multiset of at most `most` messages that a node can receive, with what remains in flight.
+/// Returns each multiset of at most `most` messages that a node can receive, with what remains in
+/// flight.
 fn deliveries(in_flight: &InFlight, node: Node, most: usize) -> Vec<(Vec<Waiting>, InFlight)> {
     let mut all = vec![(Vec::new(), in_flight.clone())];
     let mut smaller = 0..1;

@@ -1,12 +1,12 @@
-//! Evaluates one local step by the definition (semantics §1 and §2, lattices §3), to check Watershed against it.
-//! Shorthands get their meaning directly. They are never expanded.
+//! Evaluates one local step by the definition (semantics §1 and §2, lattices §3), to check
+//! Watershed against it. Shorthands get their meaning directly. They are never expanded.
 
 mod shorthands;
 mod snapshot;
 
 use super::program::{
-    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property, RESTARTED, RelationId,
-    Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
+    Atom, Comparison, Fact, HERE, LAST_EVENT, Literal, NODE, NOWHERE, Node, Program, Property,
+    RESTARTED, RelationId, Rule, RuleKind, Storage, Term, VARIABLES, Valuation, Value,
 };
 use shorthands::extensions;
 use snapshot::Observers;
@@ -44,7 +44,8 @@ pub struct Step {
     pub next: Local,
     /// The next state if the node restarts.
     pub restarted: Local,
-    /// The relations whose `never`, `key` or `seal` the step violates, or whose `reachable` it satisfies.
+    /// The relations whose `never`, `key` or `seal` the step violates, or whose `reachable` it
+    /// satisfies.
     pub witnessed: Vec<RelationId>,
 }
 
@@ -63,23 +64,28 @@ impl Local {
 
     /// Returns whether two states differ only in what properties remember.
     pub fn acts_like(&self, other: &Local) -> bool {
-        (self.steps, &self.carried, &self.due, &self.timers) == (other.steps, &other.carried, &other.due, &other.timers)
+        (self.steps, &self.carried, &self.due, &self.timers)
+            == (other.steps, &other.carried, &other.due, &other.timers)
     }
 }
 
 impl<'p> Instance<'p> {
     pub fn new(program: &'p Program, valuation: Valuation) -> Self {
         let possible = program.possible_facts().into_iter().enumerate();
-        let mut facts =
-            Vec::from_iter(possible.filter(|(bit, _)| valuation.present >> bit & 1 == 1).map(|(_, fact)| fact));
+        let mut facts = Vec::from_iter(
+            possible.filter(|(bit, _)| valuation.present >> bit & 1 == 1).map(|(_, fact)| fact),
+        );
         for given in program.facts.iter().filter(|given| valuation.present == 1 || !given.maybe) {
-            let known =
-                |term: &Term| if *term == Term::Unknown { Term::Integer(valuation.value) } else { term.clone() };
-            let atom = Atom { terms: given.atom.terms.iter().map(known).collect(), ..given.atom.clone() };
+            let known = |term: &Term| {
+                if *term == Term::Unknown { Term::Integer(valuation.value) } else { term.clone() }
+            };
+            let atom =
+                Atom { terms: given.atom.terms.iter().map(known).collect(), ..given.atom.clone() };
             facts.push((instantiate(&atom, &Binding::default()), given.step));
         }
         for node in 0..program.nodes {
-            let member = |other| (Fact { relation: NODE, node, values: vec![Value::Node(other)] }, None);
+            let member =
+                |other| (Fact { relation: NODE, node, values: vec![Value::Node(other)] }, None);
             facts.extend((0..program.nodes).map(member));
         }
         Self { program, facts, observers: Observers::new(program) }
@@ -88,7 +94,9 @@ impl<'p> Instance<'p> {
     /// Returns the facts of a step in which a node gets these messages, timers or inputs.
     fn derive(&self, local: &Local, received: Facts) -> Facts {
         let mut derived = received;
-        derived.extend(self.given(local.node, None).chain(self.given(local.node, Some(local.steps + 1))));
+        derived.extend(
+            self.given(local.node, None).chain(self.given(local.node, Some(local.steps + 1))),
+        );
         derived.extend(local.carried.iter().cloned());
         derived = self.merge(derived);
         for rule in self.rules(RuleKind::Deductive) {
@@ -107,12 +115,16 @@ impl<'p> Instance<'p> {
         let due = self.heads_by_rule(|kind| kind == RuleKind::Once, &derived);
         let mut sent = self.consequences(RuleKind::Async, &derived);
         sent.extend(due.difference(&local.due).map(|(_, fact)| fact.clone()));
-        let (set, sent): (Facts, Facts) = sent.into_iter().partition(|fact| program.is_timer(fact.relation));
+        let (set, sent): (Facts, Facts) =
+            sent.into_iter().partition(|fact| program.is_timer(fact.relation));
         timers.extend(set);
-        timers.retain(|timer| !self.rules(RuleKind::Cancel).any(|rule| cancels(rule, &derived, timer)));
+        timers.retain(|timer| {
+            !self.rules(RuleKind::Cancel).any(|rule| cancels(rule, &derived, timer))
+        });
 
         let mut carried = self.consequences(RuleKind::Next, &derived);
-        carried.extend(derived.iter().filter(|fact| program.relations[fact.relation].kept).cloned());
+        carried
+            .extend(derived.iter().filter(|fact| program.relations[fact.relation].kept).cloned());
         carried.extend(self.next_rows(&derived));
 
         let sealing = derived.iter().filter(|fact| self.is_in_seal(fact.relation));
@@ -126,10 +138,19 @@ impl<'p> Instance<'p> {
             latest: None,
         };
         next.latest = Some(self.shown(local, &derived, &next));
-        let witnessed = program.properties().filter(|&(id, property)| witnesses(id, property, &derived, &local.past));
+        let witnessed = program
+            .properties()
+            .filter(|&(id, property)| witnesses(id, property, &derived, &local.past));
         let witnessed = witnessed.map(|(id, _)| id).collect();
         let offers = self.heads_by_rule(|kind| matches!(kind, RuleKind::May(_)), &derived);
-        Step { sent: self.merge(sent), offers, restarted: self.restart(&next), next, witnessed, derived }
+        Step {
+            sent: self.merge(sent),
+            offers,
+            restarted: self.restart(&next),
+            next,
+            witnessed,
+            derived,
+        }
     }
 
     /// Returns a snapshot with what observer rules derive from it.
@@ -145,7 +166,8 @@ impl<'p> Instance<'p> {
         self.consequences(RuleKind::History, facts)
     }
 
-    /// Returns what is true in both of two steps. A cell that merges has the greatest value that is below both.
+    /// Returns what is true in both of two steps. A cell that merges has the greatest value that is
+    /// below both.
     pub fn common(&self, one: &Facts, other: &Facts) -> Facts {
         let meet = |fact: &Fact| {
             if !self.merges(fact.relation) {
@@ -163,7 +185,10 @@ impl<'p> Instance<'p> {
 
     /// Returns the events of a step of a node, or its static facts.
     pub fn given(&self, node: Node, step: Option<u8>) -> impl Iterator<Item = Fact> {
-        self.facts.iter().filter(move |(fact, at)| fact.node == node && *at == step).map(|(fact, _)| fact.clone())
+        self.facts
+            .iter()
+            .filter(move |(fact, at)| fact.node == node && *at == step)
+            .map(|(fact, _)| fact.clone())
     }
 
     fn rules(&self, kind: RuleKind) -> impl Iterator<Item = &Rule> {
@@ -174,9 +199,15 @@ impl<'p> Instance<'p> {
         self.rules(kind).flat_map(|rule| apply(rule, facts)).collect()
     }
 
-    fn heads_by_rule(&self, wanted: fn(RuleKind) -> bool, facts: &Facts) -> BTreeSet<(usize, Fact)> {
+    fn heads_by_rule(
+        &self,
+        wanted: fn(RuleKind) -> bool,
+        facts: &Facts,
+    ) -> BTreeSet<(usize, Fact)> {
         let rules = self.program.rules.iter().enumerate().filter(|(_, rule)| wanted(rule.kind));
-        rules.flat_map(|(index, rule)| apply(rule, facts).into_iter().map(move |fact| (index, fact))).collect()
+        rules
+            .flat_map(|(index, rule)| apply(rule, facts).into_iter().map(move |fact| (index, fact)))
+            .collect()
     }
 
     fn merges(&self, relation: RelationId) -> bool {
@@ -190,7 +221,8 @@ impl<'p> Instance<'p> {
         }
         let mut merged: Vec<Fact> = Vec::new();
         for fact in facts {
-            let same_cell = |last: &&mut Fact| (last.relation, last.node) == (fact.relation, fact.node);
+            let same_cell =
+                |last: &&mut Fact| (last.relation, last.node) == (fact.relation, fact.node);
             match merged.last_mut().filter(same_cell).filter(|_| self.merges(fact.relation)) {
                 Some(cell) => {
                     cell.values[0] = match (&cell.values[0], &fact.values[0]) {
@@ -206,23 +238,33 @@ impl<'p> Instance<'p> {
 
     /// Returns the rows that all tables have in the next step.
     fn next_rows(&self, derived: &Facts) -> Facts {
-        let same_key = |one: &Fact, other: &Fact| one.relation == other.relation && one.values[0] == other.values[0];
+        let same_key = |one: &Fact, other: &Fact| {
+            one.relation == other.relation && one.values[0] == other.values[0]
+        };
         let replaced = self.consequences(RuleKind::Replace, derived);
         let deleted = self.consequences(RuleKind::Delete, derived);
-        let old = derived.iter().filter(|fact| self.program.relations[fact.relation].storage == Storage::Table);
+        let old = derived
+            .iter()
+            .filter(|fact| self.program.relations[fact.relation].storage == Storage::Table);
         let mut next = Facts::new();
-        for row in old.chain(&replaced).filter(|row| !deleted.iter().any(|key| same_key(key, row))) {
+        for row in old.chain(&replaced).filter(|row| !deleted.iter().any(|key| same_key(key, row)))
+        {
             let exists = derived.iter().any(|fact| same_key(fact, row));
             let mut versions = vec![row.clone()];
             for column in 1..row.values.len() {
                 let changes = self.consequences(RuleKind::Change(column), derived);
-                let changes =
-                    changes.iter().filter(|change| exists && same_key(change, row)).map(|change| &change.values[1]);
-                let replacements = replaced.iter().filter(|new| same_key(new, row)).map(|new| &new.values[column]);
+                let changes = changes
+                    .iter()
+                    .filter(|change| exists && same_key(change, row))
+                    .map(|change| &change.values[1]);
+                let replacements =
+                    replaced.iter().filter(|new| same_key(new, row)).map(|new| &new.values[column]);
                 let values: Vec<&Value> = changes.chain(replacements).collect();
                 if !values.is_empty() {
-                    versions =
-                        versions.iter().flat_map(|old| values.iter().map(|new| with(old, column, new))).collect();
+                    versions = versions
+                        .iter()
+                        .flat_map(|old| values.iter().map(|new| with(old, column, new)))
+                        .collect();
                 }
             }
             next.extend(versions);
@@ -230,15 +272,22 @@ impl<'p> Instance<'p> {
         next
     }
 
-    /// Returns the state after a restart: the durable facts and timers, the `@1` facts of the other derived relations,
-    /// and `restarted()`.
+    /// Returns the state after a restart: the durable facts and timers, the `@1` facts of the other
+    /// derived relations, and `restarted()`.
     fn restart(&self, local: &Local) -> Local {
         let durable = |fact: &Fact| self.program.relations[fact.relation].durable;
-        let again =
-            self.given(local.node, Some(1)).filter(|fact| self.program.is_derived(fact.relation) && !durable(fact));
+        let again = self
+            .given(local.node, Some(1))
+            .filter(|fact| self.program.is_derived(fact.relation) && !durable(fact));
         let restarted = Fact { relation: RESTARTED, node: local.node, values: Vec::new() };
-        let carried =
-            local.carried.iter().filter(|fact| durable(fact)).cloned().chain(again).chain([restarted]).collect();
+        let carried = local
+            .carried
+            .iter()
+            .filter(|fact| durable(fact))
+            .cloned()
+            .chain(again)
+            .chain([restarted])
+            .collect();
         let timers = local.timers.iter().filter(|timer| durable(timer)).cloned().collect();
         let fresh = Local { carried, timers, due: BTreeSet::new(), ..local.clone() };
         Local { latest: Some(self.shown_at_start(&fresh)), ..fresh }
@@ -267,8 +316,10 @@ fn witnesses(relation: RelationId, property: &Property, derived: &Facts, past: &
     match *property {
         Property::Finally | Property::FinallyNever | Property::Converge => false,
         Property::Never | Property::Reachable => facts.next().is_some(),
-        Property::Key(column) => facts
-            .any(|one| of(derived, relation).any(|other| one != other && one.values[column] == other.values[column])),
+        Property::Key(column) => facts.any(|one| {
+            of(derived, relation)
+                .any(|other| one != other && one.values[column] == other.values[column])
+        }),
         Property::Seal(by, constant) => facts.any(|fact| {
             let epoch = &fact.values[0];
             constant.is_none_or(|constant| *epoch == Value::Integer(constant))
@@ -278,7 +329,8 @@ fn witnesses(relation: RelationId, property: &Property, derived: &Facts, past: &
     }
 }
 
-/// Returns the bindings that satisfy the body of a rule. A rule without a body applies at the node of the facts.
+/// Returns the bindings that satisfy the body of a rule. A rule without a body applies at the node
+/// of the facts.
 fn bindings(rule: &Rule, facts: &Facts) -> Vec<Binding> {
     if rule.body.is_empty() {
         let itself = Atom { relation: NODE, location: HERE, terms: vec![HERE] };
@@ -293,8 +345,13 @@ fn apply(rule: &Rule, facts: &Facts) -> Vec<Fact> {
     let [Term::Count(counted)] = &rule.head.terms[..] else {
         return bindings.iter().map(|binding| instantiate(&rule.head, binding)).collect();
     };
-    let count = bindings.iter().map(|binding| evaluate(counted, binding)).collect::<BTreeSet<_>>().len();
-    let row = Fact { relation: rule.head.relation, node: NOWHERE, values: vec![Value::Integer(count as i64)] };
+    let count =
+        bindings.iter().map(|binding| evaluate(counted, binding)).collect::<BTreeSet<_>>().len();
+    let row = Fact {
+        relation: rule.head.relation,
+        node: NOWHERE,
+        values: vec![Value::Integer(count as i64)],
+    };
     if count > 0 { vec![row] } else { Vec::new() }
 }
 
@@ -310,7 +367,11 @@ fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
         let extend = |fact: &Fact| {
             let mut binding = binding.clone();
             let fits = bind(&atom.location, &Value::Node(fact.node), &mut binding)
-                && atom.terms.iter().zip(&fact.values).all(|(term, value)| bind(term, value, &mut binding));
+                && atom
+                    .terms
+                    .iter()
+                    .zip(&fact.values)
+                    .all(|(term, value)| bind(term, value, &mut binding));
             fits.then_some(binding)
         };
         of(facts, atom.relation).filter_map(extend).collect()
@@ -325,9 +386,9 @@ fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
             };
             return elements.iter().filter_map(extend).collect();
         }
-        Literal::Forall(left, right) => {
-            extensions(left, binding.clone(), facts).into_iter().all(|one| !extensions(right, one, facts).is_empty())
-        }
+        Literal::Forall(left, right) => extensions(left, binding.clone(), facts)
+            .into_iter()
+            .all(|one| !extensions(right, one, facts).is_empty()),
         Literal::Negated(atom) => matches(atom).is_empty(),
         Literal::Compare(left, comparison, right) => {
             let (left, right) = (evaluate(left, &binding), evaluate(right, &binding));
@@ -345,7 +406,9 @@ fn satisfy(literal: &Literal, binding: Binding, facts: &Facts) -> Vec<Binding> {
 fn bind(pattern: &Term, value: &Value, binding: &mut Binding) -> bool {
     match (pattern, value) {
         (Term::Anonymous, _) => true,
-        (Term::Variable(variable), _) => binding[*variable].get_or_insert_with(|| value.clone()) == value,
+        (Term::Variable(variable), _) => {
+            binding[*variable].get_or_insert_with(|| value.clone()) == value
+        }
         (Term::Pair(terms), Value::Pair(values)) => {
             bind(&terms.0, &values.0, binding) && bind(&terms.1, &values.1, binding)
         }
@@ -358,7 +421,9 @@ fn evaluate(term: &Term, binding: &Binding) -> Value {
         Term::Variable(variable) => binding[*variable].clone().expect("a bound variable"),
         Term::Integer(integer) => Value::Integer(*integer),
         Term::Node(node) => Value::Node(*node),
-        Term::Pair(pair) => Value::Pair(Box::new((evaluate(&pair.0, binding), evaluate(&pair.1, binding)))),
+        Term::Pair(pair) => {
+            Value::Pair(Box::new((evaluate(&pair.0, binding), evaluate(&pair.1, binding))))
+        }
         Term::Singleton(element) => Value::Set(BTreeSet::from([evaluate(element, binding)])),
         Term::Size(set) => match evaluate(set, binding) {
             Value::Set(elements) => Value::Integer(elements.len() as i64),
@@ -369,6 +434,12 @@ fn evaluate(term: &Term, binding: &Binding) -> Value {
 }
 
 fn instantiate(atom: &Atom, binding: &Binding) -> Fact {
-    let Value::Node(node) = evaluate(&atom.location, binding) else { panic!("{atom:?} has no address") };
-    Fact { relation: atom.relation, node, values: atom.terms.iter().map(|term| evaluate(term, binding)).collect() }
+    let Value::Node(node) = evaluate(&atom.location, binding) else {
+        panic!("{atom:?} has no address")
+    };
+    Fact {
+        relation: atom.relation,
+        node,
+        values: atom.terms.iter().map(|term| evaluate(term, binding)).collect(),
+    }
 }

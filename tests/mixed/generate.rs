@@ -1,7 +1,7 @@
 //! Generates the programs that the test checks.
 //!
-//! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier relations. So the
-//! program is stratified.
+//! A program grows by blocks. Each block adds a relation, and its deductive rules read earlier
+//! relations. So the program is stratified.
 
 mod environment;
 mod fairness;
@@ -11,8 +11,8 @@ mod shorthands;
 mod snapshots;
 
 use super::program::{
-    Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program, Property, RESTARTED,
-    Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
+    Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program,
+    Property, RESTARTED, Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -84,7 +84,8 @@ const PARTNERS: [(Feature, Feature); 9] = [
     (Feature::May, Feature::Restarts),
 ];
 
-/// Returns the program of a seed. It has the feature in focus and few others, or without a focus any features.
+/// Returns the program of a seed. It has the feature in focus and few others, or without a focus
+/// any features.
 pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(focus.map_or(0, |focus| focus as u64 + 1));
@@ -93,15 +94,25 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
         features.extend(Feature::ALL.choose(&mut rng));
     }
     for (feature, partner) in PARTNERS {
-        if features.contains(&feature) && !features.contains(&partner) && rng.random_ratio(20, 100) {
+        if features.contains(&feature) && !features.contains(&partner) && rng.random_ratio(20, 100)
+        {
             features.push(partner);
         }
     }
-    let mut generator =
-        Generator { rng, features, program: Program::default(), readable: Vec::new(), global: Vec::new() };
+    let mut generator = Generator {
+        rng,
+        features,
+        program: Program::default(),
+        readable: Vec::new(),
+        global: Vec::new(),
+    };
     generator.program.nodes = if generator.chance(20) { 3 } else { 2 };
     for (name, columns) in [("node", 1), ("restarted", 0), ("crashed", 0)] {
-        generator.program.relations.push(Relation { name: name.to_string(), columns, ..Relation::default() });
+        generator.program.relations.push(Relation {
+            name: name.to_string(),
+            columns,
+            ..Relation::default()
+        });
     }
     generator.add_protocol();
     generator.add_questions();
@@ -169,7 +180,11 @@ impl Generator {
     /// Adds a relation. No name is a part of another name.
     fn relation(&mut self, prefix: &str, columns: usize) -> RelationId {
         let id = self.program.relations.len();
-        self.program.relations.push(Relation { name: format!("{prefix}{id:02}"), columns, ..Relation::default() });
+        self.program.relations.push(Relation {
+            name: format!("{prefix}{id:02}"),
+            columns,
+            ..Relation::default()
+        });
         id
     }
 
@@ -187,8 +202,12 @@ impl Generator {
 
     /// Picks a relation to read. Later relations are more likely, so that most rules matter.
     fn source(&mut self, transient: bool) -> RelationId {
-        let fitting: Vec<_> =
-            self.readable.iter().filter(|readable| readable.transient || !transient).copied().collect();
+        let fitting: Vec<_> = self
+            .readable
+            .iter()
+            .filter(|readable| readable.transient || !transient)
+            .copied()
+            .collect();
         let back = (1..fitting.len()).take_while(|_| self.chance(35)).count();
         fitting[fitting.len() - 1 - back].relation
     }
@@ -209,7 +228,10 @@ impl Generator {
         let constant = self.constant();
         match self.rng.random_range(0..14) {
             0 => body.push(Literal::Compare(X, comparison, constant)),
-            1 => body.extend([Literal::Positive(self.reading(second, Y)), Literal::Compare(X, comparison, Y)]),
+            1 => body.extend([
+                Literal::Positive(self.reading(second, Y)),
+                Literal::Compare(X, comparison, Y),
+            ]),
             2 => body.push(Literal::Positive(self.reading(second, constant))),
             3 => body.push(Literal::Negated(self.reading(second, constant))),
             4 if first != second => body.push(Literal::Negated(self.reading(second, X))),
@@ -221,11 +243,20 @@ impl Generator {
     /// Returns the arguments of a head. Each is `X` or a constant.
     fn terms(&mut self, columns: usize) -> Vec<Term> {
         (0..columns)
-            .map(|_| if self.chance(if columns == 1 { 85 } else { 55 }) { X } else { self.constant() })
+            .map(
+                |_| {
+                    if self.chance(if columns == 1 { 85 } else { 55 }) {
+                        X
+                    } else {
+                        self.constant()
+                    }
+                },
+            )
             .collect()
     }
 
-    /// Adds the operational rules. Timers and inputs multiply the states, so programs with them have fewer messages.
+    /// Adds the operational rules. Timers and inputs multiply the states, so programs with them
+    /// have fewer messages.
     fn add_protocol(&mut self) {
         let has_timers = self.has(Feature::Timers) || self.has(Feature::Timely);
         let is_small = has_timers || self.has(Feature::May) || self.has(Feature::Must);
@@ -295,7 +326,8 @@ impl Generator {
         self.readable.push(Readable { relation: go, transient: !is_static });
     }
 
-    /// Returns the address of a message, which is mostly the node `to`. Adds the literal that binds the address.
+    /// Returns the address of a message, which is mostly the node `to`. Adds the literal that binds
+    /// the address.
     fn address(&mut self, to: Node, body: &mut Vec<Literal>) -> Term {
         let pair = |first, second| Term::Pair(Box::new((first, second)));
         let (stored, pattern) = match self.rng.random_range(0..20) {
@@ -321,7 +353,11 @@ impl Generator {
         let once = self.chance(45) || !self.readable.iter().any(|readable| readable.transient);
         let mut body = self.body(!once);
         let location = self.address(to, &mut body);
-        self.rule(if once { RuleKind::Once } else { RuleKind::Async }, Atom { relation, location, terms }, body);
+        self.rule(
+            if once { RuleKind::Once } else { RuleKind::Async },
+            Atom { relation, location, terms },
+            body,
+        );
     }
 
     fn add_message(&mut self, to: Node) {
@@ -354,8 +390,11 @@ impl Generator {
     fn add_store(&mut self, columns: usize) -> RelationId {
         let store = self.relation("store", columns);
         self.program.relations[store].kept = true;
-        let (kind, terms, body) =
-            (self.pick(&[RuleKind::Deductive, RuleKind::Next]), self.terms(columns), self.body(false));
+        let (kind, terms, body) = (
+            self.pick(&[RuleKind::Deductive, RuleKind::Next]),
+            self.terms(columns),
+            self.body(false),
+        );
         self.rule(kind, atom(store, terms), body);
         if self.chance(20) {
             let (node, terms) = (self.node(), (0..columns).map(|_| self.constant()).collect());
@@ -372,7 +411,8 @@ impl Generator {
 
     fn add_sealed(&mut self) -> RelationId {
         let (seal, store) = (self.add_store(1), self.add_store(2));
-        self.program.relations[store].property = Some(Property::Seal(seal, self.pick(&[None, None, Some(1), Some(2)])));
+        self.program.relations[store].property =
+            Some(Property::Seal(seal, self.pick(&[None, None, Some(1), Some(2)])));
         store
     }
 
@@ -390,7 +430,11 @@ impl Generator {
         let (write, any_write) = (self.reading(source, X), self.reading(source, Term::Anonymous));
         let row = atom(last, vec![X]);
         self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(write)]);
-        self.rule(RuleKind::Next, row.clone(), vec![Literal::Positive(row), Literal::Negated(any_write)]);
+        self.rule(
+            RuleKind::Next,
+            row.clone(),
+            vec![Literal::Positive(row), Literal::Negated(any_write)],
+        );
         last
     }
 
@@ -440,7 +484,11 @@ impl Generator {
         let body = self.body(is_sent);
         if is_sent {
             let location = Term::Node(self.node());
-            self.rule(RuleKind::Async, Atom { relation: cell, location, terms: contribution }, body);
+            self.rule(
+                RuleKind::Async,
+                Atom { relation: cell, location, terms: contribution },
+                body,
+            );
         } else {
             let kind = self.pick(&[RuleKind::Deductive, RuleKind::Next]);
             self.rule(kind, atom(cell, contribution), body);
@@ -473,12 +521,14 @@ impl Generator {
     fn add_restrictions(&mut self) {
         self.program.timely = self.has(Feature::Timely);
         if self.chance(if self.has(Feature::Duplications) { 60 } else { 35 }) {
-            self.program.serial = if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
+            self.program.serial =
+                if self.chance(60) { (0..self.program.nodes).collect() } else { vec![1] };
         }
         if self.chance(35) {
             let is_sent = |&id: &usize| {
                 let kinds = [RuleKind::Async, RuleKind::Once];
-                !self.program.is_timer(id) && kinds.iter().any(|&kind| self.program.has_rule(kind, id))
+                !self.program.is_timer(id)
+                    && kinds.iter().any(|&kind| self.program.has_rule(kind, id))
             };
             let sent: Vec<RelationId> = (0..self.program.relations.len()).filter(is_sent).collect();
             self.program.connections = match self.rng.random_range(0..4) {
@@ -493,7 +543,8 @@ impl Generator {
     }
 
     fn add_faults(&mut self) {
-        let limit = |fault| self.features.iter().filter(|&&feature| feature == fault).take(2).count() as u8;
+        let limit =
+            |fault| self.features.iter().filter(|&&feature| feature == fault).take(2).count() as u8;
         let faults = Faults {
             omissions: limit(Feature::Omissions),
             crashes: limit(Feature::Crashes),
@@ -519,23 +570,31 @@ impl Generator {
         if self.program.facts[0].atom.relation != self.program.facts[1].atom.relation {
             return;
         }
-        let (constant, maybe) = self.pick(&[(true, false), (true, false), (false, true), (false, true), (true, true)]);
+        let (constant, maybe) =
+            self.pick(&[(true, false), (true, false), (false, true), (false, true), (true, true)]);
         let (first, second) = self.pick(&[(0, 1), (1, 0)]);
         self.program.facts[first].maybe = maybe;
         if constant {
             self.program.facts[second].atom.terms = vec![Term::Unknown];
             self.program.least = self.pick(&[None, None, Some(1), Some(2)]);
-            // A `forall` can order `?v` against a count. That is an error for a symbol, which the enumeration does not try.
+            // A `forall` can order `?v` against a count. That is an error for a symbol, which the
+            // enumeration does not try.
             self.program.excludes_symbols = self.has(Feature::Forall);
         }
-        // Lattices §7: a program with tuples or columns that merge needs values for its unknown inputs. So does a
-        // program with `?v` and one of the words for the environment.
+        // Lattices §7: a program with tuples or columns that merge needs values for its unknown
+        // inputs. So does a program with `?v` and one of the words for the environment.
         let program = &self.program;
-        let has_word =
-            [Feature::Timers, Feature::Timely, Feature::History, Feature::May, Feature::Must, Feature::Reachable]
-                .iter()
-                .any(|&feature| self.has(feature))
-                || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
+        let has_word = [
+            Feature::Timers,
+            Feature::Timely,
+            Feature::History,
+            Feature::May,
+            Feature::Must,
+            Feature::Reachable,
+        ]
+        .iter()
+        .any(|&feature| self.has(feature))
+            || [RESTARTED, CRASHED].iter().any(|&relation| program.reads(relation, |_| true));
         let has_word = has_word || program.has_storage(Storage::History);
         if program.has_lattice() || program.has_tuple() || constant && has_word {
             self.program.valuation = Some(self.pick(&self.program.valuations()));

@@ -1,8 +1,8 @@
 //! Writes the text and the options of a program that the test checks.
 
 use super::program::{
-    Atom, Comparison, Fact, Given, HERE, Literal, NOWHERE, Node, Program, Property, Relation, Rule, RuleKind, Storage,
-    Term, Value,
+    Atom, Comparison, Fact, Given, HERE, Literal, NOWHERE, Node, Program, Property, Relation, Rule,
+    RuleKind, Storage, Term, Value,
 };
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -33,18 +33,24 @@ impl Program {
     /// Returns the text of the program.
     pub fn text(&self) -> String {
         let network = format!("nodes {}", nodes(0..self.nodes));
-        let mut items = vec![if self.has_role { network.replace("n1, n2", "n[2]") } else { network }];
+        let mut items =
+            vec![if self.has_role { network.replace("n1, n2", "n[2]") } else { network }];
         if self.spelling.constants {
             items.push("const one = 1, boss = n2".to_string());
         }
         items.extend(self.restrictions().0);
         items.extend(self.timely.then(|| "timely".to_string()));
-        items.extend(self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))));
+        items.extend(
+            self.least.map(|least| format!("assume ?v >= {}", self.term(&Term::Integer(least)))),
+        );
         items.extend(self.excludes_symbols.then(|| "assume ?v < 100".to_string()));
         items.extend(self.relations.iter().flat_map(|relation| self.declarations(relation)));
         items.extend(self.facts.iter().map(|given| self.given(given)));
         if let Some((rule, step)) = &self.maybe_rule {
-            items.push(format!("maybe {}", self.rule(rule).replace(" :-", &format!("{} :-", suffix(*step)))));
+            items.push(format!(
+                "maybe {}",
+                self.rule(rule).replace(" :-", &format!("{} :-", suffix(*step)))
+            ));
         }
         // The order of rules must not matter, so Watershed does not get the order of evaluation.
         items.extend(self.rules.iter().rev().map(|rule| self.rule(rule)));
@@ -60,12 +66,22 @@ impl Program {
             ("restarts", self.faults.restarts),
             ("duplications", self.faults.duplications),
         ];
-        options.extend(limits.iter().filter(|(_, limit)| *limit > 0).map(|(kind, limit)| format!("--{kind}={limit}")));
+        options.extend(
+            limits
+                .iter()
+                .filter(|(_, limit)| *limit > 0)
+                .map(|(kind, limit)| format!("--{kind}={limit}")),
+        );
         options.extend(self.faulty.map(|node| format!("--faulty={}", NODES[node])));
         if let Some(valuation) = self.valuation {
-            let constant = self.has_unknown_constant().then(|| format!("?v == {}", valuation.value));
-            let written = self.maybe().map(|given| self.given(&Given { maybe: false, ..given.clone() }));
-            let derived = self.possible_facts().into_iter().map(|(fact, step)| self.fact(&fact) + &suffix(step));
+            let constant =
+                self.has_unknown_constant().then(|| format!("?v == {}", valuation.value));
+            let written =
+                self.maybe().map(|given| self.given(&Given { maybe: false, ..given.clone() }));
+            let derived = self
+                .possible_facts()
+                .into_iter()
+                .map(|(fact, step)| self.fact(&fact) + &suffix(step));
             let signed = |(bit, fact): (usize, String)| {
                 if valuation.present >> bit & 1 == 1 { fact } else { format!("notin {fact}") }
             };
@@ -77,7 +93,8 @@ impl Program {
 
     /// Returns a fact as answers spell it.
     pub fn fact(&self, fact: &Fact) -> String {
-        let arguments = [format!("#{}", NODES[fact.node])].into_iter().chain(fact.values.iter().map(value));
+        let arguments =
+            [format!("#{}", NODES[fact.node])].into_iter().chain(fact.values.iter().map(value));
         format!("{}({})", self.relations[fact.relation].name, list(arguments))
     }
 
@@ -95,7 +112,10 @@ impl Program {
         }
         for connection in &self.connections {
             let names = list(connection.iter().map(|&relation| &self.relations[relation].name));
-            add(format!("fifo {names}"), connection.is_empty().then(|| "--network=fifo".to_string()));
+            add(
+                format!("fifo {names}"),
+                connection.is_empty().then(|| "--network=fifo".to_string()),
+            );
         }
         if let Some(drift) = self.drift {
             add(format!("drift {drift}"), Some(format!("--drift={drift}")));
@@ -111,30 +131,45 @@ impl Program {
             ("output", relation.output),
             ("choice", relation.choice),
         ];
-        let mut items: Vec<_> =
-            words.iter().filter(|(_, has)| *has).map(|(word, _)| format!("{word} {name}")).collect();
+        let mut items: Vec<_> = words
+            .iter()
+            .filter(|(_, has)| *has)
+            .map(|(word, _)| format!("{word} {name}"))
+            .collect();
         items.extend(match relation.storage {
             Storage::Plain => None,
-            Storage::Table => Some(format!("table {name}(k -> {})", list(&COLUMNS[1..relation.columns]))),
+            Storage::Table => {
+                Some(format!("table {name}(k -> {})", list(&COLUMNS[1..relation.columns])))
+            }
             Storage::Max => Some(format!("lattice {name}(V: max)")),
             Storage::Set => Some(format!("lattice {name}(V: set)")),
             Storage::Timer => Some(format!("timer {name}")),
             Storage::History => Some(format!("history {name}")),
         });
         let pattern = |column: usize, term: &Term| {
-            list((0..relation.columns).map(|other| self.term(if other == column { term } else { &Term::Anonymous })))
+            list(
+                (0..relation.columns)
+                    .map(|other| self.term(if other == column { term } else { &Term::Anonymous })),
+            )
         };
         let property = relation.property.as_ref().filter(|_| relation.storage != Storage::Table);
         items.extend(property.map(|property| match *property {
             Property::Never => format!("never {name}"),
             Property::Finally => format!("finally {name}"),
             Property::FinallyNever => format!("finally never {name}"),
-            Property::Converge => format!("converge {name}{}", if self.has_role { " among n" } else { "" }),
+            Property::Converge => {
+                format!("converge {name}{}", if self.has_role { " among n" } else { "" })
+            }
             Property::Reachable => format!("reachable {name}"),
             Property::Key(column) => format!("key {name}({})", pattern(column, &Term::Variable(1))),
             Property::Seal(by, constant) => {
                 let epoch = constant.map_or(Term::Variable(1), Term::Integer);
-                format!("seal {name}({}) :- {}({})", pattern(0, &epoch), self.relations[by].name, self.term(&epoch))
+                format!(
+                    "seal {name}({}) :- {}({})",
+                    pattern(0, &epoch),
+                    self.relations[by].name,
+                    self.term(&epoch)
+                )
             }
         }));
         items
@@ -148,15 +183,20 @@ impl Program {
 
     fn rule(&self, rule: &Rule) -> String {
         let observes = matches!(rule.kind, RuleKind::Observer | RuleKind::History);
-        let located = observes || !rule.body.is_empty() && rule.head.location == HERE && self.spelling.by_option;
+        let located = observes
+            || !rule.body.is_empty() && rule.head.location == HERE && self.spelling.by_option;
         let sends = matches!(rule.kind, RuleKind::Async | RuleKind::Once);
-        let located = located || sends && rule.head.location == HERE || self.relations[rule.head.relation].unmarked;
+        let located = located
+            || sends && rule.head.location == HERE
+            || self.relations[rule.head.relation].unmarked;
         let head = self.atom(&rule.head, located);
         let head = match rule.kind {
             RuleKind::Deductive | RuleKind::Observer | RuleKind::History => head,
             RuleKind::May(None) if self.is_must(rule) => format!("must {head}"),
             RuleKind::May(None) => format!("may {head}"),
-            RuleKind::May(Some(limit)) => format!("may {} {head}", self.term(&Term::Integer(limit.into()))),
+            RuleKind::May(Some(limit)) => {
+                format!("may {} {head}", self.term(&Term::Integer(limit.into())))
+            }
             RuleKind::Next | RuleKind::Replace => format!("{head}@next"),
             RuleKind::Async => format!("{head}@async"),
             RuleKind::Once => format!("once {head}@async"),
@@ -169,7 +209,10 @@ impl Program {
         if rule.body.is_empty() {
             return head;
         }
-        format!("{head} :- {}", list(rule.body.iter().map(|literal| self.literal(literal, located))))
+        format!(
+            "{head} :- {}",
+            list(rule.body.iter().map(|literal| self.literal(literal, located)))
+        )
     }
 
     fn literal(&self, literal: &Literal, located: bool) -> String {
@@ -178,11 +221,13 @@ impl Program {
             Literal::Exact(atom) => format!("exact {}", self.atom(atom, located)),
             Literal::Negated(atom) => format!("notin {}", self.atom(atom, located)),
             Literal::Forall(left, right) => {
-                let [left, right] =
-                    [left, right].map(|side| list(side.iter().map(|inner| self.literal(inner, located))));
+                let [left, right] = [left, right]
+                    .map(|side| list(side.iter().map(|inner| self.literal(inner, located))));
                 format!("forall ({left} => {right})")
             }
-            Literal::Element(element, set) => format!("{} in {}", self.term(element), self.term(set)),
+            Literal::Element(element, set) => {
+                format!("{} in {}", self.term(element), self.term(set))
+            }
             Literal::Compare(left, comparison, right) => {
                 let sign = match comparison {
                     Comparison::Different => "!=",
@@ -197,10 +242,15 @@ impl Program {
     /// Returns an atom. The location `HERE` is left out, unless `located` is set.
     fn atom(&self, atom: &Atom, located: bool) -> String {
         let name = &self.relations[atom.relation].name;
-        let shown = (located || atom.location != HERE) && name != "node" && atom.location != Term::Node(NOWHERE);
+        let shown = (located || atom.location != HERE)
+            && name != "node"
+            && atom.location != Term::Node(NOWHERE);
         let shown = shown && !self.relations[atom.relation].unmarked;
         let location = shown.then(|| format!("#{}", self.term(&atom.location)));
-        format!("{name}({})", list(location.into_iter().chain(atom.terms.iter().map(|term| self.term(term)))))
+        format!(
+            "{name}({})",
+            list(location.into_iter().chain(atom.terms.iter().map(|term| self.term(term))))
+        )
     }
 
     fn term(&self, term: &Term) -> String {

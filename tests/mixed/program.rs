@@ -94,7 +94,8 @@ pub enum RuleKind {
     Once,
     /// Replaces or adds a row of a table.
     Replace,
-    /// Changes the column with this index in a row of a table. The head has the key and the new value.
+    /// Changes the column with this index in a row of a table. The head has the key and the new
+    /// value.
     Change(usize),
     /// Deletes a row of a table. The head has the key.
     Delete,
@@ -187,7 +188,8 @@ pub struct Spelling {
     pub by_option: bool,
 }
 
-/// A program with its options. A deductive or observer rule comes after all such rules for the relations that it reads.
+/// A program with its options. A deductive or observer rule comes after all such rules for the
+/// relations that it reads.
 #[derive(Debug, Clone, Default)]
 pub struct Program {
     pub nodes: usize,
@@ -224,7 +226,10 @@ pub struct Valuation {
 
 impl Program {
     pub fn properties(&self) -> impl Iterator<Item = (RelationId, &Property)> {
-        self.relations.iter().enumerate().filter_map(|(id, relation)| Some((id, relation.property.as_ref()?)))
+        self.relations
+            .iter()
+            .enumerate()
+            .filter_map(|(id, relation)| Some((id, relation.property.as_ref()?)))
     }
 
     pub fn has_rule(&self, kind: RuleKind, relation: RelationId) -> bool {
@@ -233,13 +238,18 @@ impl Program {
 
     /// Returns whether operational rules derive the relation.
     pub fn is_derived(&self, relation: RelationId) -> bool {
-        let is_operational = |rule: &&Rule| !matches!(rule.kind, RuleKind::Observer | RuleKind::History);
+        let is_operational =
+            |rule: &&Rule| !matches!(rule.kind, RuleKind::Observer | RuleKind::History);
         self.rules.iter().filter(is_operational).any(|rule| rule.head.relation == relation)
     }
 
     /// Returns whether a rule of a kind that `wanted` accepts has the relation in its body.
     pub fn reads(&self, relation: RelationId, wanted: fn(RuleKind) -> bool) -> bool {
-        self.rules.iter().filter(|rule| wanted(rule.kind)).flat_map(Rule::atoms).any(|atom| atom.relation == relation)
+        self.rules
+            .iter()
+            .filter(|rule| wanted(rule.kind))
+            .flat_map(Rule::atoms)
+            .any(|atom| atom.relation == relation)
     }
 
     pub fn has_storage(&self, storage: Storage) -> bool {
@@ -263,13 +273,20 @@ impl Program {
     }
 
     pub fn is_output(&self, relation: RelationId) -> bool {
-        if self.declares_output() { self.relations[relation].output } else { self.is_derived(relation) }
+        if self.declares_output() {
+            self.relations[relation].output
+        } else {
+            self.is_derived(relation)
+        }
     }
 
-    /// Semantics §3: a program asks for confluence if it has an `output`, or no `never`, `finally` or `reachable`.
+    /// Semantics §3: a program asks for confluence if it has an `output`, or no `never`, `finally`
+    /// or `reachable`.
     pub fn asks_confluence(&self) -> bool {
         self.declares_output()
-            || self.properties().all(|(_, property)| matches!(property, Property::Key(_) | Property::Seal(..)))
+            || self
+                .properties()
+                .all(|(_, property)| matches!(property, Property::Key(_) | Property::Seal(..)))
     }
 
     pub fn has_choice(&self) -> bool {
@@ -292,14 +309,16 @@ impl Program {
         self.facts.iter().any(|given| matches!(given.atom.terms[..], [Term::Pair(_)]))
     }
 
-    /// Returns valuations that stand for all valuations. Rules only compare values, and their constants are 1 and 2.
-    /// So 0 stands for all smaller values, and 3 for all greater ones.
+    /// Returns valuations that stand for all valuations. Rules only compare values, and their
+    /// constants are 1 and 2. So 0 stands for all smaller values, and 3 for all greater ones.
     pub fn valuations(&self) -> Vec<Valuation> {
         if let Some(valuation) = self.valuation {
             return vec![valuation];
         }
         let values = if self.has_unknown_constant() { self.least.unwrap_or(0)..=3 } else { 0..=0 };
         let facts = usize::from(self.maybe().is_some()) + self.possible_facts().len();
-        values.flat_map(|value| (0..1 << facts).map(move |present| Valuation { value, present })).collect()
+        values
+            .flat_map(|value| (0..1 << facts).map(move |present| Valuation { value, present }))
+            .collect()
     }
 }

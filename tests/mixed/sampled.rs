@@ -1,4 +1,5 @@
-//! Random runs alone must be real, refute only what the enumeration refutes, and refute most of that.
+//! Random runs alone must be real, refute only what the enumeration refutes, and refute most of
+//! that.
 
 use super::{MAX_TRANSITIONS, generate, has_undefined_rows, holds, is_confluent, judge};
 use crate::sampling::runs_only;
@@ -15,7 +16,8 @@ use verify::read::read;
 
 /// Returns what the options of a command line mean.
 fn options(arguments: &[String]) -> resolve::Options {
-    let value = |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
+    let value =
+        |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
     let number = |name| value(name).map(|number| number.parse().expect("a number"));
     let [omissions, crashes, restarts, duplications] =
         ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
@@ -29,9 +31,11 @@ fn options(arguments: &[String]) -> resolve::Options {
     }
 }
 
-/// Checks that each outcome of the sampler is that of its run, before and after the run is shortened.
+/// Checks that each outcome of the sampler is that of its run, before and after the run is
+/// shortened.
 fn replay_outcomes(program: &Program, seed: u64) {
-    let (program, budget) = (&Program { properties: Vec::new(), ..program.clone() }, Budget::default());
+    let (program, budget) =
+        (&Program { properties: Vec::new(), ..program.clone() }, Budget::default());
     let mut sampler = Sampler::new(program, &budget);
     sampler.compares = true;
     sampler.sample(20_000);
@@ -52,33 +56,47 @@ fn replay_outcomes(program: &Program, seed: u64) {
 /// Returns for each goal that some run refutes or shows whether random runs find one.
 fn check(seed: u64) -> Option<Vec<bool>> {
     let generated = generate::program(seed, None);
-    if generated.has_unknown_constant() || generated.maybe().is_some() || generated.maybe_rule.is_some() {
+    if generated.has_unknown_constant()
+        || generated.maybe().is_some()
+        || generated.maybe_rule.is_some()
+    {
         return None;
     }
     let input = Input::Text { name: "test.ded".to_string(), text: generated.text() };
-    let (program, analysis) = read(&[input], &options(&generated.options())).program.expect("a valid program");
+    let (program, analysis) =
+        read(&[input], &options(&generated.options())).program.expect("a valid program");
     replay_outcomes(&program, seed);
     let budget = Budget { max_transitions: 3_000, ..Budget::default() };
     let known = runs_only(&Problem::new(&program, &analysis), &budget).known;
-    let truth = judge::truth(&generated, MAX_TRANSITIONS).filter(|truth| !has_undefined_rows(&generated, truth))?;
-    let mut goals = vec![(known.outcome.fails(), is_confluent(&generated, &truth).map(|confluent| !confluent))];
+    let truth = judge::truth(&generated, MAX_TRANSITIONS)
+        .filter(|truth| !has_undefined_rows(&generated, truth))?;
+    let mut goals =
+        vec![(known.outcome.fails(), is_confluent(&generated, &truth).map(|confluent| !confluent))];
     goals.retain(|_| generated.asks_confluence());
     for (id, property) in generated.properties() {
         let name = generated.relations[id].name.as_str();
-        let index = program.properties.iter().position(|one| program.show_property(one).contains(name))?;
+        let index =
+            program.properties.iter().position(|one| program.show_property(one).contains(name))?;
         let is_reachable = *property == super::Property::Reachable;
         let status = &known.properties[index];
         let is_found = if is_reachable { status.holds() } else { status.fails() };
         goals.push((is_found, holds(&generated, &truth, id).map(|holds| holds == is_reachable)));
     }
     assert!(!goals.contains(&(true, Some(false))), "seed {seed}: {goals:?}\n{}", generated.text());
-    Some(goals.into_iter().filter(|&(_, exists)| exists == Some(true)).map(|(is_found, _)| is_found).collect())
+    Some(
+        goals
+            .into_iter()
+            .filter(|&(_, exists)| exists == Some(true))
+            .map(|(is_found, _)| is_found)
+            .collect(),
+    )
 }
 
 #[test]
 fn random_runs_are_real_and_find_most_counterexamples() {
     let count = seeds::count(seeds::size(20, 200));
-    let goals: Vec<bool> = seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
+    let goals: Vec<bool> =
+        seeds::range(count).into_par_iter().filter_map(check).flatten().collect();
     let found = goals.iter().filter(|&&is_found| is_found).count();
     println!("random runs find {found} of {} counterexamples", goals.len());
     let existing = goals.len() as u64;

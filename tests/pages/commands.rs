@@ -1,5 +1,5 @@
-//! Runs the commands in a Markdown page. Commands in `console` blocks run in the order of the page. Programs that the
-//! page shows become files for them.
+//! Runs the commands in a Markdown page. Commands in `console` blocks run in the order of the page.
+//! Programs that the page shows become files for them.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,7 +7,8 @@ use std::{env, fs};
 
 /// A fenced block of a page.
 pub struct Block {
-    /// The text after the opening fence: a language, and then words for these tests, separated by commas.
+    /// The text after the opening fence: a language, and then words for these tests, separated by
+    /// commas.
     pub info: String,
     pub text: String,
 }
@@ -17,8 +18,8 @@ impl Block {
         self.info.split(',').next().expect("a split has a first part")
     }
 
-    /// Returns the name of the file that this block contains, if its first line names one: `// marriage.ded` or `#
-    /// prices.toml`.
+    /// Returns the name of the file that this block contains, if its first line names one:
+    /// `// marriage.ded` or `# prices.toml`.
     pub fn file(&self) -> Option<&str> {
         let (mark, ending) = match self.language() {
             "dedalus" => ("// ", ".ded"),
@@ -68,8 +69,8 @@ pub fn pieces(page: &str) -> Vec<Piece> {
     pieces
 }
 
-/// Runs all commands of a page, one after another, in this directory. The files that the page shows are created there
-/// first. Returns the page with the new output, and the number of commands.
+/// Runs all commands of a page, one after another, in this directory. The files that the page shows
+/// are created there first. Returns the page with the new output, and the number of commands.
 pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
     let (mut text, mut commands, mut exit) = (String::new(), 0, 0);
     for piece in pieces(page) {
@@ -95,7 +96,8 @@ pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
         } else {
             text.push_str(&block.text);
             if let Some(name) = block.file() {
-                fs::write(directory.join(name), &block.text).expect("a file of the page can be written");
+                fs::write(directory.join(name), &block.text)
+                    .expect("a file of the page can be written");
             }
         }
         text.push_str("```\n");
@@ -103,11 +105,12 @@ pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
     (text, commands)
 }
 
-/// Runs a command in a shell. Returns its output on both streams, and its exit code. `before` is the value of `$?` for
-/// the command.
+/// Runs a command in a shell. Returns its output on both streams, and its exit code. `before` is
+/// the value of `$?` for the command.
 pub fn run(command: &str, before: i32, directory: &Path) -> (String, i32) {
     let binary = Path::new(env!("CARGO_BIN_EXE_watershed"));
-    let mut path = binary.parent().expect("the binary is in a directory").as_os_str().to_os_string();
+    let mut path =
+        binary.parent().expect("the binary is in a directory").as_os_str().to_os_string();
     path.push(":");
     path.push(env::var_os("PATH").unwrap_or_default());
     let output = Command::new("sh")
@@ -121,7 +124,8 @@ pub fn run(command: &str, before: i32, directory: &Path) -> (String, i32) {
     (text, output.status.code().expect("no signal ends a command"))
 }
 
-/// Compares a page with the output of its commands. With `WATERSHED_BLESS=1`, writes the output into the page instead.
+/// Compares a page with the output of its commands. With `WATERSHED_BLESS=1`, writes the output
+/// into the page instead.
 ///
 /// # Errors
 /// Returns the first line that differs, apart from time and memory.
@@ -145,7 +149,8 @@ pub fn compare(page: &Path, written: &str, printed: &str) -> Result<(), String> 
     ))
 }
 
-/// Returns a line without the time and the memory, which differ in each run: `0.01 s, 1.2 MiB peak memory`.
+/// Returns a line without the time and the memory, which differ in each run:
+/// `0.01 s, 1.2 MiB peak memory`.
 pub fn timeless(line: &str) -> String {
     let number = |c: char| c.is_ascii_digit() || c == '.';
     match line.strip_suffix(" peak memory").and_then(|line| line.split_once(" s, ")) {

@@ -1,4 +1,5 @@
-//! Checks the references of a page of the book: links to pages and headings, and names of files in the repository.
+//! Checks the references of a page of the book: links to pages and headings, and names of files in
+//! the repository.
 
 use std::collections::HashMap;
 use std::fs;
@@ -6,8 +7,10 @@ use std::path::Path;
 
 use super::commands::{Piece, pieces};
 
-/// The folders of the repository. If text in code style starts with one of them, it must name an existing file.
-const FOLDERS: [&str; 7] = ["benchmarks/", "docs/", "paper-artifacts/", "src/", "tests/", "theories/", "tools/"];
+/// The folders of the repository. If text in code style starts with one of them, it must name an
+/// existing file.
+const FOLDERS: [&str; 7] =
+    ["benchmarks/", "docs/", "paper-artifacts/", "src/", "tests/", "theories/", "tools/"];
 
 /// Returns an error message for each wrong link and file name of a page.
 pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {
@@ -16,7 +19,8 @@ pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {
     let mut mistakes = Vec::new();
     for line in prose(&text) {
         let (plain, code) = apart(&line);
-        for name in code.iter().filter(|name| FOLDERS.iter().any(|folder| name.starts_with(folder))) {
+        for name in code.iter().filter(|name| FOLDERS.iter().any(|folder| name.starts_with(folder)))
+        {
             if !name.contains([' ', '*', '<']) && !root.join(name).exists() {
                 mistakes.push(format!("{}: there is no {name}", page.display()));
             }
@@ -36,7 +40,10 @@ pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {
 
 /// Returns the lines outside of blocks. A line that includes another page stays as it is.
 fn prose(text: &str) -> Vec<String> {
-    pieces(text).into_iter().filter_map(|piece| if let Piece::Line(line) = piece { Some(line) } else { None }).collect()
+    pieces(text)
+        .into_iter()
+        .filter_map(|piece| if let Piece::Line(line) = piece { Some(line) } else { None })
+        .collect()
 }
 
 /// Splits a line into the text without code, and the parts in code style.
@@ -54,21 +61,28 @@ fn apart(line: &str) -> (String, Vec<&str>) {
 
 /// Returns the targets of the links in a line.
 pub fn targets(line: &str) -> Vec<&str> {
-    line.split("](").skip(1).filter_map(|rest| rest.split_once(')')).map(|(target, _)| target).collect()
+    line.split("](")
+        .skip(1)
+        .filter_map(|rest| rest.split_once(')'))
+        .map(|(target, _)| target)
+        .collect()
 }
 
 /// Returns the link names of all headings of a page, including those of a page that it includes.
 fn anchors(page: &Path) -> Vec<String> {
     let mut text = fs::read_to_string(page).expect("a page");
-    let included =
-        text.lines().find_map(|line| line.strip_prefix("{{#include ")?.strip_suffix("}}").map(str::to_string));
+    let included = text
+        .lines()
+        .find_map(|line| line.strip_prefix("{{#include ")?.strip_suffix("}}").map(str::to_string));
     if let Some(included) = included {
         text = fs::read_to_string(page.with_file_name(included)).expect("an included page");
     }
     let (mut anchors, mut met) = (Vec::new(), HashMap::new());
     for line in prose(&text) {
-        let Some(heading) =
-            line.strip_prefix('#').map(|rest| rest.trim_start_matches('#')).filter(|rest| rest.starts_with(' '))
+        let Some(heading) = line
+            .strip_prefix('#')
+            .map(|rest| rest.trim_start_matches('#'))
+            .filter(|rest| rest.starts_with(' '))
         else {
             continue;
         };

@@ -1,4 +1,5 @@
-//! Runs one command on a set of ingredients. Checks that it does not panic, and that its witness replays.
+//! Runs one command on a set of ingredients. Checks that it does not panic, and that its witness
+//! replays.
 
 use super::ingredients::{BASE, INGREDIENTS, Ingredient, Role};
 use crate::cli::invocation::{Output, binary, directory, file, watershed};
@@ -26,7 +27,9 @@ pub fn ingredients(case: &Case) -> impl Iterator<Item = &'static Ingredient> {
 
 /// Returns the indices of the ingredients with these names.
 pub fn named(names: &[&str]) -> Case {
-    let index = |name| INGREDIENTS.iter().position(|ingredient| ingredient.name == name).expect("an ingredient");
+    let index = |name| {
+        INGREDIENTS.iter().position(|ingredient| ingredient.name == name).expect("an ingredient")
+    };
     names.iter().copied().map(index).collect()
 }
 
@@ -59,8 +62,12 @@ impl Command {
     }
 
     fn text(&self, case: &Case) -> String {
-        let added = ingredients(case).map(|one| one.text).chain((self.name() == "faults").then_some(SPECIFICATION));
-        added.filter(|added| !added.is_empty()).fold(BASE.to_string(), |text, added| text + added + "\n")
+        let added = ingredients(case)
+            .map(|one| one.text)
+            .chain((self.name() == "faults").then_some(SPECIFICATION));
+        added
+            .filter(|added| !added.is_empty())
+            .fold(BASE.to_string(), |text, added| text + added + "\n")
     }
 
     /// Returns whether the command has an option, such as `--why` or `--format=svg`.
@@ -100,29 +107,49 @@ impl Command {
         let mut execution = self.execute(directory, case, operands)?;
         execution.wrote_witness = directory.join("witness.json").exists();
         if execution.wrote_witness {
-            let replayed = replay.execute(directory, case, &["p.ded", "--schedule=witness.json"])?;
-            let is_limited = ingredients(case).any(|ingredient| ingredient.flag() == Some("--max-facts"));
+            let replayed =
+                replay.execute(directory, case, &["p.ded", "--schedule=witness.json"])?;
+            let is_limited =
+                ingredients(case).any(|ingredient| ingredient.flag() == Some("--max-facts"));
             if replayed.output.code != Some(0) && !(is_limited && replayed.output.code == Some(3)) {
                 let Output { stdout, stderr, .. } = replayed.output;
-                return Err(format!("the witness does not replay: {}{stdout}{stderr}", execution.description));
+                return Err(format!(
+                    "the witness does not replay: {}{stdout}{stderr}",
+                    execution.description
+                ));
             }
         }
         Ok(execution)
     }
 
     /// Runs the command with those options of a case that it has.
-    fn execute(&self, directory: &Path, case: &Case, operands: &[&str]) -> Result<Execution, String> {
+    fn execute(
+        &self,
+        directory: &Path,
+        case: &Case,
+        operands: &[&str],
+    ) -> Result<Execution, String> {
         let given = ingredients(case).filter_map(|ingredient| ingredient.option);
         let mut arguments = Vec::new();
-        for option in given.filter(|option| self.has(option)).chain(self.words[1..].iter().copied()) {
+        for option in given.filter(|option| self.has(option)).chain(self.words[1..].iter().copied())
+        {
             add(&mut arguments, option);
         }
-        DEFAULTS.into_iter().filter(|option| self.has(option)).for_each(|option| add(&mut arguments, option));
+        DEFAULTS
+            .into_iter()
+            .filter(|option| self.has(option))
+            .for_each(|option| add(&mut arguments, option));
         arguments.extend(operands);
-        let ended =
-            binary().current_dir(directory).arg(self.name()).args(&arguments).output().expect("the binary runs");
-        let [stdout, stderr] = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
-        let description = format!("watershed {} '{}'\n{}", self.name(), arguments.join("' '"), self.text(case));
+        let ended = binary()
+            .current_dir(directory)
+            .arg(self.name())
+            .args(&arguments)
+            .output()
+            .expect("the binary runs");
+        let [stdout, stderr] =
+            [ended.stdout, ended.stderr].map(|bytes| String::from_utf8(bytes).expect("UTF-8"));
+        let description =
+            format!("watershed {} '{}'\n{}", self.name(), arguments.join("' '"), self.text(case));
         match ended.status.code() {
             code @ Some(0..=3) => Ok(Execution {
                 command: self.name(),
@@ -140,7 +167,10 @@ fn options(help: &str) -> BTreeMap<String, String> {
     let mut options: Vec<(String, String)> = Vec::new();
     for line in help.lines() {
         let is_heading = line.starts_with("  -") || line.starts_with("      --");
-        match (line.split(' ').find(|word| is_heading && word.starts_with("--")), options.last_mut()) {
+        match (
+            line.split(' ').find(|word| is_heading && word.starts_with("--")),
+            options.last_mut(),
+        ) {
             (Some(flag), _) => options.push((flag.to_string(), line.to_string())),
             (None, Some((_, text))) => text.push_str(line),
             (None, None) => {}

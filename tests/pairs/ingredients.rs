@@ -1,6 +1,7 @@
 //! The declarations and options whose pairs the test checks, and the program to which it adds them.
 
-/// Two messages race. Each restriction and each fault changes the outcomes, and `fifo` with `serial` leaves one.
+/// Two messages race. Each restriction and each fault changes the outcomes, and `fifo` with
+/// `serial` leaves one.
 pub const BASE: &str = "// expect: diffluent
 nodes a, b;
 put(#a, 1)@1;
@@ -34,8 +35,8 @@ pub struct Ingredient {
     pub option: Option<&'static str>,
     /// The names of the ingredients without which it changes nothing.
     pub context: &'static [&'static str],
-    /// Whether it can hide what two other ingredients do together. For example, a limit ends the search, and most
-    /// commands refuse unknown inputs.
+    /// Whether it can hide what two other ingredients do together. For example, a limit ends the
+    /// search, and most commands refuse unknown inputs.
     pub hides: bool,
 }
 
@@ -67,7 +68,8 @@ impl Ingredient {
 }
 
 /// With `drift 1`, the second message cannot arrive in the first step of `b`.
-const EARLY: &str = "started()@next :- node(_); early()@next :- m(2), notin started(); early()@next :- early();";
+const EARLY: &str =
+    "started()@next :- node(_); early()@next :- m(2), notin started(); early()@next :- early();";
 
 /// A message arrives in two steps only if it is duplicated.
 const TWICE: &str = "twice()@next :- m(X), first(X); twice()@next :- twice();";
@@ -77,7 +79,10 @@ pub const INGREDIENTS: &[Ingredient] = &[
     declaration("never", "both() :- first(1), first(2); never both;"),
     declaration("finally", "done() :- got(1), got(2); finally done;"),
     declaration("finally never", "gap() :- got(2), notin got(1); finally never gap;"),
-    declaration("observer", "sent(X)@next :- put(X); ahead(#M) :- sent(#M, 2), first(#N, 2); never ahead;"),
+    declaration(
+        "observer",
+        "sent(X)@next :- put(X); ahead(#M) :- sent(#M, 2), first(#N, 2); never ahead;",
+    ),
     declaration("choice", "choice first;"),
     declaration("serial", "serial b;"),
     declaration("fifo", "fifo m;"),
@@ -86,19 +91,39 @@ pub const INGREDIENTS: &[Ingredient] = &[
     declaration("ping", "ping(#a)@async :- go(#b); go(#b)@1; keep ping;"),
     declaration("durable", "durable got, first;").after(&["--restarts=1"]),
     declaration("key", "owner(lock, X) :- first(X); key owner(Lock, _);"),
-    declaration("seal", "entry(2, X) :- got(X); entry(E, X)@next :- entry(E, X); seal entry(E, _) :- got(E);"),
-    declaration("table", "table row(k -> v); row(x, X)@next :- m(X); delete row(x)@next :- m(1), row(x, 2);"),
-    declaration("once", "once ack(#a)@async :- first(2); acked() :- ack(); acked()@next :- acked();"),
+    declaration(
+        "seal",
+        "entry(2, X) :- got(X); entry(E, X)@next :- entry(E, X); seal entry(E, _) :- got(E);",
+    ),
+    declaration(
+        "table",
+        "table row(k -> v); row(x, X)@next :- m(X); delete row(x)@next :- m(1), row(x, 2);",
+    ),
+    declaration(
+        "once",
+        "once ack(#a)@async :- first(2); acked() :- ack(); acked()@next :- acked();",
+    ),
     declaration("keep", "overtaken() :- m(1), first(2); keep overtaken;"),
     declaration("const", "const second = 2; swapped() :- first(second);"),
     declaration("lattice", "lattice best(V: max); best(X) :- first(X); top(X) :- exact best(X);"),
-    declaration("timer", "timer wake; wake()@async :- put(1); together() :- wake(), put(2); keep together;").hiding(),
+    declaration(
+        "timer",
+        "timer wake; wake()@async :- put(1); together() :- wake(), put(2); keep together;",
+    )
+    .hiding(),
     declaration("may", "may 1 extra(#b); more() :- extra(), notin got(1); keep more;").hiding(),
-    declaration("history", "history seen; seen(X) :- m(X); skipped() :- seen(2), notin seen(1); never skipped;")
-        .hiding(),
+    declaration(
+        "history",
+        "history seen; seen(X) :- m(X); skipped() :- seen(2), notin seen(1); never skipped;",
+    )
+    .hiding(),
     declaration("reachable", "overtook() :- first(2); reachable overtook;").hiding(),
-    declaration("crashed", "alone() :- crashed(#a), got(#b, 1); never alone;").after(&["--crashes=1"]).hiding(),
-    declaration("restarted", "again() :- restarted(); keep again;").after(&["--restarts=1"]).hiding(),
+    declaration("crashed", "alone() :- crashed(#a), got(#b, 1); never alone;")
+        .after(&["--crashes=1"])
+        .hiding(),
+    declaration("restarted", "again() :- restarted(); keep again;")
+        .after(&["--restarts=1"])
+        .hiding(),
     declaration("?v", "wanted(#b, ?v); hit() :- first(X), wanted(X); never hit;").hiding(),
     Ingredient { role: Role::Visible, ..declaration("maybe", "maybe unread(#a);").hiding() },
     option("--omissions=1", Role::Meaning),

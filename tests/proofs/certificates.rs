@@ -1,4 +1,5 @@
-//! Runs the rows of `benchmarks/proofs/README.md`, and checks each certificate with `--recheck`, which must also refuse forged ones.
+//! Runs the rows of `benchmarks/proofs/README.md`, and checks each certificate with `--recheck`,
+//! which must also refuse forged ones.
 
 use super::programs::folder;
 use crate::cli::invocation::{binary, directory, file};
@@ -17,17 +18,31 @@ const MAX_SECONDS: f64 = 0.5;
 /// Returns the answer of `prove --recheck`. It finds cvc5 in the Python of `.venv`.
 fn recheck(arguments: &str, certificate: &str) -> Value {
     let scratch = directory();
-    let path = format!("{}/.venv/bin:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap_or_default());
+    let path = format!(
+        "{}/.venv/bin:{}",
+        env!("CARGO_MANIFEST_DIR"),
+        std::env::var("PATH").unwrap_or_default()
+    );
     let mut command = binary();
-    command.current_dir(folder()).env("PATH", path).args(["prove", "--format", "json", "--recheck"]);
+    command.current_dir(folder()).env("PATH", path).args([
+        "prove",
+        "--format",
+        "json",
+        "--recheck",
+    ]);
     command.arg(file(scratch.path(), "proof.smt2", certificate)).args(arguments.split(' '));
     let output = command.output().expect("a process");
     let answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    assert_eq!(output.status.code(), Some(i32::from(answer["verdict"] != "accepted")), "{arguments}: {answer}");
+    assert_eq!(
+        output.status.code(),
+        Some(i32::from(answer["verdict"] != "accepted")),
+        "{arguments}: {answer}"
+    );
     answer
 }
 
-/// Returns the certificate of `prove`. Several tests forge that of two-phase commit, so it is computed only once.
+/// Returns the certificate of `prove`. Several tests forge that of two-phase commit, so it is
+/// computed only once.
 fn certificate(arguments: &str) -> String {
     static COMMIT: OnceLock<String> = OnceLock::new();
     let prove = || answer(arguments, &directory().path().join("proof.smt2")).1;
@@ -37,13 +52,19 @@ fn certificate(arguments: &str) -> String {
 #[track_caller]
 fn assert_refused(arguments: &str, certificate: &str, reason: &str) {
     let answer = recheck(arguments, certificate);
-    assert!(answer["reason"].as_str().is_some_and(|found| found.contains(reason)), "expected `{reason}`: {answer}");
+    assert!(
+        answer["reason"].as_str().is_some_and(|found| found.contains(reason)),
+        "expected `{reason}`: {answer}"
+    );
 }
 
 /// Returns the answer of `prove` without its times, and its certificate.
 fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
     let mut command = binary();
-    command.current_dir(folder()).args(["prove", "--format", "json", "--certificate"]).arg(certificate);
+    command
+        .current_dir(folder())
+        .args(["prove", "--format", "json", "--certificate"])
+        .arg(certificate);
     let output = command.args(arguments.split(' ')).output().expect("a process");
     let mut answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     answer["statistics"].take();
@@ -60,7 +81,8 @@ fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
         }
         _ => None,
     };
-    let (mut rows, untimed): (Vec<_>, Vec<_>) = page.lines().filter_map(row).partition(|row| row.2.is_some());
+    let (mut rows, untimed): (Vec<_>, Vec<_>) =
+        page.lines().filter_map(row).partition(|row| row.2.is_some());
     rows.retain(|row| seeds::is_full() || row.2 <= Some(MAX_SECONDS));
     rows.extend(seeds::sample(untimed, 5));
     assert!(rows.len() > seeds::size(15, 30));
@@ -69,18 +91,28 @@ fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
         let file = folder.path().join("proof.smt2");
         let (answer, certificate) = answer(arguments, &file);
         let right = if *is_proved { ["confluent", "holds"] } else { ["diffluent", "violated"] };
-        assert!(right.iter().any(|verdict| answer["verdict"] == *verdict), "{arguments}: {}", answer["verdict"]);
+        assert!(
+            right.iter().any(|verdict| answer["verdict"] == *verdict),
+            "{arguments}: {}",
+            answer["verdict"]
+        );
         let checked = recheck(arguments, &certificate);
         assert_eq!(checked["verdict"] == "accepted", *is_proved, "{arguments}: {checked}");
         let lacks_cvc5 = checked["queries"] != 0 && checked["solvers"][1] != "cvc5";
-        assert!(!lacks_cvc5 || std::env::var_os(REQUIRE).is_none(), "{REQUIRE} is set, but cvc5 was not asked");
+        assert!(
+            !lacks_cvc5 || std::env::var_os(REQUIRE).is_none(),
+            "{REQUIRE} is set, but cvc5 was not asked"
+        );
     });
 }
 
 #[test]
 fn answers_and_certificates_are_the_same_each_time() {
     let run = |threads: usize| {
-        answer(&format!("shard-hand-over.ded --threads {threads}"), &directory().path().join("proof.smt2"))
+        answer(
+            &format!("shard-hand-over.ded --threads {threads}"),
+            &directory().path().join("proof.smt2"),
+        )
     };
     let all: Vec<_> = seeds::sample(1..4, 2).into_par_iter().map(run).collect();
     assert!(all.iter().all(|one| *one == all[0]) && all[0].1.contains("(check-sat)"));
@@ -88,13 +120,15 @@ fn answers_and_certificates_are_the_same_each_time() {
 
 /// Returns a certificate without one of its claims.
 fn without_claim(certificate: &str, claim: usize) -> String {
-    let parts = certificate.split("\n; ==== ").filter(|part| !part.starts_with(&format!("Claim {claim}:")));
+    let parts =
+        certificate.split("\n; ==== ").filter(|part| !part.starts_with(&format!("Claim {claim}:")));
     parts.collect::<Vec<_>>().join("\n; ==== ")
 }
 
 /// Returns the numbers of the claims that have queries.
 fn claims(certificate: &str) -> Vec<usize> {
-    let with_query = certificate.split("; ==== Claim ").skip(1).filter(|part| part.contains("(check-sat)"));
+    let with_query =
+        certificate.split("; ==== Claim ").skip(1).filter(|part| part.contains("(check-sat)"));
     with_query.filter_map(|part| part.split(':').next()?.parse().ok()).collect()
 }
 
@@ -103,12 +137,17 @@ fn a_certificate_needs_each_claim_and_each_query() {
     for program in ["two-phase-commit.ded", "token-passing.ded"] {
         let text = certificate(program);
         for claim in claims(&text) {
-            assert_eq!(recheck(program, &without_claim(&text, claim))["verdict"], "refused", "{program}: {claim}");
+            assert_eq!(
+                recheck(program, &without_claim(&text, claim))["verdict"],
+                "refused",
+                "{program}: {claim}"
+            );
         }
         let start = text.find("(set-logic").expect("a query");
         let end = text.find("(reset)").expect("a query") + "(reset)".len();
         assert_refused(program, &[&text[..start], &text[end..]].concat(), "queries instead of");
-        let weaker: Vec<&str> = text.lines().filter(|line| !line.starts_with("(assert counterexample")).collect();
+        let weaker: Vec<&str> =
+            text.lines().filter(|line| !line.starts_with("(assert counterexample")).collect();
         assert_refused(program, &weaker.join("\n"), "finds a model");
         assert_refused(program, "", "written for a program without");
     }
@@ -130,7 +169,11 @@ fn a_query_asserts_only_instances_of_the_axioms() {
         ("(define-fun $0 () Bool (unknown 1))\n(assert (counterexample $0))", "cannot read"),
     ];
     for (line, reason) in forgeries {
-        assert_refused(program, &text.replacen("(check-sat)", &format!("{line}\n(check-sat)"), 1), reason);
+        assert_refused(
+            program,
+            &text.replacen("(check-sat)", &format!("{line}\n(check-sat)"), 1),
+            reason,
+        );
     }
 }
 
@@ -139,7 +182,8 @@ fn no_claim_depends_on_itself() {
     let scratch = directory();
     let text = "nodes a; never bad; go(#a); bad() :- go(), notin go();";
     let program = file(scratch.path(), "p.ded", text).display().to_string();
-    // This query is unsatisfiable, and has only axioms that the program gives: the goal, and a counterexample to it.
+    // This query is unsatisfiable, and has only axioms that the program gives: the goal, and a
+    // counterexample to it.
     let circular = "(set-logic QF_UFLIA)
 (declare-sort Node 0)
 (declare-fun counterexample?X_0.1 () Node)
@@ -163,8 +207,7 @@ fn an_argument_without_a_query_is_computed_again() {
     let program = "two-phase-commit.ded";
     let text = certificate(program);
     assert!(recheck(program, &text)["unchecked"].as_array().is_some_and(|steps| !steps.is_empty()));
-    let claimed =
-        "; ==== Claim 0: forged\n;; {\"claim\":{\"number\":0,\"states\":\"property\",\"by\":{\"argument\":[]}}}\n";
+    let claimed = "; ==== Claim 0: forged\n;; {\"claim\":{\"number\":0,\"states\":\"property\",\"by\":{\"argument\":[]}}}\n";
     let forged = without_claim(&text, 0).replacen("; ==== ", &format!("{claimed}; ==== "), 1);
     assert_refused(program, &forged, "does not follow without a query");
     // A theorem proves this program, and not the one with a race.
@@ -173,9 +216,16 @@ fn an_argument_without_a_query_is_computed_again() {
     let right = file(scratch.path(), "right.ded", &format!("{rules};")).display().to_string();
     let racing = format!("{rules}, notin late(); late(#a)@async :- go(); keep late;");
     let wrong = file(scratch.path(), "wrong.ded", &racing).display().to_string();
-    assert_eq!(recheck(&right, &certificate(&right))["unchecked"][0], "confluence: theorem:dedalus+");
+    assert_eq!(
+        recheck(&right, &certificate(&right))["unchecked"][0],
+        "confluence: theorem:dedalus+"
+    );
     assert_refused(&wrong, &certificate(&wrong), "has no claim");
-    assert_refused(&wrong, &certificate(&wrong).replace("NOT proved", "no query"), "does not follow without a query");
+    assert_refused(
+        &wrong,
+        &certificate(&wrong).replace("NOT proved", "no query"),
+        "does not follow without a query",
+    );
 }
 
 #[test]
@@ -186,14 +236,23 @@ fn a_certificate_belongs_to_one_program() {
     // The list of rules is only a convenience: with that of the mutant, the axioms still differ.
     let of_mutant = certificate(mutant);
     let rules = of_mutant.lines().filter(|line| line.starts_with("; rule: "));
-    let forged: Vec<&str> = rules.chain(text.lines().filter(|line| !line.starts_with("; rule: "))).collect();
+    let forged: Vec<&str> =
+        rules.chain(text.lines().filter(|line| !line.starts_with("; rule: "))).collect();
     assert_eq!(recheck(mutant, &forged.join("\n"))["verdict"], "refused");
-    assert_refused("chain.ded --restarts 1", &certificate("chain.ded"), "the program has no such claim");
+    assert_refused(
+        "chain.ded --restarts 1",
+        &certificate("chain.ded"),
+        "the program has no such claim",
+    );
     assert_refused(
         "replicas/presence.ded --network any",
         &certificate("replicas/presence.ded"),
         "cannot have this proof",
     );
     let register = "replicas/latched-register.ded";
-    assert_refused(&format!("{register} --delivery any"), &certificate(register), "does not define");
+    assert_refused(
+        &format!("{register} --delivery any"),
+        &certificate(register),
+        "does not define",
+    );
 }

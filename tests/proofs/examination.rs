@@ -14,7 +14,11 @@ fn read(text: &str) -> Sample {
 }
 
 fn case(name: &str) -> String {
-    std::fs::read_to_string(format!("{}/tests/cases/answers/{name}.ded", env!("CARGO_MANIFEST_DIR"))).expect("a file")
+    std::fs::read_to_string(format!(
+        "{}/tests/cases/answers/{name}.ded",
+        env!("CARGO_MANIFEST_DIR")
+    ))
+    .expect("a file")
 }
 
 /// Returns why the proof that a wrong analysis leads to is withdrawn.
@@ -22,9 +26,13 @@ fn withdrawal(program: &Program, wrong: &Analysis) -> String {
     let problem = Problem::new(program, wrong).for_any_inputs();
     let budget = Budget { max_states: 200, ..Budget::default() };
     let answer = |cross_examines| {
-        decide(&problem, Plan { cross_examines, ..Plan::PROVE }, &budget, &mut |_| ()).expect("no runtime error")
+        decide(&problem, Plan { cross_examines, ..Plan::PROVE }, &budget, &mut |_| ())
+            .expect("no runtime error")
     };
-    assert!(matches!(answer(false).verdict, Verdict::Confluent | Verdict::Holds), "there is no proof to withdraw");
+    assert!(
+        matches!(answer(false).verdict, Verdict::Confluent | Verdict::Holds),
+        "there is no proof to withdraw"
+    );
     let examined = answer(true);
     assert_eq!(examined.verdict, Verdict::Inconclusive);
     examined.withdrawal().expect("a diagnostic").message
@@ -37,14 +45,17 @@ fn a_proof_that_overlooks_a_fact_is_withdrawn() {
     without.premises.facts.clear();
     let message = withdrawal(&program, &analyse(&without));
     assert!(
-        message.starts_with("internal error") && message.contains("`bid`") || message.contains("`clock`"),
+        message.starts_with("internal error") && message.contains("`bid`")
+            || message.contains("`clock`"),
         "{message}"
     );
 }
 
 #[test]
 fn a_proof_that_overlooks_a_counter_is_withdrawn() {
-    for (name, endless, bounded) in [("limit-is-a-symbol", "M <= L", "M <= 3"), ("cap-is-a-symbol", "1, C)", "1, 3)")] {
+    for (name, endless, bounded) in
+        [("limit-is-a-symbol", "M <= L", "M <= 3"), ("cap-is-a-symbol", "1, C)", "1, 3)")]
+    {
         let text = case(name);
         let wrong = read(&text.replace(endless, bounded)).analysis;
         let message = withdrawal(&read(&text).program, &wrong);
@@ -54,7 +65,8 @@ fn a_proof_that_overlooks_a_counter_is_withdrawn() {
 
 #[test]
 fn a_run_that_violates_a_goal_contradicts_its_proof() {
-    let start = "nodes a, b; go(#a, 1)@1; go(#a, 2)@2; m(#b, X)@async :- go(X); last(X)@next :- m(X);
+    let start =
+        "nodes a, b; go(#a, 1)@1; go(#a, 2)@2; m(#b, X)@async :- go(X); last(X)@next :- m(X);
         last(X)@next :- last(X), notin m(_);";
     for goal in ["output last;", "never last;", "finally never last;", "finally m;"] {
         let sample = read(&format!("{start} {goal}"));
@@ -77,7 +89,8 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
         let sample = read(&format!("nodes a; up(#a); output all; keep all; {rules}"));
         assert!(sample.analysis.counters.is_empty() && sample.analysis.theorem.is_some());
         assert_eq!(
-            cross_examine(task(&sample, RUNS), true, &Budget::default()).map(|audit| audit.instances),
+            cross_examine(task(&sample, RUNS), true, &Budget::default())
+                .map(|audit| audit.instances),
             Ok(20),
             "{rules}"
         );

@@ -8,7 +8,8 @@ use verify::knowledge::Reason;
 use verify::scheduler::{Context, decide_in};
 use verify::{Answer, Goal, GoalStatus, Plan, Problem, Verdict};
 
-/// The first invariant is inductive, whereas the second needs the lemma that both counters are equal.
+/// The first invariant is inductive, whereas the second needs the lemma that both counters are
+/// equal.
 const COUNTERS: &str = "
     nodes a; never stray, apart; up(#a);
     started() :- up(); keep started;
@@ -19,7 +20,8 @@ const COUNTERS: &str = "
     right(N + 1)@next :- tick(), right(N);
     apart() :- left(1000), right(999);";
 
-/// Interrupts the work as soon as an interim answer says that the first goal holds. Returns that answer and the final one.
+/// Interrupts the work as soon as an interim answer says that the first goal holds. Returns that
+/// answer and the final one.
 fn interrupted(problem: &Problem<'_>, plan: Plan) -> [Answer; 2] {
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let mut interim = None;
@@ -42,10 +44,16 @@ fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
     let problem = Problem::new(&sample.program, &sample.analysis).for_any_inputs();
     for answer in interrupted(&problem, Plan::PROVE) {
         assert_eq!(answer.verdict, Verdict::Inconclusive);
-        assert!(matches!(answer.goal_status(Goal::Property(0)), GoalStatus::Holds(Reason::Theorem(_))));
+        assert!(matches!(
+            answer.goal_status(Goal::Property(0)),
+            GoalStatus::Holds(Reason::Theorem(_))
+        ));
 
         let finding = answer.known.finding(Goal::Property(1));
-        assert!(matches!(finding, Some(Finding::Open(Some(story))) if story.obligation.is_some()), "{finding:?}");
+        assert!(
+            matches!(finding, Some(Finding::Open(Some(story))) if story.obligation.is_some()),
+            "{finding:?}"
+        );
     }
 }
 

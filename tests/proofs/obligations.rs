@@ -1,4 +1,5 @@
-//! Each side condition of the rule of commuting updates has a wrong program that is proved if the condition is left out.
+//! Each side condition of the rule of commuting updates has a wrong program that is proved if the
+//! condition is left out.
 
 use super::programs::Sample;
 use super::{is_refuted, task};
@@ -30,7 +31,8 @@ const PARTS: [(&str, &str); 9] = [
     ("RACE", "nodes a, b; output v; go(#a)@1; p(#a)@async :- go(); q(#a)@async :- go();"),
 ];
 
-/// An obligation, and a program that needs it. A comment names a fault, or says that no search can refute the program.
+/// An obligation, and a program that needs it. A comment names a fault, or says that no search can
+/// refute the program.
 const MUTANTS: [(&str, &str); 36] = [
     ("idle", "CLIENT v(X)@next :- m(X); v(0)@next :- node(_), notin v(0);"),
     ("echo", "SET v(0)@next :- put(_);"),
@@ -105,14 +107,27 @@ const MUTANTS: [(&str, &str); 36] = [
 
 fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
     let has = |comment: &str| u32::from(text.ends_with(comment));
-    let faults = Faults { omissions: has("omissions"), duplications: has("duplications"), ..Faults::default() };
+    let faults = Faults {
+        omissions: has("omissions"),
+        duplications: has("duplications"),
+        ..Faults::default()
+    };
     let full = PARTS.iter().fold(text.to_string(), |text, (name, part)| text.replace(name, part));
     let sample = Sample::read(full, faults).ok_or("it is no program")?;
     let property = (!sample.program.asks_for_outcome()).then_some(0);
     let is_proved = |without| {
-        let limits =
-            Limits { work: 200_000, query: 200_000, commuting: 1_500_000, simulates: false, without, ..Limits::FIRST };
-        prove(task(&sample, RUNS), limits, &Budget::default()).of(property).and_then(Finding::proof).is_some()
+        let limits = Limits {
+            work: 200_000,
+            query: 200_000,
+            commuting: 1_500_000,
+            simulates: false,
+            without,
+            ..Limits::FIRST
+        };
+        prove(task(&sample, RUNS), limits, &Budget::default())
+            .of(property)
+            .and_then(Finding::proof)
+            .is_some()
     };
     let goal = property.map_or(Goal::Outcome, Goal::Property);
     let is_wrong = has("infinite") == 1 || is_refuted(&sample.program, &sample.analysis, goal);
@@ -124,7 +139,8 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
 
 #[test]
 fn each_obligation_keeps_a_wrong_program_from_being_proved() {
-    let failure = |&(name, text): &_| is_needed(name, text).err().map(|why| format!("{name}: {why}"));
+    let failure =
+        |&(name, text): &_| is_needed(name, text).err().map(|why| format!("{name}: {why}"));
     let failures: Vec<String> = MUTANTS.par_iter().filter_map(failure).collect();
     assert!(failures.is_empty(), "{failures:#?}");
 }

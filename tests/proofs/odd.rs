@@ -1,5 +1,5 @@
-//! Random programs of the kinds that once got false proofs: files without a network, counters whose limit is an input, wide
-//! relations, and values of all kinds in one column.
+//! Random programs of the kinds that once got false proofs: files without a network, counters whose
+//! limit is an input, wide relations, and values of all kinds in one column.
 
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
@@ -58,8 +58,16 @@ const GOALS: [&str; 6] = [
 
 /// Returns the text of a program.
 pub fn program(random: &mut ChaCha8Rng) -> String {
-    let mut text = String::from("input go(x); event go; input value(x); input cap(x); input peer(x);\n");
-    for part in [&SOURCES[..], &GATES, &RESULTS, &GOALS, &["keep got;", "keep got;", ""], &["serial;", "", ""]] {
+    let mut text =
+        String::from("input go(x); event go; input value(x); input cap(x); input peer(x);\n");
+    for part in [
+        &SOURCES[..],
+        &GATES,
+        &RESULTS,
+        &GOALS,
+        &["keep got;", "keep got;", ""],
+        &["serial;", "", ""],
+    ] {
         text += &format!("{}\n", part.choose(random).expect("a part"));
     }
     let width = *[1, 1, 2, 11, 12, 13].choose(random).expect("a width");

@@ -51,9 +51,16 @@ impl Sample {
         let input = Input::Text { name: "random.ded".to_string(), text: text.clone() };
         let text = format!("{text}\n// {faults:?}");
         let (program, analysis) =
-            verify::read::read(&[input], &resolve::Options { faults, ..Default::default() }).program?;
+            verify::read::read(&[input], &resolve::Options { faults, ..Default::default() })
+                .program?;
         let properties = (0..program.properties.len()).collect();
-        (!program.breaks_key()).then_some(Sample { text, program, analysis, properties, guesses: false })
+        (!program.breaks_key()).then_some(Sample {
+            text,
+            program,
+            analysis,
+            properties,
+            guesses: false,
+        })
     }
 }
 
@@ -63,14 +70,22 @@ pub fn folder() -> PathBuf {
 
 /// Returns a protocol without a literal or a line, or with another comparison.
 fn changed(random: &mut ChaCha8Rng) -> String {
-    let files = std::fs::read_dir(folder()).expect("a folder").map(|entry| entry.expect("an entry").path());
-    let mut files: Vec<PathBuf> = files.filter(|file| file.extension().is_some_and(|end| end == "ded")).collect();
+    let files =
+        std::fs::read_dir(folder()).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let mut files: Vec<PathBuf> =
+        files.filter(|file| file.extension().is_some_and(|end| end == "ded")).collect();
     files.sort();
     let text = std::fs::read_to_string(files.choose(random).expect("a file")).expect("a protocol");
-    let mut lines: Vec<String> =
-        text.lines().filter(|line| !line.starts_with("//") && !line.is_empty()).map(String::from).collect();
-    let is_rule =
-        |&at: &usize| lines[at].contains(":-") || lines[at].starts_with("assume") || lines[at].starts_with("serial");
+    let mut lines: Vec<String> = text
+        .lines()
+        .filter(|line| !line.starts_with("//") && !line.is_empty())
+        .map(String::from)
+        .collect();
+    let is_rule = |&at: &usize| {
+        lines[at].contains(":-")
+            || lines[at].starts_with("assume")
+            || lines[at].starts_with("serial")
+    };
     let at = *(0..lines.len()).filter(is_rule).collect::<Vec<_>>().choose(random).expect("a rule");
     let swaps = [
         (" > ", " >= "),
@@ -83,11 +98,12 @@ fn changed(random: &mut ChaCha8Rng) -> String {
         (" + 1", ""),
     ];
     let swaps: Vec<_> = swaps.into_iter().filter(|swap| lines[at].contains(swap.0)).collect();
-    lines[at] = match (swaps.choose(random), lines[at].rsplit_once("), "), random.random_range(..3u8)) {
-        (Some((old, new)), _, 0 | 1) => lines[at].replacen(old, new, 1),
-        (_, Some((start, _)), 0 | 2) => format!("{start});"),
-        _ => String::new(),
-    };
+    lines[at] =
+        match (swaps.choose(random), lines[at].rsplit_once("), "), random.random_range(..3u8)) {
+            (Some((old, new)), _, 0 | 1) => lines[at].replacen(old, new, 1),
+            (_, Some((start, _)), 0 | 2) => format!("{start});"),
+            _ => String::new(),
+        };
     lines.join("\n")
 }
 
@@ -100,7 +116,9 @@ pub fn sample(seed: u64) -> Option<Sample> {
             let protocol = crate::protocols::protocol(seed);
             Sample::read(protocol.text, protocol.faults)
         }
-        3 | 4 => Sample::read(generator::program(seed, Fragment::Dedalus).text(), Default::default()),
+        3 | 4 => {
+            Sample::read(generator::program(seed, Fragment::Dedalus).text(), Default::default())
+        }
         8.. => Sample::read(super::odd::program(random), Default::default()),
         _ => {
             let (text, faults) = crate::mixed::text_and_faults(seed);

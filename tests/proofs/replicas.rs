@@ -1,4 +1,5 @@
-//! Random replicated systems: a data type, a way to spread its updates, a view and a network, often with a random mistake.
+//! Random replicated systems: a data type, a way to spread its updates, a view and a network, often
+//! with a random mistake.
 
 use super::programs::Sample;
 use dedalus::program::resolve::Faults;
@@ -6,7 +7,8 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-/// How the state `s(K, X)` changes when the update `u(K, X)` is applied. Each rule is on a line of its own.
+/// How the state `s(K, X)` changes when the update `u(K, X)` is applied. Each rule is on a line of
+/// its own.
 const TYPES: [&str; 12] = [
     "keep s;\ns(K, X)@next :- u(K, X);",
     "keep s;\ns(K, X) :- u(K, X);",
@@ -89,7 +91,9 @@ fn mistaken(line: &str, random: &mut ChaCha8Rng) -> String {
     match (random.random_range(..8u8), changes.choose(random), line.rsplit_once("), ")) {
         (0..3, Some((old, new)), _) => line.replacen(old, new, 1),
         (3, _, Some((shorter, _))) => format!("{shorter});"),
-        (3..7, ..) if line.contains(":-") => line.replace(");", &format!("), {};", pick(&CONDITIONS, random))),
+        (3..7, ..) if line.contains(":-") => {
+            line.replace(");", &format!("), {};", pick(&CONDITIONS, random)))
+        }
         _ => String::new(),
     }
 }
@@ -102,10 +106,11 @@ fn pick(options: &[&'static str], random: &mut ChaCha8Rng) -> &'static str {
 pub fn sample(seed: u64) -> Sample {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     loop {
-        let parts =
-            [&TYPES[..], &SOURCES, &TRANSPORTS, &VIEWS, &["u(K, X) :- m(K, X);"]].map(|options| pick(options, random));
+        let parts = [&TYPES[..], &SOURCES, &TRANSPORTS, &VIEWS, &["u(K, X) :- m(K, X);"]]
+            .map(|options| pick(options, random));
         let state = if parts[0].starts_with("lattice s") { "exact s(K, X)" } else { "s(K, X)" };
-        let mut lines: Vec<String> = parts.join("\n").replace("STATE", state).lines().map(String::from).collect();
+        let mut lines: Vec<String> =
+            parts.join("\n").replace("STATE", state).lines().map(String::from).collect();
         for _ in 0..random.random_range(..3u8) {
             let at = random.random_range(..lines.len());
             lines[at] = mistaken(&lines[at], random);
@@ -116,17 +121,25 @@ pub fn sample(seed: u64) -> Sample {
             ("busy(", "busy()@next :- m(_, _);"),
             ("peer(", "peer(#N, P) :- r(#N, N), r(#N, P), P != N;"),
         ];
-        for (_, rule) in helpers.iter().filter(|(name, _)| lines.iter().any(|line| line.contains(name))) {
+        for (_, rule) in
+            helpers.iter().filter(|(name, _)| lines.iter().any(|line| line.contains(name)))
+        {
             text = format!("{rule}\n{text}");
         }
-        let goal = pick(&["converge v among r;", "converge v among r;", "converge v among r;", "output v;"], random);
-        let network = pick(&["", "serial;", "serial;", "serial r;", "serial; fifo;", "fifo;"], random);
+        let goal = pick(
+            &["converge v among r;", "converge v among r;", "converge v among r;", "output v;"],
+            random,
+        );
+        let network =
+            pick(&["", "serial;", "serial;", "serial r;", "serial; fifo;", "fifo;"], random);
         let fault = if goal == "output v;" { 0 } else { random.random_range(..8u8) };
         let [omissions, duplications, restarts] = [1, 2, 3].map(|kind| u32::from(fault == kind));
         let durable = if restarts == 1 { pick(&["", "durable s;"], random) } else { "" };
         let hub = if text.contains("hub") { ", hub" } else { "" };
         let text = format!("nodes r[2]{hub}; {goal} {network} {durable}\n{text}");
-        if let Some(sample) = Sample::read(text, Faults { omissions, duplications, restarts, ..Faults::default() }) {
+        if let Some(sample) =
+            Sample::read(text, Faults { omissions, duplications, restarts, ..Faults::default() })
+        {
             return Sample {
                 guesses: seed % 100 == 99,
                 properties: Vec::from_iter((goal != "output v;").then_some(0)),

@@ -12,10 +12,12 @@ use rand::{RngExt as _, SeedableRng as _};
 use rayon::prelude::*;
 use verify::Goal;
 
-/// A node that sends messages to itself. Because `A == B` is a comparison, observers read its atoms like those of two nodes.
+/// A node that sends messages to itself. Because `A == B` is a comparison, observers read its atoms
+/// like those of two nodes.
 const START: &str = "nodes a; go(#a, 1)@1; go(#a, 2)@2; value(#a, 1); m(#N, X)@async :- go(#N, X);";
 
-/// Properties that would hold if a snapshot showed the latest step of each node, but that are violated.
+/// Properties that would hold if a snapshot showed the latest step of each node, but that are
+/// violated.
 const VIOLATED: [&str; 9] = [
     // The initial snapshot shows the events of the first step, which history does not have yet.
     "never bad; history h; h(X) :- go(X); bad() :- go(#A, X), notin h(X);",
@@ -74,8 +76,13 @@ const BODIES: [&str; 8] = [
 ];
 
 fn read(rules: &str, restarts: bool) -> Sample {
-    let faults = Faults { restarts: restarts.into(), crashes: rules.contains("crashed").into(), ..Faults::default() };
-    Sample::read(format!("{START}\n{rules}"), faults).unwrap_or_else(|| panic!("no program: {rules}"))
+    let faults = Faults {
+        restarts: restarts.into(),
+        crashes: rules.contains("crashed").into(),
+        ..Faults::default()
+    };
+    Sample::read(format!("{START}\n{rules}"), faults)
+        .unwrap_or_else(|| panic!("no program: {rules}"))
 }
 
 fn random_sample(seed: u64) -> Sample {
@@ -85,10 +92,14 @@ fn random_sample(seed: u64) -> Sample {
     let second = choose(&RULES).replace("HEAD", "q").replace("BODY", "p");
     let kind = choose(&["never", "never", "finally never"]);
     let rules = format!("{first} {second} {kind} bad; bad() :- {};", choose(&BODIES));
-    Sample { guesses: random.random_bool(0.5), ..read(&rules, kind == "never" && random.random_bool(0.3)) }
+    Sample {
+        guesses: random.random_bool(0.5),
+        ..read(&rules, kind == "never" && random.random_bool(0.3))
+    }
 }
 
-/// Checks the axioms against a run, and each proof against searches. Returns whether there is a proof.
+/// Checks the axioms against a run, and each proof against searches. Returns whether there is a
+/// proof.
 fn has_sound_proof(sample: &Sample, seed: u64) -> bool {
     if let Some(Err(script)) = check_run(task(sample, RUNS), seed, RUN_WORK) {
         panic!("seed {seed}: a run contradicts the axioms\n{}\n{script}", sample.text);
@@ -102,7 +113,10 @@ fn has_sound_proof(sample: &Sample, seed: u64) -> bool {
 fn what_only_holds_in_the_latest_steps_is_not_proved() {
     VIOLATED.par_iter().for_each(|rules| {
         let sample = Sample { guesses: true, ..read(rules, rules.contains("restarted")) };
-        assert!(is_refuted(&sample.program, &sample.analysis, Goal::Property(0)), "no search refutes {rules}");
+        assert!(
+            is_refuted(&sample.program, &sample.analysis, Goal::Property(0)),
+            "no search refutes {rules}"
+        );
         assert!(!has_sound_proof(&sample, 0), "{rules}");
     });
 }

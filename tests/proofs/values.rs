@@ -1,5 +1,5 @@
-//! Compares the meaning of each function and comparison in the solver with its meaning in the evaluator, on small values of
-//! every kind.
+//! Compares the meaning of each function and comparison in the solver with its meaning in the
+//! evaluator, on small values of every kind.
 
 use super::programs::Sample;
 use super::task;
@@ -11,7 +11,8 @@ use semantics::Simulation;
 use semantics::budget::Budget;
 
 /// In ascending order.
-const VALUES: [&str; 13] = ["-3", "-1", "0", "1", "2", "x", "y", "(1, 2)", "(1, x)", "{}", "{1}", "{1, x}", "{x: 1}"];
+const VALUES: [&str; 13] =
+    ["-3", "-1", "0", "1", "2", "x", "y", "(1, 2)", "(1, x)", "{}", "{1}", "{1, x}", "{x: 1}"];
 
 /// Bodies that compute Z from X and Y. In a join, X comes from a column that merges.
 const BODIES: [&str; 30] = [
@@ -49,8 +50,11 @@ const BODIES: [&str; 30] = [
 
 /// Returns rules that derive `result{y}` from the values with these indices.
 fn rules(body: &str, x: usize, y: usize) -> String {
-    let declared = [("high", "max"), ("low", "min"), ("all", "set")].into_iter().find(|one| body.contains(one.0));
-    let merged = declared.map(|(name, join)| format!("lattice {name}#(V: {join}); {name}#(X) :- pair#(X, _);"));
+    let declared = [("high", "max"), ("low", "min"), ("all", "set")]
+        .into_iter()
+        .find(|one| body.contains(one.0));
+    let merged = declared
+        .map(|(name, join)| format!("lattice {name}#(V: {join}); {name}#(X) :- pair#(X, _);"));
     let (x_value, y_value) = (VALUES[x], VALUES[y]);
     let text = format!(
         "pair#({x_value}, {y_value}) :- up(); {} result#(Z) :- pair#(X, Y), {body};\n",
@@ -68,8 +72,10 @@ fn observed(body: &str, x: usize, y: usize) -> Option<String> {
     let Sample { program, .. } = read(&rules(body, x, y))?;
     let step = dedalus::schedule::ScheduledStep::of(program.node_ids().next()?, []);
     let derived = Simulation::new(&program, &Budget::default()).deliver(&step).ok()?.derived;
-    let results = derived.iter().filter(|fact| program.relation(fact.relation).name.starts_with("result"));
-    let atoms: Vec<String> = results.map(|fact| format!("result{y}({})", program.show_value(fact.values[0]))).collect();
+    let results =
+        derived.iter().filter(|fact| program.relation(fact.relation).name.starts_with("result"));
+    let atoms: Vec<String> =
+        results.map(|fact| format!("result{y}({})", program.show_value(fact.values[0]))).collect();
     let results = if atoms.is_empty() { format!("notin result{y}(_)") } else { atoms.join(", ") };
     // The axioms know little about the order of compound values, so the body tells them.
     let order = ["<", "==", ">"][(x.cmp(&y) as isize + 1) as usize];
@@ -77,7 +83,8 @@ fn observed(body: &str, x: usize, y: usize) -> Option<String> {
 }
 
 fn is_proved(sample: &Sample) -> bool {
-    let findings = prove(task(sample, RUNS), Limits { certifies: false, ..Limits::FIRST }, &Budget::default());
+    let findings =
+        prove(task(sample, RUNS), Limits { certifies: false, ..Limits::FIRST }, &Budget::default());
     findings.of(Some(0)).is_some_and(|finding| finding.proof().is_some())
 }
 
@@ -85,8 +92,9 @@ fn is_proved(sample: &Sample) -> bool {
 fn the_solver_allows_each_result_of_the_evaluator() {
     let compare = |(at, body): (usize, &&str)| {
         let mut compared = 0;
-        // The sample takes two values of X on which the body can be evaluated. Each body goes through the values in an
-        // order of its own, in strides of five, so that it gets different kinds.
+        // The sample takes two values of X on which the body can be evaluated. Each body goes
+        // through the values in an order of its own, in strides of five, so that it gets different
+        // kinds.
         let xs = (0..VALUES.len()).map(|step| (at + 5 * step) % VALUES.len());
         let results_of = |x: usize| -> Vec<(usize, String)> {
             (0..VALUES.len()).filter_map(|y| Some((y, observed(body, x, y)?))).collect()
@@ -96,8 +104,13 @@ fn the_solver_allows_each_result_of_the_evaluator() {
             let mut text: String = results.iter().map(|(y, _)| rules(body, x, *y)).collect();
             text.extend(results.iter().map(|(y, seen)| format!("seen{y}() :- {seen};\n")));
             let all: String = results.iter().map(|(y, _)| format!(", seen{y}()")).collect();
-            let sample = read(&format!("{text} never right; right() :- up(){all};")).expect("a program");
-            assert!(!is_proved(&sample), "the solver excludes what the evaluator derives:\n{}", sample.text);
+            let sample =
+                read(&format!("{text} never right; right() :- up(){all};")).expect("a program");
+            assert!(
+                !is_proved(&sample),
+                "the solver excludes what the evaluator derives:\n{}",
+                sample.text
+            );
             let unproved = prover::Task { properties: &[], ..task(&sample, RUNS) };
             let examined = audit::cross_examine(unproved, true, &Budget::default());
             assert!(examined.is_ok(), "{examined:?}\n{}", sample.text);

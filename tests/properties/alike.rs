@@ -1,5 +1,5 @@
-//! Generates random programs with symmetric values. For each fact and rule of a random program, it adds the images
-//! under some exchanges of names.
+//! Generates random programs with symmetric values. For each fact and rule of a random program, it
+//! adds the images under some exchanges of names.
 
 use super::model::{Atom, Constant, Literal, Model, Place, Rule, Term, When};
 use super::{apart, generator, library, relays};
@@ -10,9 +10,13 @@ use rand::{RngExt, SeedableRng};
 /// Returns a program. The same seed gives the same program.
 pub fn program(seed: u64) -> Model {
     // A symmetry is only found if no rule names its values, so we prefer such a program.
-    let is_symmetric =
-        |model: &Model| library::program(&model.text()).is_ok_and(|program| !classes(&program, None).is_empty());
-    (0..8).map(|attempt| closed(seed ^ attempt << 32)).find(is_symmetric).unwrap_or_else(|| closed(seed))
+    let is_symmetric = |model: &Model| {
+        library::program(&model.text()).is_ok_and(|program| !classes(&program, None).is_empty())
+    };
+    (0..8)
+        .map(|attempt| closed(seed ^ attempt << 32))
+        .find(is_symmetric)
+        .unwrap_or_else(|| closed(seed))
 }
 
 fn closed(seed: u64) -> Model {
@@ -24,7 +28,8 @@ fn closed(seed: u64) -> Model {
     };
     count_something(&mut model, &mut rng);
     let symbols = [Constant::symbol("a"), Constant::symbol("b")];
-    let mut swaps: Vec<[Constant; 2]> = model.nodes.windows(2).map(|two| [two[0].clone(), two[1].clone()]).collect();
+    let mut swaps: Vec<[Constant; 2]> =
+        model.nodes.windows(2).map(|two| [two[0].clone(), two[1].clone()]).collect();
     swaps.retain(|_| rng.random_bool(0.7));
     if swaps.is_empty() || rng.random_bool(0.3) {
         swaps.push(symbols);
@@ -40,15 +45,28 @@ fn closed(seed: u64) -> Model {
 
 /// Adds a count of the facts of some relation, and a relation that remembers whether it was two.
 fn count_something(model: &mut Model, rng: &mut ChaCha8Rng) {
-    let unary = |rule: &&Rule| rule.head.terms.len() == 1 && matches!(rule.head.terms[0], Term::Variable(_));
-    let unary: Vec<String> = model.rules.iter().filter(unary).map(|rule| rule.head.relation.clone()).collect();
+    let unary = |rule: &&Rule| {
+        rule.head.terms.len() == 1 && matches!(rule.head.terms[0], Term::Variable(_))
+    };
+    let unary: Vec<String> =
+        model.rules.iter().filter(unary).map(|rule| rule.head.relation.clone()).collect();
     if unary.is_empty() || rng.random_bool(0.4) {
         return;
     }
     let counted = &unary[rng.random_range(0..unary.len())];
-    let atom = |relation: &str, terms: Vec<Term>| Atom { relation: relation.to_string(), place: Place::Here, terms };
+    let atom = |relation: &str, terms: Vec<Term>| Atom {
+        relation: relation.to_string(),
+        place: Place::Here,
+        terms,
+    };
     let variable = |name: &str| Term::Variable(name.to_string());
-    let rule = |head: Atom, when: When, body: Vec<Literal>| Rule { head, when, body, at: None, located: false };
+    let rule = |head: Atom, when: When, body: Vec<Literal>| Rule {
+        head,
+        when,
+        body,
+        at: None,
+        located: false,
+    };
     let number = Term::Aggregate("count", "X".to_string(), Vec::new());
     let body = vec![Literal::Positive(atom(counted, vec![variable("X")]))];
     model.rules.push(rule(atom("howmany", vec![number]), When::Now, body));

@@ -1,5 +1,5 @@
-//! Generates random programs from two or three independent programs. These run on the same nodes, on different ones, or
-//! with one node in common. Sometimes, a program occurs twice.
+//! Generates random programs from two or three independent programs. These run on the same nodes,
+//! on different ones, or with one node in common. Sometimes, a program occurs twice.
 
 use super::generator::{self, Fragment};
 use super::model::{Constant, Literal, Model};
@@ -46,7 +46,8 @@ pub fn program(seed: u64) -> Model {
         whole.finally.extend(finally);
         whole.facts.extend(facts);
         whole.rules.extend(rules);
-        let new: Vec<Constant> = nodes.into_iter().filter(|node| !whole.nodes.contains(node)).collect();
+        let new: Vec<Constant> =
+            nodes.into_iter().filter(|node| !whole.nodes.contains(node)).collect();
         whole.nodes.extend(new);
     }
     whole
@@ -55,7 +56,12 @@ pub fn program(seed: u64) -> Model {
 /// Appends a suffix to the names of all relations.
 fn with_suffix(model: &mut Model, suffix: &str) {
     let finally = model.finally.iter_mut().map(|(_, name)| name);
-    model.outputs.iter_mut().chain(&mut model.nevers).chain(finally).for_each(|name| name.push_str(suffix));
+    model
+        .outputs
+        .iter_mut()
+        .chain(&mut model.nevers)
+        .chain(finally)
+        .for_each(|name| name.push_str(suffix));
     model.facts.iter_mut().for_each(|fact| fact.atom.relation.push_str(suffix));
     for rule in &mut model.rules {
         rule.head.relation.push_str(suffix);

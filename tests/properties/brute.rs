@@ -1,23 +1,28 @@
-//! Explores a program by brute force, as the semantics defines it (§2, §3), and as simply as possible.
+//! Explores a program by brute force, as the semantics defines it (§2, §3), and as simply as
+//! possible.
 //!
-//! A state contains what each node carries, the number of its next step while events are due, and a multiset of
-//! messages in flight. Every choice of every state is taken, and the reference evaluator evaluates every local step
-//! anew. Nothing is shared with the library's transition system, buffers, search or component analysis.
+//! A state contains what each node carries, the number of its next step while events are due, and a
+//! multiset of messages in flight. Every choice of every state is taken, and the reference
+//! evaluator evaluates every local step anew. Nothing is shared with the library's transition
+//! system, buffers, search or component analysis.
 //!
-//! **Limits.** Copies are counted exactly up to a limit C. If more copies are sent, the system is infinite or large.
-//! Then it is explored in two ways:
+//! **Limits.** Copies are counted exactly up to a limit C. If more copies are sent, the system is
+//! infinite or large. Then it is explored in two ways:
 //!
-//! - *Cut* leaves out the transitions that would create more than C copies. So each of its runs is a run of the
-//!   program.
-//! - *Saturate* writes ω for more than C copies. A delivery of some of ω copies leaves ω or any number up to C. So each
-//!   run of the program is one of its runs.
+//! - *Cut* leaves out the transitions that would create more than C copies. So each of its runs is
+//!   a run of the program.
+//! - *Saturate* writes ω for more than C copies. A delivery of some of ω copies leaves ω or any
+//!   number up to C. So each run of the program is one of its runs.
 //!
-//! **Ordered channels.** Messages in flight are a sequence of sets for each sender and addressee, and C limits the
-//! number of sets. Such a system is only ever cut. The saturated system without order has all its runs, too.
+//! **Ordered channels.** Messages in flight are a sequence of sets for each sender and addressee,
+//! and C limits the number of sets. Such a system is only ever cut. The saturated system without
+//! order has all its runs, too.
 
 mod judge;
 
-use dedalus::program::{Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When};
+use dedalus::program::{
+    Fact, Kind, LocatedFact, NodeId, Order, Program, PropertyKind, RelationId, When,
+};
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -56,7 +61,8 @@ struct NodeState {
     /// Whether the next step is the first one after a restart.
     boots: bool,
     crashed: bool,
-    /// The number of steps more than the slowest node that has not crashed. Counted only with `drift`.
+    /// The number of steps more than the slowest node that has not crashed. Counted only with
+    /// `drift`.
     ahead: u32,
 }
 
@@ -67,7 +73,15 @@ impl NodeState {
             Order::Any => Held::Any(BTreeMap::new()),
             Order::Fifo => Held::Fifo(BTreeMap::new()),
         };
-        NodeState { carried: BTreeSet::new(), steps: 0, buffer, latest: None, boots: false, crashed: false, ahead: 0 }
+        NodeState {
+            carried: BTreeSet::new(),
+            steps: 0,
+            buffer,
+            latest: None,
+            boots: false,
+            crashed: false,
+            ahead: 0,
+        }
     }
 
     /// Returns the facts with which the next step of the node starts if it is idle.
@@ -80,14 +94,22 @@ impl NodeState {
         input
     }
 
-    /// Returns what observers read in the next step of the node if it is idle, or `None` if that step fails.
+    /// Returns what observers read in the next step of the node if it is idle, or `None` if that
+    /// step fails.
     fn idle_facts(&self, program: &Program, node: NodeId) -> Option<BTreeSet<Fact>> {
         let step = Naive::new(program, 10_000).step(node, &self.input(program, node)).ok()?;
         Some(seen_by_observers(program, &step.derived))
     }
 
     /// Applies the result of a step to everything but the messages in flight.
-    fn advance(&mut self, program: &Program, node: NodeId, step: &StepResult, restarts: bool, is_observed: bool) {
+    fn advance(
+        &mut self,
+        program: &Program,
+        node: NodeId,
+        step: &StepResult,
+        restarts: bool,
+        is_observed: bool,
+    ) {
         let before = is_observed.then(|| self.idle_facts(program, node)).flatten();
         self.steps = (self.steps + 1).min(program.last_event(node));
         self.carried = step.next.clone();
@@ -99,7 +121,8 @@ impl NodeState {
         if is_observed {
             let during = seen_by_observers(program, &step.derived);
             let after = self.idle_facts(program, node);
-            let show = |(before, after)| semantics::snapshot::shown(program, [&before, &during, &after]);
+            let show =
+                |(before, after)| semantics::snapshot::shown(program, [&before, &during, &after]);
             self.latest = if restarts { after } else { before.zip(after).map(show) };
         }
     }
@@ -108,7 +131,8 @@ impl NodeState {
 /// For each channel to a node, the messages in flight on it.
 type Channels = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
 
-/// Messages that are ordered among themselves: a connection from a sender, or copies of a single fact.
+/// Messages that are ordered among themselves: a connection from a sender, or copies of a single
+/// fact.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Channel {
     From(usize, u32),
@@ -140,7 +164,8 @@ impl Held {
     }
 }
 
-/// The nodes, and the numbers of omissions, crashes, restarts and duplications that can still happen.
+/// The nodes, and the numbers of omissions, crashes, restarts and duplications that can still
+/// happen.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct State {
     nodes: Vec<NodeState>,
@@ -153,7 +178,8 @@ impl State {
         let running = self.nodes.iter().filter(|node| !node.crashed).map(|node| node.ahead);
         let least = running.min().unwrap_or(0);
         for node in &mut self.nodes {
-            let counts = program.delivery.drift.is_some() && program.nodes.len() > 1 && !node.crashed;
+            let counts =
+                program.delivery.drift.is_some() && program.nodes.len() > 1 && !node.crashed;
             node.ahead = if counts { node.ahead - least } else { 0 };
         }
     }
@@ -170,13 +196,22 @@ struct Faults {
 
 impl Faults {
     /// All faults that a step of `node` can have if it sends these messages.
-    fn possible(program: &Program, node: NodeId, sent: &[&LocatedFact], left: [u32; 4]) -> Vec<Faults> {
+    fn possible(
+        program: &Program,
+        node: NodeId,
+        sent: &[&LocatedFact],
+        left: [u32; 4],
+    ) -> Vec<Faults> {
         let mut all = vec![Faults::default()];
         if !program.faults.allow(node) {
             return all;
         }
-        let is_allowed = |faults: &Faults| faults.counts().iter().zip(left).all(|(&count, left)| count <= left);
-        all.extend([Faults { restarts: true, ..Faults::default() }, Faults { crashes: true, ..Faults::default() }]);
+        let is_allowed =
+            |faults: &Faults| faults.counts().iter().zip(left).all(|(&count, left)| count <= left);
+        all.extend([
+            Faults { restarts: true, ..Faults::default() },
+            Faults { crashes: true, ..Faults::default() },
+        ]);
         all.retain(is_allowed);
         for &message in sent.iter().filter(|message| message.node != node) {
             for faults in all.clone() {
@@ -191,7 +226,8 @@ impl Faults {
         all
     }
 
-    /// The numbers of omissions, crashes, restarts and duplications. What a crash loses is no omission.
+    /// The numbers of omissions, crashes, restarts and duplications. What a crash loses is no
+    /// omission.
     fn counts(&self) -> [u32; 4] {
         let addressees = |messages: &BTreeSet<LocatedFact>| {
             messages.iter().map(|message| message.node).collect::<BTreeSet<_>>().len() as u32
@@ -202,9 +238,13 @@ impl Faults {
 
     /// Returns the first copies of the messages to a node, and then the second copies.
     fn copies(&self, sent: &[&LocatedFact], to: NodeId) -> [BTreeSet<Fact>; 2] {
-        let first = sent.iter().filter(|message| message.node == to && !self.lost.contains(message));
+        let first =
+            sent.iter().filter(|message| message.node == to && !self.lost.contains(message));
         let second = self.doubled.iter().filter(|message| message.node == to);
-        [first.map(|message| message.fact.clone()).collect(), second.map(|message| message.fact.clone()).collect()]
+        [
+            first.map(|message| message.fact.clone()).collect(),
+            second.map(|message| message.fact.clone()).collect(),
+        ]
     }
 }
 
@@ -259,7 +299,10 @@ pub enum Refused {
 
 fn initial_state(program: &Program, observing: bool) -> State {
     let idle = NodeState::idle(program);
-    let node = |node| NodeState { latest: idle.idle_facts(program, node).filter(|_| observing), ..idle.clone() };
+    let node = |node| NodeState {
+        latest: idle.idle_facts(program, node).filter(|_| observing),
+        ..idle.clone()
+    };
     let limits = &program.faults;
     let left = [limits.omissions, limits.crashes, limits.restarts, limits.duplications];
     State { nodes: program.node_ids().map(node).collect(), left }
@@ -292,8 +335,10 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                 }
                 let mut input = before.input(program, node);
                 input.extend(delivery.delivered.iter().cloned());
-                let step = Naive::new(program, 10_000).step(node, &input).map_err(|_| Refused::Fault)?;
-                let is_live = |message: &&LocatedFact| !state.nodes[message.node.0 as usize].crashed;
+                let step =
+                    Naive::new(program, 10_000).step(node, &input).map_err(|_| Refused::Fault)?;
+                let is_live =
+                    |message: &&LocatedFact| !state.nodes[message.node.0 as usize].crashed;
                 let sent: Vec<&LocatedFact> = step.sent.iter().filter(is_live).collect();
                 for faults in Faults::possible(program, node, &sent, state.left) {
                     let mut next = state.clone();
@@ -307,7 +352,8 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                     for to in program.node_ids().filter(|&to| to != node || !faults.crashes) {
                         for facts in faults.copies(&sent, to) {
                             let held = &mut next.nodes[to.0 as usize].buffer;
-                            let exceeded = send(program, held, node.0 as usize, facts, limits.copies);
+                            let exceeded =
+                                send(program, held, node.0 as usize, facts, limits.copies);
                             explored.exceeded |= exceeded;
                             fits &= !exceeded || limits.excess == Excess::Saturate;
                         }
@@ -317,7 +363,8 @@ pub fn explore(program: &Program, limits: Limits) -> Result<Explored, Refused> {
                     }
                     if faults.crashes {
                         let latest = next.nodes[node.0 as usize].latest.take();
-                        next.nodes[node.0 as usize] = NodeState { latest, crashed: true, ..idle.clone() };
+                        next.nodes[node.0 as usize] =
+                            NodeState { latest, crashed: true, ..idle.clone() };
                     }
                     next.normalize_drift(program);
                     explored.violated.extend(violated(program, &step.derived, &next));
@@ -353,14 +400,24 @@ fn due(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
 
 /// Returns the `@1` facts of derived relations that are not durable.
 fn boot_facts(program: &Program, node: NodeId) -> impl Iterator<Item = Fact> + '_ {
-    let first = program.facts.iter().filter(move |given| given.node == node && given.when == When::Step(1));
-    let boots =
-        |fact: &Fact| program.relation(fact.relation).kind == Kind::Idb && !program.durable.contains(&fact.relation);
+    let first =
+        program.facts.iter().filter(move |given| given.node == node && given.when == When::Step(1));
+    let boots = |fact: &Fact| {
+        program.relation(fact.relation).kind == Kind::Idb
+            && !program.durable.contains(&fact.relation)
+    };
     first.map(|given| given.fact.clone()).filter(boots)
 }
 
-/// Adds the copies that a step sends. Returns whether a count exceeded the limit. Channels are not saturated.
-fn send(program: &Program, held: &mut Held, sender: usize, facts: BTreeSet<Fact>, most: u64) -> bool {
+/// Adds the copies that a step sends. Returns whether a count exceeded the limit. Channels are not
+/// saturated.
+fn send(
+    program: &Program,
+    held: &mut Held,
+    sender: usize,
+    facts: BTreeSet<Fact>,
+    most: u64,
+) -> bool {
     let mut exceeded = false;
     match held {
         Held::Any(buffer) => {
@@ -379,7 +436,8 @@ fn send(program: &Program, held: &mut Held, sender: usize, facts: BTreeSet<Fact>
             let mut by_channel: BTreeMap<Channel, BTreeSet<Fact>> = BTreeMap::new();
             for fact in facts {
                 let connection = program.connection(fact.relation);
-                let channel = connection.map_or(Channel::Alone(fact.clone()), |number| Channel::From(sender, number));
+                let channel = connection
+                    .map_or(Channel::Alone(fact.clone()), |number| Channel::From(sender, number));
                 by_channel.entry(channel).or_default().insert(fact);
             }
             for (channel, facts) in by_channel {
@@ -392,11 +450,12 @@ fn send(program: &Program, held: &mut Held, sender: usize, facts: BTreeSet<Fact>
     exceeded
 }
 
-/// A possible delivery: the set of delivered facts, the messages or channels that it serves, and the messages that
-/// remain.
+/// A possible delivery: the set of delivered facts, the messages or channels that it serves, and
+/// the messages that remain.
 struct Delivery {
     delivered: BTreeSet<Fact>,
-    /// The number of copies. Of ω copies, any number may be delivered, so this is the least possible number.
+    /// The number of copies. Of ω copies, any number may be delivered, so this is the least
+    /// possible number.
     copies: u64,
     served: BTreeSet<Waiting>,
     left: Held,
@@ -423,16 +482,22 @@ fn deliveries(held: &Held, most: u64) -> Vec<Delivery> {
     }
 }
 
-/// Returns every choice of copies from each channel. No copy that was sent before a chosen one may stay behind.
+/// Returns every choice of copies from each channel. No copy that was sent before a chosen one may
+/// stay behind.
 fn in_order(channels: &Channels) -> Vec<Delivery> {
     let mut ways: Vec<(BTreeSet<Fact>, BTreeSet<Waiting>, Channels)> =
         vec![(BTreeSet::new(), BTreeSet::new(), BTreeMap::new())];
     for (channel, sets) in channels {
-        let copies: Vec<(usize, &Fact)> =
-            sets.iter().enumerate().flat_map(|(at, set)| set.iter().map(move |fact| (at, fact))).collect();
+        let copies: Vec<(usize, &Fact)> = sets
+            .iter()
+            .enumerate()
+            .flat_map(|(at, set)| set.iter().map(move |fact| (at, fact)))
+            .collect();
         assert!(copies.len() < 24, "too many copies in a channel to take every choice of them");
         // The copies before each copy, as bits of a choice.
-        let before = |&(set, _): &(usize, &Fact)| (1u32 << copies.partition_point(|&(other, _)| other < set)) - 1;
+        let before = |&(set, _): &(usize, &Fact)| {
+            (1u32 << copies.partition_point(|&(other, _)| other < set)) - 1
+        };
         let before: Vec<u32> = copies.iter().map(before).collect();
         let mut longer = Vec::new();
         for choice in 0..1u32 << copies.len() {
@@ -446,8 +511,11 @@ fn in_order(channels: &Channels) -> Vec<Delivery> {
             }
             left.retain(|set| !set.is_empty());
             for (delivered, served, rest) in &ways {
-                let (mut delivered, mut served, mut rest) = (delivered.clone(), served.clone(), rest.clone());
-                delivered.extend((0..copies.len()).filter(|&at| chosen(at)).map(|at| copies[at].1.clone()));
+                let (mut delivered, mut served, mut rest) =
+                    (delivered.clone(), served.clone(), rest.clone());
+                delivered.extend(
+                    (0..copies.len()).filter(|&at| chosen(at)).map(|at| copies[at].1.clone()),
+                );
                 if choice > 0 {
                     served.insert(Waiting::Channel(channel.clone()));
                 }
@@ -459,7 +527,8 @@ fn in_order(channels: &Channels) -> Vec<Delivery> {
         }
         ways = longer;
     }
-    let count = |channels: &Channels| channels.values().flatten().map(|set| set.len() as u64).sum::<u64>();
+    let count =
+        |channels: &Channels| channels.values().flatten().map(|set| set.len() as u64).sum::<u64>();
     let delivery = |(delivered, served, rest): (BTreeSet<Fact>, BTreeSet<Waiting>, Channels)| {
         let copies = count(channels) - count(&rest);
         Delivery { delivered, copies, served, left: Held::Fifo(rest) }
@@ -468,11 +537,17 @@ fn in_order(channels: &Channels) -> Vec<Delivery> {
 }
 
 /// Returns each multiset that can be delivered, as a set, with the messages that remain.
-fn multisets(buffer: &BTreeMap<Fact, u64>, most: u64) -> Vec<(BTreeSet<Fact>, BTreeMap<Fact, u64>)> {
+fn multisets(
+    buffer: &BTreeMap<Fact, u64>,
+    most: u64,
+) -> Vec<(BTreeSet<Fact>, BTreeMap<Fact, u64>)> {
     let mut ways = vec![(BTreeSet::new(), BTreeMap::new())];
     for (fact, &copies) in buffer {
         let remaining: Vec<(bool, u64)> = if copies == OMEGA {
-            [(false, OMEGA), (true, OMEGA)].into_iter().chain((0..=most).map(|left| (true, left))).collect()
+            [(false, OMEGA), (true, OMEGA)]
+                .into_iter()
+                .chain((0..=most).map(|left| (true, left)))
+                .collect()
         } else {
             (0..=copies).map(|left| (left < copies, left)).collect()
         };
@@ -511,17 +586,27 @@ fn seen_by_observers(program: &Program, derived: &BTreeSet<Fact>) -> BTreeSet<Fa
 fn violated(program: &Program, derived: &BTreeSet<Fact>, after: &State) -> BTreeSet<usize> {
     let mut held: BTreeSet<_> = derived.iter().map(|fact| fact.relation).collect();
     held.extend(observed(program, after, |_| true).into_iter().flatten());
-    let nevers = (0..).zip(&program.properties).filter(|(_, property)| property.kind == PropertyKind::Never);
-    nevers.filter(|(_, property)| held.contains(&property.relation)).map(|(index, _)| index).collect()
+    let nevers =
+        (0..).zip(&program.properties).filter(|(_, property)| property.kind == PropertyKind::Never);
+    nevers
+        .filter(|(_, property)| held.contains(&property.relation))
+        .map(|(index, _)| index)
+        .collect()
 }
 
-/// Returns the observer relations with a fact in the global snapshot of the nodes that are seen. Returns `None` if some
-/// node shows nothing.
-fn observed(program: &Program, state: &State, is_seen: fn(&NodeState) -> bool) -> Option<BTreeSet<RelationId>> {
-    let snapshot: Vec<_> = state.nodes.iter().map(|node| node.latest.as_ref().filter(|_| is_seen(node))).collect();
+/// Returns the observer relations with a fact in the global snapshot of the nodes that are seen.
+/// Returns `None` if some node shows nothing.
+fn observed(
+    program: &Program,
+    state: &State,
+    is_seen: fn(&NodeState) -> bool,
+) -> Option<BTreeSet<RelationId>> {
+    let snapshot: Vec<_> =
+        state.nodes.iter().map(|node| node.latest.as_ref().filter(|_| is_seen(node))).collect();
     state.nodes.iter().all(|node| node.latest.is_some()).then(|| {
-        let observed =
-            Naive::new(program, 1_000_000).observe(&snapshot).expect("observer rules of generated programs cannot err");
+        let observed = Naive::new(program, 1_000_000)
+            .observe(&snapshot)
+            .expect("observer rules of generated programs cannot err");
         observed.into_iter().map(|fact| fact.relation).collect()
     })
 }

@@ -1,5 +1,5 @@
-//! Runs a check on random programs, on all cores. Counts how often each case occurs, and finds a small program for
-//! which the check fails.
+//! Runs a check on random programs, on all cores. Counts how often each case occurs, and finds a
+//! small program for which the check fails.
 
 use super::model::Model;
 use super::shrink::shrink;
@@ -42,7 +42,8 @@ impl Tally {
         seeds::share(what, self.of(what), self.programs)
     }
 
-    /// Counts a program that is skipped at a limit. None of the fixed seeds reaches one, so there it is an error.
+    /// Counts a program that is skipped at a limit. None of the fixed seeds reaches one, so there
+    /// it is an error.
     pub fn skip_at_limit(&mut self, why: String) -> Result<(), String> {
         if seeds::is_fixed() {
             return Err(why);
@@ -74,19 +75,26 @@ impl fmt::Display for Tally {
 
 /// Checks a program. A panic counts as a failure, so that its seed is reported.
 fn attempt(check: Check, model: &Model, tally: &mut Tally) -> Result<(), String> {
-    std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| check(model, tally))).unwrap_or_else(|panic| {
-        let text = panic.downcast_ref::<String>().map(String::as_str);
-        Err(text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("it panics").to_string())
-    })
+    std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| check(model, tally))).unwrap_or_else(
+        |panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str);
+            Err(text
+                .or_else(|| panic.downcast_ref::<&str>().copied())
+                .unwrap_or("it panics")
+                .to_string())
+        },
+    )
 }
 
 type Check = fn(&Model, &mut Tally) -> Result<(), String>;
 
-/// Checks the programs of a fifth of `count` seeds, so that all tests together take minutes. Prints the counts.
-/// `WATERSHED_RANDOM=N` checks `count * N / 2000` programs instead. `WATERSHED_SEED` is the first seed.
+/// Checks the programs of a fifth of `count` seeds, so that all tests together take minutes. Prints
+/// the counts. `WATERSHED_RANDOM=N` checks `count * N / 2000` programs instead. `WATERSHED_SEED` is
+/// the first seed.
 ///
 /// # Panics
-/// Panics if the check fails for a program. The message contains the smallest such program that was found.
+/// Panics if the check fails for a program. The message contains the smallest such program that was
+/// found.
 pub fn campaign(count: u64, random: fn(u64) -> Model, check: Check) -> Tally {
     let wanted = seeds::count(400);
     let count = (count * wanted).div_ceil(2000);
@@ -120,15 +128,20 @@ pub fn campaign(count: u64, random: fn(u64) -> Model, check: Check) -> Tally {
     let mut failures = failures.into_inner().unwrap_or_else(PoisonError::into_inner);
     failures.sort_unstable();
     if let Some(&seed) = failures.first() {
-        let (smallest, complaint) = shrink(&random(seed), &|model| attempt(check, model, &mut Tally::default()));
+        let (smallest, complaint) =
+            shrink(&random(seed), &|model| attempt(check, model, &mut Tally::default()));
         panic!("seeds {failures:?} fail; seed {seed}: {complaint}\n{}", smallest.text());
     }
     tally.share(AT_LIMIT).at_most_a_few();
     tally
 }
 
-/// Like [`campaign`], for programs that cannot be shrunk. Checks `count` seeds, or `WATERSHED_RANDOM` of them.
-pub fn each_seed(count: u64, check: impl Fn(u64, &mut Tally) -> Result<(), String> + Sync) -> Tally {
+/// Like [`campaign`], for programs that cannot be shrunk. Checks `count` seeds, or
+/// `WATERSHED_RANDOM` of them.
+pub fn each_seed(
+    count: u64,
+    check: impl Fn(u64, &mut Tally) -> Result<(), String> + Sync,
+) -> Tally {
     let one = |seed: u64| {
         let mut tally = Tally { programs: 1, ..Tally::default() };
         check(seed, &mut tally).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
@@ -138,7 +151,8 @@ pub fn each_seed(count: u64, check: impl Fn(u64, &mut Tally) -> Result<(), Strin
         total.add(&other);
         total
     };
-    let tally = seeds::range(seeds::count(count)).into_par_iter().map(one).reduce(Tally::default, sum);
+    let tally =
+        seeds::range(seeds::count(count)).into_par_iter().map(one).reduce(Tally::default, sum);
     println!("{tally}");
     tally.share(AT_LIMIT).at_most_a_few();
     tally

@@ -1,6 +1,6 @@
-//! Tests the rewriting P(S), which adds coordination, on random Dedalusˢ programs. A search of the rewritten program
-//! must find a single ultimate model. This must be the stratified model, which other code evaluates
-//! ([`super::datalog`]).
+//! Tests the rewriting P(S), which adds coordination, on random Dedalusˢ programs. A search of the
+//! rewritten program must find a single ultimate model. This must be the stratified model, which
+//! other code evaluates ([`super::datalog`]).
 
 use super::campaign::{Tally, campaign};
 use super::generator::{self, Fragment};
@@ -17,7 +17,12 @@ use verify::instance::Options;
 use verify::read::read_trees;
 
 fn budget(states: usize) -> Budget {
-    Budget { max_states: states, max_transitions: 20 * states, max_facts: 20_000, ..library::budget() }
+    Budget {
+        max_states: states,
+        max_transitions: 20 * states,
+        max_facts: 20_000,
+        ..library::budget()
+    }
 }
 
 /// Removes `never` relations and their rules, because coordination is not about them.
@@ -36,7 +41,9 @@ fn dedalus_s(seed: u64) -> Model {
 fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let input = Input::Text { name: "random.ded".to_string(), text: model.text() };
     let (read, trees) = read_trees(&[input], &resolve::Options::default());
-    let Some((program, analysis)) = read.program else { return Err("the program is refused".to_string()) };
+    let Some((program, analysis)) = read.program else {
+        return Err("the program is refused".to_string());
+    };
     if analysis.classification.class > Class::DedalusS || !program.properties.is_empty() {
         tally.count("outside DedalusS, or with `never` relations");
         return Ok(());
@@ -45,8 +52,11 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
         tally.count("a rule errs");
         return Ok(());
     };
-    let expected: BTreeSet<String> = expected.iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
-    let Some(found) = full(&program, &analysis, &trees, &budget(60_000), Options::default(), &mut |_| ()) else {
+    let expected: BTreeSet<String> =
+        expected.iter().map(|fact| program.show_fact(fact.node, &fact.fact)).collect();
+    let Some(found) =
+        full(&program, &analysis, &trees, &budget(60_000), Options::default(), &mut |_| ())
+    else {
         return Err("no stratified model".to_string());
     };
     let points = match &found.plan {
@@ -59,7 +69,11 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
         Some(Failure::Open(bound)) => {
             tally.count("inconclusive");
             tally.count_if(points > 0, "inconclusive, though some rule waits");
-            tally.count(if bound.to_string() == "states" { "bound: states" } else { "another bound" });
+            tally.count(if bound.to_string() == "states" {
+                "bound: states"
+            } else {
+                "another bound"
+            });
             return Ok(());
         }
         Some(Failure::Fault) => {
@@ -89,11 +103,20 @@ fn the_rewrite_ends_with_the_stratified_model() {
 fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let input = Input::Text { name: "random.ded".to_string(), text: model.text() };
     let (read, trees) = read_trees(&[input], &resolve::Options::default());
-    let Some((program, analysis)) = read.program else { return Err("the program is refused".to_string()) };
+    let Some((program, analysis)) = read.program else {
+        return Err("the program is refused".to_string());
+    };
     let prices = Prices::default();
     let budget = budget(2_000);
-    let Ok(answered) = coordinate(&program, &analysis, &trees, (prices, &[]), &budget, Options::default(), &mut |_| ())
-    else {
+    let Ok(answered) = coordinate(
+        &program,
+        &analysis,
+        &trees,
+        (prices, &[]),
+        &budget,
+        Options::default(),
+        &mut |_| (),
+    ) else {
         tally.count("a rule errs");
         return Ok(());
     };
@@ -110,21 +133,30 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
             tally.count(match &found.plan {
                 blazes::coordinate::rewrite::Plan::Nothing => "nothing",
                 blazes::coordinate::rewrite::Plan::Once(_) => "sent once",
-                blazes::coordinate::rewrite::Plan::Seals(sealing) if sealing.points.is_empty() => "kept only",
+                blazes::coordinate::rewrite::Plan::Seals(sealing) if sealing.points.is_empty() => {
+                    "kept only"
+                }
                 blazes::coordinate::rewrite::Plan::Seals(_) => "sealed",
                 blazes::coordinate::rewrite::Plan::Order(..) => "ordered",
             });
             // Reads the rewritten program again from its text, and searches it without reductions.
             let again = library::program(&found.trial.text)?;
             let again_analysed = analyse(&again);
-            let unreduced = Options { reductions: explorer::reduction::Reductions::NONE, ..Options::default() };
+            let unreduced =
+                Options { reductions: explorer::reduction::Reductions::NONE, ..Options::default() };
             let checking = verify::Plan::CHECK.without_theorems().searching(unreduced);
-            let checked =
-                verify::decide(&verify::Problem::new(&again, &again_analysed), checking, &budget, &mut |_| ());
+            let checked = verify::decide(
+                &verify::Problem::new(&again, &again_analysed),
+                checking,
+                &budget,
+                &mut |_| (),
+            );
             match checked.map(|answer| answer.verdict.name()) {
                 Ok("confluent") => tally.count("the same without reductions"),
                 Ok("inconclusive") => tally.count("too large without reductions"),
-                other => return Err(format!("{other:?} without reductions:\n{}", found.trial.text)),
+                other => {
+                    return Err(format!("{other:?} without reductions:\n{}", found.trial.text));
+                }
             }
             let smaller = found.price.total(prices);
             if let Some(whole) = full(&program, &analysis, &trees, &budget, Options::default(), &mut |_| ())
@@ -135,7 +167,10 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 && whole.price.total(prices) < smaller
                 && !answered.attempts.iter().any(|attempt| matches!(attempt.failure, Some(Failure::Open(_))))
             {
-                return Err(format!("P(S) is cheaper: {:?} against {:?}", whole.price, found.price));
+                return Err(format!(
+                    "P(S) is cheaper: {:?} against {:?}",
+                    whole.price, found.price
+                ));
             }
         }
     }
@@ -151,5 +186,10 @@ fn any(seed: u64) -> Model {
 fn the_least_plan_passes_without_reductions_and_is_no_dearer_than_the_whole() {
     let tally = campaign(300, any, least);
     tally.share("sealed").at_least(1, 20);
-    seeds::share("ordered or sent once", tally.of("ordered") + tally.of("sent once"), tally.programs()).at_least(1, 20);
+    seeds::share(
+        "ordered or sent once",
+        tally.of("ordered") + tally.of("sent once"),
+        tally.programs(),
+    )
+    .at_least(1, 20);
 }

@@ -39,7 +39,10 @@ fn dedalus_plus_programs_have_their_datalog_model() {
     seeds::share("not explored", unexplored, tally.programs()).at_most(1, 10);
 }
 
-fn the_stratified_model_is_that_of_the_strata(model: &Model, tally: &mut Tally) -> Result<(), String> {
+fn the_stratified_model_is_that_of_the_strata(
+    model: &Model,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let Ok(program) = library::program(&model.text()) else { return Ok(()) };
     let class = classify(&program, &Dependencies::of(&program)).class;
     tally.count(class.name());

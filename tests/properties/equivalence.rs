@@ -1,5 +1,5 @@
-//! Compares random programs with variants that lack a rule or a literal. `equiv` must call them the same exactly if brute
-//! force finds the same ultimate models for both.
+//! Compares random programs with variants that lack a rule or a literal. `equiv` must call them the
+//! same exactly if brute force finds the same ultimate models for both.
 
 use super::brute::{self, Excess, Limits};
 use super::campaign::{Tally, campaign};
@@ -15,7 +15,8 @@ use std::hash::BuildHasher;
 use verify::instance::Options;
 use watershed::equiv::question::{Comparison, align, compare};
 
-/// Returns a model without one of its rules, or without one literal of a rule. The same model gives the same variant.
+/// Returns a model without one of its rules, or without one literal of a rule. The same model gives
+/// the same variant.
 fn variant(model: &Model) -> Option<Model> {
     if model.rules.is_empty() {
         return None;
@@ -34,7 +35,11 @@ fn variant(model: &Model) -> Option<Model> {
 
 fn side(model: &Model) -> Option<verify::read::Model> {
     let program = library::program(&model.text()).ok()?;
-    Some(verify::read::Model { sources: Default::default(), analysis: analysis::analyse(&program), program })
+    Some(verify::read::Model {
+        sources: Default::default(),
+        analysis: analysis::analyse(&program),
+        program,
+    })
 }
 
 /// Converts facts to names, because two programs number their relations and values differently.
@@ -42,7 +47,8 @@ fn named(program: &Program, facts: &Facts) -> BTreeSet<Named> {
     facts.iter().map(|fact| library::name(program, fact)).collect()
 }
 
-/// Returns the ultimate models that brute force finds, or `None` if the program is too large or a rule fails.
+/// Returns the ultimate models that brute force finds, or `None` if the program is too large or a
+/// rule fails.
 fn models(program: &Program) -> Option<BTreeSet<BTreeSet<Named>>> {
     let limits = Limits { copies: 3, excess: Excess::StopReason, transitions: 1_500 };
     let explored = brute::explore(program, limits).ok().filter(|explored| !explored.exceeded)?;
@@ -60,26 +66,33 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(second) = models(&sides[1].program) else { return Ok(()) };
     let expected = [first, second];
     let compared = compare(&sides, &library::budget(), Options::default(), &mut |_| ());
-    let comparison = compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
+    let comparison =
+        compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
     tally.count(comparison.name());
     let is_right = match &comparison {
         Comparison::Same => expected[0] == expected[1],
         Comparison::Different(difference) => {
             let shown = named(&sides[difference.side].program, &difference.model);
-            expected[difference.side].contains(&shown) && !expected[1 - difference.side].contains(&shown)
+            expected[difference.side].contains(&shown)
+                && !expected[1 - difference.side].contains(&shown)
         }
         Comparison::Open(_) => true,
     };
     if is_right {
         return Ok(());
     }
-    Err(format!("wrong answer `{}` for the models {expected:?} and the variant\n{}", comparison.name(), other.text()))
+    Err(format!(
+        "wrong answer `{}` for the models {expected:?} and the variant\n{}",
+        comparison.name(),
+        other.text()
+    ))
 }
 
 #[test]
 fn equiv_agrees_with_the_definition() {
     let tally = campaign(500, random, check);
-    let [same, different, open] = ["same", "different", "inconclusive"].map(|verdict| tally.of(verdict));
+    let [same, different, open] =
+        ["same", "different", "inconclusive"].map(|verdict| tally.of(verdict));
     tally.share("same").at_least(1, 40);
     tally.share("different").at_least(1, 40);
     seeds::share("inconclusive", open, same + different + open).at_most(1, 11);

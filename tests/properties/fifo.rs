@@ -1,10 +1,12 @@
-//! Tests ordered channels. Compares the search with brute force, with the unordered network, and with and without
-//! reductions.
+//! Tests ordered channels. Compares the search with brute force, with the unordered network, and
+//! with and without reductions.
 
 use super::brute::{self, Excess, Explored, Limits, Refused};
 use super::campaign::{Tally, campaign};
 use super::model::Model;
-use super::{Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within};
+use super::{
+    Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within,
+};
 use crate::seeds;
 use dedalus::program::{Order, Program};
 use verify::Evidence;
@@ -33,7 +35,9 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
             return Ok(());
         }
         Err(Refused::Fault) if found.cut.is_some() => return Ok(()),
-        Err(Refused::Fault) => return Err("a local step has no outcome, and the library found none such".to_string()),
+        Err(Refused::Fault) => {
+            return Err("a local step has no outcome, and the library found none such".to_string());
+        }
     };
     if !under.exceeded {
         return compare_exactly(&program, &found, &under, tally);
@@ -52,8 +56,16 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     let open: Facts = decided.union(&set(&found.undecided)).cloned().collect();
     let not_certain: Facts = contested.union(&set(&found.undecided)).cloned().collect();
     within(&program, "facts that some run has ultimate are the library's", &least.possible, &open)?;
-    within(&program, "facts contested within the cut are not certain", &least.contested(), &not_certain)?;
-    tally.count_if(!least.contested().is_subset(&contested), "definition: cut and diffluent, library undecided");
+    within(
+        &program,
+        "facts contested within the cut are not certain",
+        &least.contested(),
+        &not_certain,
+    )?;
+    tally.count_if(
+        !least.contested().is_subset(&contested),
+        "definition: cut and diffluent, library undecided",
+    );
     let lost: Facts = certain.intersection(&least.avoidable).cloned().collect();
     within(&program, "the library's certain facts cannot be lost", &lost, &Facts::new())?;
     // Every run is also a run of the unordered network.
@@ -62,9 +74,19 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     if let Ok(over) = brute::explore(&unordered, saturate) {
         let most = over.ultimate();
         tally.count("definition: cut, and saturated without order");
-        within(&program, "contested facts are contested when saturated", &contested, &most.contested())?;
+        within(
+            &program,
+            "contested facts are contested when saturated",
+            &contested,
+            &most.contested(),
+        )?;
         within(&program, "facts certain when saturated are possible", &most.certain(), &open)?;
-        within(&program, "contested facts are not certain when saturated", &contested, &most.avoidable)?;
+        within(
+            &program,
+            "contested facts are not certain when saturated",
+            &contested,
+            &most.avoidable,
+        )?;
     }
     for (index, invariant) in found.properties.iter().enumerate() {
         if under.violated.contains(&index) && *invariant == Status::EXPLORED {
@@ -74,8 +96,14 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     Ok(())
 }
 
-/// Compares what the library has found with a system that brute force has explored without exceeding a limit.
-fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally: &mut Tally) -> Result<(), String> {
+/// Compares what the library has found with a system that brute force has explored without
+/// exceeding a limit.
+fn compare_exactly(
+    program: &Program,
+    found: &Evidence,
+    under: &Explored,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let search = &found.statistics;
     let contested = set(&found.contested);
     let certain = found.certain.as_deref().map(set);
@@ -108,7 +136,11 @@ fn compare_exactly(program: &Program, found: &Evidence, under: &Explored, tally:
         && found.models_complete
         && models != found.models.iter().cloned().collect()
     {
-        return Err(format!("{} ultimate models, the library has {}", models.len(), found.models.len()));
+        return Err(format!(
+            "{} ultimate models, the library has {}",
+            models.len(),
+            found.models.len()
+        ));
     }
     Ok(())
 }
@@ -127,8 +159,8 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
     let Some(program) = ordered(model) else { return Ok(()) };
     let unordered = Program { order: Order::Any, ..program.clone() };
     let options = verify::instance::Options { max_models: 64, ..Default::default() };
-    let [fifo, any] =
-        [&program, &unordered].map(|program| explore_instance(program, &library::budget(), options, &mut |_| ()));
+    let [fifo, any] = [&program, &unordered]
+        .map(|program| explore_instance(program, &library::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.
     if let Some(divergence) = fifo.outcome.counterexample() {
         for schedule in [&divergence.holds, &divergence.lacks] {
@@ -140,7 +172,8 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
         }
     }
     reductions::replayed(&unordered, &fifo).map_err(|why| format!("without order: {why}"))?;
-    let (contested, may_be) = (set(&fifo.contested), set(&[&any.contested[..], &any.undecided].concat()));
+    let (contested, may_be) =
+        (set(&fifo.contested), set(&[&any.contested[..], &any.undecided].concat()));
     if any.cut.is_none() {
         within(&program, "contested facts are contested without order", &contested, &may_be)?;
     }
@@ -150,7 +183,10 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
     let both = any.cut.is_none() && fifo.cut.is_none() && fifo.undecided.is_empty();
     tally.count_if(both, "both explored");
     tally.count_if(both && contested != set(&any.contested), "order decides some fact");
-    tally.count_if(both && contested.is_empty() && !any.contested.is_empty(), "diffluent for want of order");
+    tally.count_if(
+        both && contested.is_empty() && !any.contested.is_empty(),
+        "diffluent for want of order",
+    );
     Ok(())
 }
 
@@ -162,7 +198,9 @@ fn order_only_takes_runs_of_the_unordered_network_away() {
 
 #[test]
 fn reductions_keep_every_answer_on_ordered_channels() {
-    for (programs, random) in [(seeds::size(300, 1000), random as fn(u64) -> Model), (125, relays::program)] {
+    for (programs, random) in
+        [(seeds::size(300, 1000), random as fn(u64) -> Model), (125, relays::program)]
+    {
         let tally = campaign(programs, random, |model, tally| match ordered(model) {
             Some(program) => reductions::reductions_change_nothing_in(&program, tally),
             None => Ok(()),
@@ -171,12 +209,14 @@ fn reductions_keep_every_answer_on_ordered_channels() {
     }
 }
 
-/// Suppose that a message to a node of a persistent set is sent before and after a step of the set. In one order, it is
-/// delivered once more. A test of left-out choices once reported this as an error.
+/// Suppose that a message to a node of a persistent set is sent before and after a step of the set.
+/// In one order, it is delivered once more. A test of left-out choices once reported this as an
+/// error.
 #[test]
 fn copies_sent_before_and_after_a_step_are_no_mistake() {
     for seed in [29_801, 30_255] {
         let program = ordered(&random(seed)).expect("a valid program");
-        reductions::reductions_change_nothing_in(&program, &mut Tally::default()).expect("nothing is wrong");
+        reductions::reductions_change_nothing_in(&program, &mut Tally::default())
+            .expect("nothing is wrong");
     }
 }

@@ -1,5 +1,5 @@
-//! Checks graphs that are derived from rules by exploration. A stream that is labeled `Async` without a seal must carry
-//! the same facts in every run.
+//! Checks graphs that are derived from rules by exploration. A stream that is labeled `Async`
+//! without a seal must carry the same facts in every run.
 
 use super::campaign::{Tally, campaign};
 use super::library;
@@ -21,14 +21,20 @@ const TRANSITIONS: usize = 2_000;
 
 /// Assigns the program's relations to components in turn, and derives the graph.
 fn divided(program: &Program, components: usize) -> Option<Derived> {
-    let heads = |relation: usize| program.rules.iter().any(|rule| rule.head.relation == RelationId(relation as u32));
+    let heads = |relation: usize| {
+        program.rules.iter().any(|rule| rule.head.relation == RelationId(relation as u32))
+    };
     let span = Span::new(FileId(0), 0, 0);
     let component = |at: usize| {
-        let own = (0..program.relations.len()).filter(|&relation| relation % components == at && heads(relation));
+        let own = (0..program.relations.len())
+            .filter(|&relation| relation % components == at && heads(relation));
         let rules = own.map(|relation| (program.relations[relation].name.clone(), span)).collect();
         ComponentRules { name: format!("C{at}"), span, rules, replicated: None }
     };
-    let description = Description { components: (0..components).map(component).collect(), ..Description::default() };
+    let description = Description {
+        components: (0..components).map(component).collect(),
+        ..Description::default()
+    };
     derive(program, &analyse(program), &description).0
 }
 
@@ -44,10 +50,12 @@ fn harmless(derived: &Derived) -> Vec<RelationId> {
 }
 
 fn differs(program: &Program, relation: RelationId) -> Option<bool> {
-    let instance = instance::Options { reductions: Reductions::NONE, ..instance::Options::default() };
+    let instance =
+        instance::Options { reductions: Reductions::NONE, ..instance::Options::default() };
     let options = Plan::CHECK.without_theorems().searching(instance);
     let budget = Budget { max_transitions: TRANSITIONS, ..Budget::default() };
-    let contents = contents(program, Asked { relation, lasts: false }, &budget, options, &mut |_| ()).ok()?;
+    let contents =
+        contents(program, Asked { relation, lasts: false }, &budget, options, &mut |_| ()).ok()?;
     match contents.found {
         Found::Same(_) => Some(false),
         Found::Different(_) => Some(true),
@@ -66,7 +74,9 @@ fn async_is_the_same_in_every_run(model: &Model, tally: &mut Tally) -> Result<()
         for &relation in &derived.carries {
             let name = &program.relation(relation).name;
             match (harmless.contains(&relation), differs(&program, relation)) {
-                (true, Some(true)) => return Err(format!("{name} is Async of {components}, and differs")),
+                (true, Some(true)) => {
+                    return Err(format!("{name} is Async of {components}, and differs"));
+                }
                 (true, Some(false)) => tally.count("Async, and the same"),
                 (false, Some(true)) => tally.count("above Async, and differs"),
                 (false, Some(false)) => tally.count("above Async, and the same in this instance"),
@@ -77,11 +87,13 @@ fn async_is_the_same_in_every_run(model: &Model, tally: &mut Tally) -> Result<()
     Ok(())
 }
 
-/// Returns whether labels are wrong if momentary races are ignored: a stream is labeled `Async`, although two runs
-/// differ. All rules are in one component.
+/// Returns whether labels are wrong if momentary races are ignored: a stream is labeled `Async`,
+/// although two runs differ. All rules are in one component.
 fn momentary_races_matter(model: &Model) -> bool {
     let Ok(program) = library::program(&model.text()) else { return false };
-    let Some(mut derived) = divided(&program, 1).filter(|_| !program.nodes.is_empty()) else { return false };
+    let Some(mut derived) = divided(&program, 1).filter(|_| !program.nodes.is_empty()) else {
+        return false;
+    };
     for path in derived.graph.components.iter_mut().flat_map(|component| &mut component.paths) {
         path.annotation.gate = path.annotation.gate.take().filter(|gate| *gate != Gate::Unknown);
     }
@@ -99,7 +111,8 @@ fn async_streams_are_the_same_in_every_run() {
     }
 }
 
-/// The comparison above would find labels that ignore momentary races, such as messages that meet only by chance.
+/// The comparison above would find labels that ignore momentary races, such as messages that meet
+/// only by chance.
 #[test]
 fn labels_that_ignore_momentary_races_are_found() {
     let caught = (0..300).find(|&seed| momentary_races_matter(&super::guarded::program(seed)));

@@ -1,11 +1,13 @@
-//! Generates random programs that are small and valid, and that often depend on the order of messages.
+//! Generates random programs that are small and valid, and that often depend on the order of
+//! messages.
 //!
-//! A program consists of patterns such as channels, timers, latches and registers, and of random rules. All of them
-//! read and write the same growing list of relations.
+//! A program consists of patterns such as channels, timers, latches and registers, and of random
+//! rules. All of them read and write the same growing list of relations.
 //!
-//! Three restrictions keep programs valid and small. Columns have types, so arithmetic and comparisons never apply to
-//! symbols. Numbers grow only up to a bound, and counts are only compared. So only message copies can make a system
-//! infinite. Each relation has a level, so that deductive rules can be stratified.
+//! Three restrictions keep programs valid and small. Columns have types, so arithmetic and
+//! comparisons never apply to symbols. Numbers grow only up to a bound, and counts are only
+//! compared. So only message copies can make a system infinite. Each relation has a level, so that
+//! deductive rules can be stratified.
 
 mod patterns;
 
@@ -59,7 +61,8 @@ pub fn program(seed: u64, fragment: Fragment) -> Model {
         facts: Vec::new(),
         rules: Vec::new(),
     };
-    let mut generator = Generator { rng, model, relations: Vec::new(), up: 0, fragment, once: false };
+    let mut generator =
+        Generator { rng, model, relations: Vec::new(), up: 0, fragment, once: false };
     generator.build();
     generator.model
 }
@@ -143,8 +146,11 @@ impl Generator {
     // Relations, facts and rules.
 
     fn relation(&mut self, stem: &str, columns: &[Type], level: usize, edb: bool) -> Id {
-        let number =
-            self.relations.iter().filter(|r| r.name.trim_end_matches(|c: char| c.is_ascii_digit()) == stem).count();
+        let number = self
+            .relations
+            .iter()
+            .filter(|r| r.name.trim_end_matches(|c: char| c.is_ascii_digit()) == stem)
+            .count();
         let name = if number == 0 { stem.to_string() } else { format!("{stem}{number}") };
         self.relations.push(Relation { name, columns: columns.to_vec(), level, edb, open: false });
         self.relations.len() - 1
@@ -187,7 +193,9 @@ impl Generator {
     }
 
     fn variables(&self, relation: Id) -> Vec<Term> {
-        (0..self.relations[relation].columns.len()).map(|column| variable(["X", "Y", "Z"][column])).collect()
+        (0..self.relations[relation].columns.len())
+            .map(|column| variable(["X", "Y", "Z"][column]))
+            .collect()
     }
 
     fn persist(&mut self, relation: Id) {
@@ -209,13 +217,17 @@ impl Generator {
 
     /// Selects a random relation for which `fits` returns true.
     fn choose(&mut self, fits: impl Fn(&Relation) -> bool) -> Option<Id> {
-        let fitting: Vec<Id> = (0..self.relations.len()).filter(|&id| fits(&self.relations[id])).collect();
+        let fitting: Vec<Id> =
+            (0..self.relations.len()).filter(|&id| fits(&self.relations[id])).collect();
         (!fitting.is_empty()).then(|| self.pick(&fitting))
     }
 
-    /// Selects an IDB relation with one symbol column, if there is one. Prefers relations that messages fill.
+    /// Selects an IDB relation with one symbol column, if there is one. Prefers relations that
+    /// messages fill.
     fn unary(&mut self) -> Option<Id> {
-        let heard = |r: &Relation| matches!(r.name.trim_end_matches(|c: char| c.is_ascii_digit()), "m" | "log");
+        let heard = |r: &Relation| {
+            matches!(r.name.trim_end_matches(|c: char| c.is_ascii_digit()), "m" | "log")
+        };
         if self.chance(50)
             && let Some(heard) = self.choose(heard)
         {
@@ -226,7 +238,8 @@ impl Generator {
 
     // Patterns.
 
-    /// Adds a rule with one to three positive atoms, at most one negated atom and at most one comparison.
+    /// Adds a rule with one to three positive atoms, at most one negated atom and at most one
+    /// comparison.
     fn random_rule(&mut self) {
         let when = match self.below(10) {
             0..=5 => When::Now,
@@ -263,8 +276,12 @@ impl Generator {
             level = 0;
         }
         let head = self.head(when, level, &bound);
-        let terms: Option<Vec<Term>> =
-            self.relations[head].columns.clone().into_iter().map(|column| self.value(column, &bound)).collect();
+        let terms: Option<Vec<Term>> = self.relations[head]
+            .columns
+            .clone()
+            .into_iter()
+            .map(|column| self.value(column, &bound))
+            .collect();
         let Some(terms) = terms else { return };
         let place = match when {
             When::Async => self.destination(&bound),
@@ -279,7 +296,10 @@ impl Generator {
     /// Returns a relation that a rule of this level may derive: an open relation, or a new one.
     fn head(&mut self, when: When, level: usize, bound: &[(String, Type)]) -> Id {
         let old = self.choose(|r| {
-            !r.edb && r.level >= level && !r.columns.contains(&Type::Count) && (r.open || when != When::Async)
+            !r.edb
+                && r.level >= level
+                && !r.columns.contains(&Type::Count)
+                && (r.open || when != When::Async)
         });
         if let Some(old) = old
             && self.chance(60)
@@ -298,8 +318,11 @@ impl Generator {
     fn arguments(&mut self, relation: Id, bound: &mut Vec<(String, Type)>) -> Vec<Term> {
         let mut terms = Vec::new();
         for column in self.relations[relation].columns.clone() {
-            let known: Vec<String> =
-                bound.iter().filter(|(_, of)| *of == column).map(|(name, _)| name.clone()).collect();
+            let known: Vec<String> = bound
+                .iter()
+                .filter(|(_, of)| *of == column)
+                .map(|(name, _)| name.clone())
+                .collect();
             terms.push(match self.below(10) {
                 0 => Term::Anonymous,
                 1 if column != Type::Count => self.constant(column),
@@ -329,8 +352,11 @@ impl Generator {
 
     /// Returns a bound variable of the type, or a constant.
     fn value(&mut self, of: Type, bound: &[(String, Type)]) -> Option<Term> {
-        let known: Vec<String> =
-            bound.iter().filter(|(_, column)| *column == of).map(|(name, _)| name.clone()).collect();
+        let known: Vec<String> = bound
+            .iter()
+            .filter(|(_, column)| *column == of)
+            .map(|(name, _)| name.clone())
+            .collect();
         if !known.is_empty() && self.chance(85) {
             return Some(Term::Variable(self.pick(&known)));
         }
@@ -345,8 +371,11 @@ impl Generator {
     }
 
     fn destination(&mut self, bound: &[(String, Type)]) -> Place {
-        let nodes: Vec<String> =
-            bound.iter().filter(|(_, of)| *of == Type::Node).map(|(name, _)| name.clone()).collect();
+        let nodes: Vec<String> = bound
+            .iter()
+            .filter(|(_, of)| *of == Type::Node)
+            .map(|(name, _)| name.clone())
+            .collect();
         match self.below(8) {
             0 => Place::Here,
             1 if self.model.hash => Place::Everywhere,
@@ -361,19 +390,30 @@ impl Generator {
     fn guard_asynchrony(&mut self) {
         for relation in 0..self.relations.len() {
             let name = &self.relations[relation].name;
-            if self.model.rules.iter().any(|rule| rule.when == When::Async && rule.head.relation == *name) {
+            if self
+                .model
+                .rules
+                .iter()
+                .any(|rule| rule.when == When::Async && rule.head.relation == *name)
+            {
                 self.persist(relation);
             }
         }
     }
 
-    /// Adds outputs, properties and facts of IDB relations. Writes facts of all nodes in the spelling of the program.
+    /// Adds outputs, properties and facts of IDB relations. Writes facts of all nodes in the
+    /// spelling of the program.
     fn declare(&mut self) {
-        let idb: Vec<Id> = (0..self.relations.len()).filter(|&id| !self.relations[id].edb).collect();
+        let idb: Vec<Id> =
+            (0..self.relations.len()).filter(|&id| !self.relations[id].edb).collect();
         for _ in 0..self.pick(&[0, 0, 0, 1, 2]) {
             let relation = self.pick(&idb);
-            let terms: Vec<Term> =
-                self.relations[relation].columns.clone().into_iter().map(|of| self.constant(of)).collect();
+            let terms: Vec<Term> = self.relations[relation]
+                .columns
+                .clone()
+                .into_iter()
+                .map(|of| self.constant(of))
+                .collect();
             let node = self.node();
             let step = if self.once { self.pick(&[1, 1, 2]) } else { self.pick(&[0, 1, 2]) };
             let step = (step > 0).then_some(step);

@@ -1,6 +1,7 @@
-//! Generates random programs for tests of temporal polarity. They have relations that are kept, facts of single steps,
-//! and messages that count in one step only. They also have negation, thresholds, clocks, and sets that only lose
-//! members. They are small enough to be searched completely.
+//! Generates random programs for tests of temporal polarity. They have relations that are kept,
+//! facts of single steps, and messages that count in one step only. They also have negation,
+//! thresholds, clocks, and sets that only lose members. They are small enough to be searched
+//! completely.
 
 use super::model::{Atom, Constant, Fact, Literal, Model, Place, Rule, Term, When};
 use rand::rngs::ChaCha8Rng;
@@ -21,7 +22,8 @@ struct Generator {
     rng: ChaCha8Rng,
     model: Model,
     relations: Vec<Relation>,
-    /// Relations with one column for a count, minimum or maximum. Each has its name, whether it counts, and its level.
+    /// Relations with one column for a count, minimum or maximum. Each has its name, whether it
+    /// counts, and its level.
     values: Vec<(String, bool, usize)>,
 }
 
@@ -93,7 +95,8 @@ impl Generator {
                 self.value(level);
             }
         }
-        let idb: Vec<String> = self.relations.iter().filter(|r| r.idb).map(|r| r.name.clone()).collect();
+        let idb: Vec<String> =
+            self.relations.iter().filter(|r| r.idb).map(|r| r.name.clone()).collect();
         if self.chance(60) {
             for _ in 0..self.pick(&[1, 1, 2]) {
                 let name = self.pick(&idb);
@@ -140,8 +143,11 @@ impl Generator {
         let relation = self.add(stem, unary, 0, false);
         if everywhere == 100 {
             for node in self.model.nodes.clone() {
-                let atom =
-                    Atom { relation: relation.name.clone(), place: Place::At(Term::Constant(node)), terms: vec![] };
+                let atom = Atom {
+                    relation: relation.name.clone(),
+                    place: Place::At(Term::Constant(node)),
+                    terms: vec![],
+                };
                 self.model.facts.push(Fact { atom, step: None });
             }
             return;
@@ -171,7 +177,8 @@ impl Generator {
         self.persist(&against);
         self.source(&against);
         let other = self.atom(&against, x());
-        let literal = if self.chance(80) { Literal::Negative(other) } else { Literal::Positive(other) };
+        let literal =
+            if self.chance(80) { Literal::Negative(other) } else { Literal::Positive(other) };
         self.rule(When::Next, own.clone(), vec![Literal::Positive(own.clone()), literal]);
         if self.chance(20) {
             let lower = self.relations[0].clone();
@@ -189,7 +196,8 @@ impl Generator {
         self.rule(When::Next, own, body);
     }
 
-    /// Adds a relation that copies a static relation one step later, and a rule that detects messages before that.
+    /// Adds a relation that copies a static relation one step later, and a rule that detects
+    /// messages before that.
     fn delayed(&mut self) {
         let given = self.relations[0].clone();
         let late = self.add("l", true, 1, true);
@@ -202,7 +210,10 @@ impl Generator {
         if self.chance(60) {
             self.persist(&early);
         }
-        let body = vec![Literal::Positive(self.atom(&message, x())), Literal::Negative(self.atom(&late, x()))];
+        let body = vec![
+            Literal::Positive(self.atom(&message, x())),
+            Literal::Negative(self.atom(&late, x())),
+        ];
         self.rule(When::Now, self.atom(&early, x()), body);
     }
 
@@ -236,7 +247,8 @@ impl Generator {
 
     /// Adds a rule that sends the facts of an event or a static relation.
     fn source(&mut self, relation: &Relation) {
-        let given: Vec<Relation> = self.relations.iter().filter(|r| !r.idb && r.unary).cloned().collect();
+        let given: Vec<Relation> =
+            self.relations.iter().filter(|r| !r.idb && r.unary).cloned().collect();
         let from = self.pick(&given);
         let to = self.node();
         let head = Atom { place: Place::At(Term::Constant(to)), ..self.atom(relation, x()) };
@@ -268,7 +280,8 @@ impl Generator {
     }
 
     fn derive(&mut self, relation: &Relation) {
-        let when = self.pick(&[When::Now, When::Now, When::Now, When::Next, When::Async, When::Async]);
+        let when =
+            self.pick(&[When::Now, When::Now, When::Now, When::Next, When::Async, When::Async]);
         let lower = |r: &Relation| when != When::Now || r.level < relation.level;
         let readable: Vec<Relation> = self.relations.iter().filter(|r| lower(r)).cloned().collect();
         let mut body = Vec::new();
@@ -299,7 +312,8 @@ impl Generator {
 
     /// Adds a relation for a count, minimum or maximum.
     fn value(&mut self, level: usize) {
-        let readable: Vec<Relation> = self.relations.iter().filter(|r| r.unary && r.level <= level).cloned().collect();
+        let readable: Vec<Relation> =
+            self.relations.iter().filter(|r| r.unary && r.level <= level).cloned().collect();
         let of = self.pick(&readable);
         let function = self.pick(&["count", "count", "max", "min"]);
         let name = format!("v{}", self.relations.len() + 10 * self.values.len());
@@ -318,8 +332,12 @@ impl Generator {
     }
 
     fn threshold(&mut self, when: When, level: usize, body: &mut Vec<Literal>) {
-        let values: Vec<(String, bool, usize)> =
-            self.values.iter().filter(|(_, _, of)| when != When::Now || *of < level).cloned().collect();
+        let values: Vec<(String, bool, usize)> = self
+            .values
+            .iter()
+            .filter(|(_, _, of)| when != When::Now || *of < level)
+            .cloned()
+            .collect();
         if values.is_empty() {
             return;
         }
@@ -331,8 +349,11 @@ impl Generator {
             _ => {}
         }
         let number = || Term::Variable("V".to_string());
-        let limit =
-            if counts { Term::Constant(Constant::Int(self.pick(&[1, 2, 2]))) } else { symbol(self.pick(&["a", "b"])) };
+        let limit = if counts {
+            Term::Constant(Constant::Int(self.pick(&[1, 2, 2])))
+        } else {
+            symbol(self.pick(&["a", "b"]))
+        };
         let comparator = self.pick(&[">=", ">=", ">=", ">", "<=", "<=", "<", "==", "!="]);
         body.push(Literal::Positive(atom(number())));
         body.push(Literal::Compare(number(), comparator, limit));

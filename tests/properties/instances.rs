@@ -1,4 +1,5 @@
-//! Compares the search of small instances of random programs with random instances within the same bounds.
+//! Compares the search of small instances of random programs with random instances within the same
+//! bounds.
 
 use super::campaign::Tally;
 use super::library;
@@ -18,11 +19,13 @@ const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
 /// The number of random instances of each program.
 const TRIED: usize = 30;
 
-/// Whether a rule compares values only with `==` and `!=`. Otherwise, instances also differ in the order of new values
-/// among the named ones. The search does not promise to cover that.
+/// Whether a rule compares values only with `==` and `!=`. Otherwise, instances also differ in the
+/// order of new values among the named ones. The search does not promise to cover that.
 fn is_unordered(rule: &Rule) -> bool {
     let compares = |condition: &Condition| match condition {
-        Condition::Compare { comparator, .. } => matches!(comparator, Comparator::Eq | Comparator::Ne),
+        Condition::Compare { comparator, .. } => {
+            matches!(comparator, Comparator::Eq | Comparator::Ne)
+        }
         Condition::Bind { .. } | Condition::Member { .. } => true,
     };
     let counts = |term: &HeadTerm| match term {
@@ -32,15 +35,20 @@ fn is_unordered(rule: &Rule) -> bool {
     !rule.can_err && rule.conditions.iter().all(compares) && rule.head.terms.iter().all(counts)
 }
 
-/// Returns random facts at the given nodes. The names of these nodes are also the values of all columns.
+/// Returns random facts at the given nodes. The names of these nodes are also the values of all
+/// columns.
 fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String> {
-    let relations: Vec<_> = program.relations.iter().filter(|of| of.is_edb() && !of.builtin).collect();
+    let relations: Vec<_> =
+        program.relations.iter().filter(|of| of.is_edb() && !of.builtin).collect();
     let count = rng.random_range(0..=BOUNDS.facts);
     let mark = if program.spelling == Spelling::Hash { "#" } else { "" };
     let mut facts = Vec::new();
     for _ in 0..count {
-        let (Some(relation), Some(node)) = (relations.choose(rng), nodes.choose(rng)) else { break };
-        let columns: Vec<&str> = (0..relation.arity).filter_map(|_| nodes.choose(rng).copied()).collect();
+        let (Some(relation), Some(node)) = (relations.choose(rng), nodes.choose(rng)) else {
+            break;
+        };
+        let columns: Vec<&str> =
+            (0..relation.arity).filter_map(|_| nodes.choose(rng).copied()).collect();
         let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
         let step = if relation.kind == Kind::Event { "@1" } else { "" };
         facts.push(format!("{}({mark}{node}{columns}){step};", relation.name));
@@ -51,7 +59,10 @@ fn facts(program: &Program, nodes: &[&str], rng: &mut ChaCha8Rng) -> Vec<String>
 }
 
 /// A program that is proved confluent must not have a small instance that is diffluent.
-pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub fn what_is_proved_holds_in_small_instances(
+    model: &Model,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let input = Input::Text { name: "p.ded".to_string(), text: model.text() };
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
     let (Some((program, analysis)), Some(bare)) = (read.program, bare) else { return Ok(()) };
@@ -85,12 +96,15 @@ pub fn what_is_proved_holds_in_small_instances(model: &Model, tally: &mut Tally)
         (true, Verdict::Diffluent) => unreachable!("it has a contested fact"),
         (false, Verdict::Confluent) => "not proved, and confluent in all small instances",
         (false, Verdict::Inconclusive) => "not proved, small instances not all explored",
-        (false, Verdict::Diffluent | Verdict::Violated) => "not proved, with a small instance that is not confluent",
+        (false, Verdict::Diffluent | Verdict::Violated) => {
+            "not proved, with a small instance that is not confluent"
+        }
     });
     Ok(())
 }
 
-/// No random instance may be diffluent or violate a property with fewer facts than the instance that the search finds.
+/// No random instance may be diffluent or violate a property with fewer facts than the instance
+/// that the search finds.
 pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let text = model.text();
     let Ok(program) = library::program(&text) else { return Ok(()) };
@@ -99,7 +113,9 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
     }
     let input = Input::Text { name: "p.ded".to_string(), text: text.clone() };
     let (read, bare) = read_bare(&[input], &resolve::Options::default());
-    let (Some((program, _)), Some(bare)) = (read.program, bare) else { return Err("it is not read".to_string()) };
+    let (Some((program, _)), Some(bare)) = (read.program, bare) else {
+        return Err("it is not read".to_string());
+    };
     let budget = library::budget();
     let options = Plan::CHECK.without_theorems();
     let Ok(outcome) = search_briefly(
@@ -122,19 +138,28 @@ pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), Str
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
     let mut rng = ChaCha8Rng::seed_from_u64(hasher.finish());
-    let nodes: Vec<&str> = bare.named.iter().map(String::as_str).chain(["n8", "n9"]).take(2).collect();
+    let nodes: Vec<&str> =
+        bare.named.iter().map(String::as_str).chain(["n8", "n9"]).take(2).collect();
     for _ in 0..TRIED {
         let facts = facts(&program, &nodes, &mut rng);
         let instance = format!("nodes {}; {}", nodes.join(", "), facts.join(" "));
         let Some((program, analysis)) = bare.with(&instance).program else {
             return Err(format!("{instance} is not read"));
         };
-        let Ok(answer) = decide(&Problem::new(&program, &analysis), options, &budget, &mut |_| ()) else { continue };
+        let Ok(answer) = decide(&Problem::new(&program, &analysis), options, &budget, &mut |_| ())
+        else {
+            continue;
+        };
         if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
             tally.count("diffluent or violated instances");
             if found.is_none_or(|found| found > facts.len()) {
-                let complaint = format!("{instance} is {}, the search says {found:?}", answer.verdict.name());
-                return if outcome.bound.is_some() { tally.skip_at_limit(complaint) } else { Err(complaint) };
+                let complaint =
+                    format!("{instance} is {}, the search says {found:?}", answer.verdict.name());
+                return if outcome.bound.is_some() {
+                    tally.skip_at_limit(complaint)
+                } else {
+                    Err(complaint)
+                };
             }
         }
     }

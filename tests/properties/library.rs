@@ -1,4 +1,5 @@
-//! Converts answers of the library to names. So answers about programs with different numbers can be compared.
+//! Converts answers of the library to names. So answers about programs with different numbers can
+//! be compared.
 
 use super::model::Constant;
 use dedalus::program::{LocatedFact, Program, Value, resolve};
@@ -28,8 +29,8 @@ pub struct Answer {
     pub undecided: BTreeSet<Named>,
     /// The ultimate models, if all of them are known.
     pub models: Option<BTreeSet<BTreeSet<Named>>>,
-    /// The properties. `Some(true)` means that a property holds, `Some(false)` that it is violated, and `None` that it
-    /// is undecided.
+    /// The properties. `Some(true)` means that a property holds, `Some(false)` that it is violated,
+    /// and `None` that it is undecided.
     pub invariants: BTreeSet<(String, Option<bool>)>,
     /// Whether all copies were counted exactly.
     pub exact: bool,
@@ -49,12 +50,14 @@ pub fn printed(text: &str) -> String {
 /// Returns the checked program of a text, or its errors.
 pub fn program(text: &str) -> Result<Program, String> {
     let loaded = loaded(text);
-    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+    let (program, diagnostics) =
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     program.iter().for_each(|program| lattice_laws::prove(program, &mut Vec::new()));
     match loaded.diagnostics.iter().find(|finding| finding.is_error()) {
         Some(mistake) => Err(mistake.message.clone()),
         None => program.ok_or_else(|| {
-            let errors: Vec<String> = diagnostics.iter().map(|d| format!("{}: {}", d.code.0, d.message)).collect();
+            let errors: Vec<String> =
+                diagnostics.iter().map(|d| format!("{}: {}", d.code.0, d.message)).collect();
             errors.join("; ")
         }),
     }
@@ -112,15 +115,17 @@ pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
         return None;
     }
     let named = |facts: &[LocatedFact]| facts.iter().map(|fact| name(program, fact)).collect();
-    let models = findings.models.iter().map(|model| model.iter().map(|fact| name(program, fact)).collect());
-    let invariants = program.properties.iter().zip(&findings.properties).map(|(property, invariant)| {
-        let kept = match invariant {
-            Status::Holds(_) => Some(true),
-            Status::Fails(_) => Some(false),
-            Status::Open => None,
-        };
-        (program.show_property(property), kept)
-    });
+    let models =
+        findings.models.iter().map(|model| model.iter().map(|fact| name(program, fact)).collect());
+    let invariants =
+        program.properties.iter().zip(&findings.properties).map(|(property, invariant)| {
+            let kept = match invariant {
+                Status::Holds(_) => Some(true),
+                Status::Fails(_) => Some(false),
+                Status::Open => None,
+            };
+            (program.show_property(property), kept)
+        });
     Some(Answer {
         certain: findings.certain.as_deref().map(named),
         contested: named(&findings.contested),

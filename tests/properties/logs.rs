@@ -1,7 +1,9 @@
-//! Random event-log programs. `reclaim` must not change their outputs, also if one message is lost and one is doubled.
+//! Random event-log programs. `reclaim` must not change their outputs, also if one message is lost
+//! and one is doubled.
 //!
-//! The programs store what events, messages and other stores tell them, send it, hide it and join it. Most of them keep
-//! their declared keys, because the second column of a fact depends on the first one.
+//! The programs store what events, messages and other stores tell them, send it, hide it and join
+//! it. Most of them keep their declared keys, because the second column of a fact depends on the
+//! first one.
 
 use super::campaign::Tally;
 use crate::seeds;
@@ -20,7 +22,8 @@ use verify::read::{Read, read_trees};
 use watershed::equiv::question::Comparison;
 
 /// The stores of a program, with their columns.
-const STORES: [(&str, &str); 5] = [("log", "X, Y"), ("item", "X, Y"), ("gone", "X"), ("done", "X"), ("pair", "X, Y")];
+const STORES: [(&str, &str); 5] =
+    [("log", "X, Y"), ("item", "X, Y"), ("gone", "X"), ("done", "X"), ("pair", "X, Y")];
 
 struct Generator {
     random: ChaCha8Rng,
@@ -82,15 +85,17 @@ impl Generator {
         }
         for event in ["drop", "blink"] {
             let (node, number) = (self.one(&["a", "b"]), self.random.random_range(1..=3));
-            let _ = writeln!(text, "{event}(#{node}, {number})@{};", self.random.random_range(1..=4));
+            let _ =
+                writeln!(text, "{event}(#{node}, {number})@{};", self.random.random_range(1..=4));
         }
         text
     }
 
     /// Returns a program without its events.
     fn program(&mut self) -> String {
-        let mut text =
-            String::from("nodes a, b;\nevent put, drop, blink;\noutput shown, kept;\npeer(#a, b);\npeer(#b, a);\n");
+        let mut text = String::from(
+            "nodes a, b;\nevent put, drop, blink;\noutput shown, kept;\npeer(#a, b);\npeer(#b, a);\n",
+        );
         for (name, columns) in STORES {
             if columns == "X, Y" && self.chance(40) {
                 let _ = writeln!(text, "key {name}(X, _);");
@@ -109,7 +114,14 @@ impl Generator {
             let _ = writeln!(text, "{name}({columns})@next :- {name}({columns}){carries};");
             for _ in 0..self.one(&[1, 1, 2]) {
                 let source = match columns {
-                    "X" => self.one(&["drop(X)", "drop(X)", "told(X)", "log(X, _)", "item(X, _)", "view(X, _)"]),
+                    "X" => self.one(&[
+                        "drop(X)",
+                        "drop(X)",
+                        "told(X)",
+                        "log(X, _)",
+                        "item(X, _)",
+                        "view(X, _)",
+                    ]),
                     _ => self.one(&[
                         "put(X, Y)",
                         "put(X, Y)",
@@ -176,7 +188,10 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     tally.count(answer.verdict().name());
     let freed = answer.written.plan.freed.values();
     tally.count_by(freed.len() as u64, "logs freed");
-    tally.count_by(freed.filter(|uses| uses.iter().any(|one: &Use| one.is_sealed)).count() as u64, "freed with a seal");
+    tally.count_by(
+        freed.filter(|uses| uses.iter().any(|one: &Use| one.is_sealed)).count() as u64,
+        "freed with a seal",
+    );
     tally.count_by(answer.written.plan.acknowledged.len() as u64, "rules acknowledged");
     tally.count_by(answer.written.plan.guarded.len() as u64, "logs that refuse entries");
     tally.count_by(answer.written.ranges.len() as u64, "memories as ranges");
@@ -188,7 +203,8 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
         return Ok(());
     }
     // The new rules must be right for other events, too, if these keep the promises.
-    let is_event = |line: &&str| ["put(#", "drop(#", "blink(#"].iter().any(|event| line.starts_with(event));
+    let is_event =
+        |line: &&str| ["put(#", "drop(#", "blink(#"].iter().any(|event| line.starts_with(event));
     let rules: Vec<&str> = after.lines().filter(|line| !is_event(line)).collect();
     let events: Vec<&str> = other.lines().filter(is_event).collect();
     let after = format!("{}\n{}\n", rules.join("\n"), events.join("\n"));
@@ -201,9 +217,10 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     tally.count("compared with other events");
     match recheck(&program, &trees, &after, options(), &budget(), &mut |_| ()) {
         Ok(checks) => match checks.outputs.comparison {
-            Comparison::Different(difference) => {
-                Err(format!("another outcome {:?} of\n{other}\n// after:\n{after}", difference.model))
-            }
+            Comparison::Different(difference) => Err(format!(
+                "another outcome {:?} of\n{other}\n// after:\n{after}",
+                difference.model
+            )),
             _ => Ok(()),
         },
         Err(error) => Err(format!("{:?} in\n{after}", error.error)),

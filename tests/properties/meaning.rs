@@ -10,14 +10,21 @@ use semantics::budget::Budget;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
 pub fn proof(program: &Program, analysis: &Analysis) -> Option<Proof> {
-    let task = Task { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
-    let limits = Limits { work: 100_000, query: 200_000, commuting: 600_000, simulates: false, ..Limits::FIRST };
+    let task =
+        Task { program, analysis, properties: &[], outcome: true, theory: prover::theory::RUNS };
+    let limits = Limits {
+        work: 100_000,
+        query: 200_000,
+        commuting: 600_000,
+        simulates: false,
+        ..Limits::FIRST
+    };
     let findings = prove(task, limits, &Budget::default());
     findings.of(None)?.proof().filter(|_| findings.is_unconditional()).cloned()
 }
 
-/// If a program is proved, although no theorem applies by the form of its rules, a complete search must find no
-/// contested fact.
+/// If a program is proved, although no theorem applies by the form of its rules, a complete search
+/// must find no contested fact.
 #[cfg_attr(not(feature = "z3"), expect(dead_code, reason = "its tests need a solver"))]
 pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = library::program(&model.text()) else {
@@ -41,7 +48,10 @@ pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(
     tally.count_if(settled, "proved, explored to the end");
     if contested {
         let fact = &found.contested[0];
-        return Err(format!("proved, and {} is contested", program.show_fact(fact.node, &fact.fact)));
+        return Err(format!(
+            "proved, and {} is contested",
+            program.show_fact(fact.node, &fact.fact)
+        ));
     }
     Ok(())
 }

@@ -1,8 +1,9 @@
-//! Random programs with columns that merge: sets, maps, greatest and smallest values that travel between nodes.
+//! Random programs with columns that merge: sets, maps, greatest and smallest values that travel
+//! between nodes.
 //!
-//! The generator writes text, so it also tests the checks of lattices §4: all programs are valid. It prefers what goes
-//! wrong if a condition of lattices §5 is missing: values that are not kept, final values that are remembered, and
-//! rules that read a value twice.
+//! The generator writes text, so it also tests the checks of lattices §4: all programs are valid.
+//! It prefers what goes wrong if a condition of lattices §5 is missing: values that are not kept,
+//! final values that are remembered, and rules that read a value twice.
 
 use super::brute::{Excess, Limits, Refused, explore};
 use super::campaign::{Tally, each_seed};
@@ -16,7 +17,8 @@ use rand::{RngExt, SeedableRng};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A type, with the text that merges N into it, conditions on a value V that stay true, and heads that pass V on.
+/// A type, with the text that merges N into it, conditions on a value V that stay true, and heads
+/// that pass V on.
 struct Type {
     name: &'static str,
     one: &'static str,
@@ -63,7 +65,8 @@ const TYPES: [Type; 6] = [
     },
 ];
 
-/// The types that programs declare: the values of the latest time, and tuples that merge field by field.
+/// The types that programs declare: the values of the latest time, and tuples that merge field by
+/// field.
 const DECLARED: &str = "lattice pair = (A: max, B: max);
 lattice newest = (Time, Values: set);
 join newest((T, V), (U, W)) = (T, V) :- T > U;
@@ -81,7 +84,14 @@ pub fn program(seed: u64) -> String {
         passed.push(one_of(&of.passed));
     }
     let kept = |name: &str| format!("{name}(V)@next :- {name}(V);");
-    let outputs = ["output done;", "output done;", "output t;", "output s, done;", "output seen;", "output t, seen;"];
+    let outputs = [
+        "output done;",
+        "output done;",
+        "output t;",
+        "output s, done;",
+        "output seen;",
+        "output t, seen;",
+    ];
     let lines = [
         if ["newest", "pair"].contains(&of.name) { DECLARED.to_string() } else { String::new() },
         "nodes a, b, d;".to_string(),
@@ -115,31 +125,44 @@ pub fn program(seed: u64) -> String {
             "done() :- told(2), s(_);",
         ]),
         one_of(&["done()@next :- done();", "done()@next :- done();", "done()@next :- done();", ""]),
-        one_of(&["seen(V)@next :- exact s(V);", "seen(V) :- exact t(V);", "seen(count<N>) :- told(N), s(_);"]),
+        one_of(&[
+            "seen(V)@next :- exact s(V);",
+            "seen(V) :- exact t(V);",
+            "seen(count<N>) :- told(N), s(_);",
+        ]),
         one_of(&["seen(X)@next :- seen(X);", "seen(X)@next :- seen(X);", ""]),
     ];
     lines.join("\n")
 }
 
-/// Returns all facts of `values` that an outcome implies. For each cell that merges, these are the values up to its
-/// own.
-fn ideals(program: &Program, facts: &BTreeSet<LocatedFact>, values: &BTreeSet<LocatedFact>) -> BTreeSet<LocatedFact> {
+/// Returns all facts of `values` that an outcome implies. For each cell that merges, these are the
+/// values up to its own.
+fn ideals(
+    program: &Program,
+    facts: &BTreeSet<LocatedFact>,
+    values: &BTreeSet<LocatedFact>,
+) -> BTreeSet<LocatedFact> {
     let is_below = |value: &&LocatedFact| {
-        facts.iter().any(|fact| fact.node == value.node && program.is_implied_output(&value.fact, &fact.fact))
+        facts.iter().any(|fact| {
+            fact.node == value.node && program.is_implied_output(&value.fact, &fact.fact)
+        })
     };
     values.iter().filter(is_below).cloned().collect()
 }
 
 /// Compares the outcomes that the search finds with those that follow from the definition.
 ///
-/// The definition is [`super::brute`], which knows nothing of merged values. So each value of a cell is replaced by all
-/// values below it, and then an outcome is a plain set of facts.
+/// The definition is [`super::brute`], which knows nothing of merged values. So each value of a
+/// cell is replaced by all values below it, and then an outcome is a plain set of facts.
 pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), String> {
-    let program = library::program(text).map_err(|error| format!("the program is invalid: {error:?}"))?;
+    let program =
+        library::program(text).map_err(|error| format!("the program is invalid: {error:?}"))?;
     let found = library::explore(&program);
     let limits = Limits { copies: 1, excess: Excess::StopReason, transitions: 20_000 };
     let explored = match explore(&program, limits) {
-        Ok(explored) if !explored.exceeded && found.cut.is_none() && found.models_complete => explored,
+        Ok(explored) if !explored.exceeded && found.cut.is_none() && found.models_complete => {
+            explored
+        }
         Ok(_) | Err(Refused::TooLarge) => {
             tally.count("not compared");
             return Ok(());
@@ -151,8 +174,11 @@ pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), 
         tally.count("not compared");
         return Ok(());
     };
-    let models: BTreeSet<BTreeSet<LocatedFact>> =
-        found.models.iter().map(|model| ideals(&program, &model.iter().cloned().collect(), &values)).collect();
+    let models: BTreeSet<BTreeSet<LocatedFact>> = found
+        .models
+        .iter()
+        .map(|model| ideals(&program, &model.iter().cloned().collect(), &values))
+        .collect();
     if models != expected {
         return Err(format!("the search finds {models:#?}\nthe definition {expected:#?}"));
     }
@@ -162,11 +188,15 @@ pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), 
 
 /// Adds all meets of values of the same cell.
 pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<LocatedFact> {
-    let mut cells: BTreeMap<(u32, u32, Vec<dedalus::program::Value>), BTreeSet<LocatedFact>> = BTreeMap::new();
+    let mut cells: BTreeMap<(u32, u32, Vec<dedalus::program::Value>), BTreeSet<LocatedFact>> =
+        BTreeMap::new();
     for located in facts {
         let merges = program.relation(located.fact.relation).lattice.is_some();
         let key = &located.fact.values[..located.fact.values.len() - usize::from(merges)];
-        cells.entry((located.node.0, located.fact.relation.0, key.to_vec())).or_default().insert(located);
+        cells
+            .entry((located.node.0, located.fact.relation.0, key.to_vec()))
+            .or_default()
+            .insert(located);
     }
     let mut all = BTreeSet::new();
     for (_, mut values) in cells {
@@ -191,7 +221,8 @@ pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<Locat
     all
 }
 
-/// Checks `count` programs whose columns merge, or `WATERSHED_RANDOM` of them, from `WATERSHED_SEED` on.
+/// Checks `count` programs whose columns merge, or `WATERSHED_RANDOM` of them, from
+/// `WATERSHED_SEED` on.
 fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tally {
     each_seed(count, |seed, tally| {
         let text = program(seed);
@@ -223,11 +254,17 @@ fn restricted(text: &str) -> Program {
 
 #[test]
 fn reductions_keep_every_answer_of_merging_programs() {
-    let tally =
-        checked(seeds::size(30, 150), |text, tally| reductions::reductions_change_nothing_in(&restricted(text), tally));
+    let tally = checked(seeds::size(30, 150), |text, tally| {
+        reductions::reductions_change_nothing_in(&restricted(text), tally)
+    });
     tally.share("eager leaves out transitions").at_least(1, 10);
-    let is_caught = |seed: &u64| reductions::is_caught_in(&restricted(&program(*seed)), Mutation::StagedVolatile);
-    assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "forgotten facts are not noticed");
+    let is_caught = |seed: &u64| {
+        reductions::is_caught_in(&restricted(&program(*seed)), Mutation::StagedVolatile)
+    };
+    assert!(
+        (0..1000).into_par_iter().find_any(is_caught).is_some(),
+        "forgotten facts are not noticed"
+    );
 }
 
 #[test]
@@ -238,6 +275,9 @@ fn what_is_accepted_of_merging_programs_is_confluent() {
     tally.share("refused, and diffluent").at_least(1, 10);
     for mutation in [Weakened::Exactness, Weakened::Distribution] {
         let is_caught = |seed: &u64| polarity::is_caught(&program(*seed), mutation);
-        assert!((0..1000).into_par_iter().find_any(is_caught).is_some(), "{mutation:?} is not caught");
+        assert!(
+            (0..1000).into_par_iter().find_any(is_caught).is_some(),
+            "{mutation:?} is not caught"
+        );
     }
 }

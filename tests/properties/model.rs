@@ -1,5 +1,5 @@
-//! A program for the generator. Its facts, rules and declarations can be removed, renamed and reordered one by one. Its
-//! text can be written in both spellings.
+//! A program for the generator. Its facts, rules and declarations can be removed, renamed and
+//! reordered one by one. Its text can be written in both spellings.
 
 use rand::Rng;
 use rand::seq::SliceRandom;
@@ -103,7 +103,11 @@ impl fmt::Display for Constant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Constant::Int(i) => write!(f, "{i}"),
-            Constant::Symbol(s) if s.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit()) => f.write_str(s),
+            Constant::Symbol(s)
+                if s.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit()) =>
+            {
+                f.write_str(s)
+            }
             Constant::Symbol(s) => write!(f, "\"{s}\""),
         }
     }
@@ -116,8 +120,12 @@ impl fmt::Display for Term {
             Term::Constant(constant) => constant.fmt(f),
             Term::Anonymous => f.write_str("_"),
             Term::Plus(name, number) => write!(f, "{name}+{number}"),
-            Term::Aggregate(function, variable, keys) if keys.is_empty() => write!(f, "{function}<{variable}>"),
-            Term::Aggregate(function, variable, keys) => write!(f, "{function}<{variable}; {}>", keys.join(", ")),
+            Term::Aggregate(function, variable, keys) if keys.is_empty() => {
+                write!(f, "{function}<{variable}>")
+            }
+            Term::Aggregate(function, variable, keys) => {
+                write!(f, "{function}<{variable}; {}>", keys.join(", "))
+            }
         }
     }
 }
@@ -151,7 +159,8 @@ impl Model {
             text.push_str(";\n");
         }
         // A program uses the hash spelling if it contains a `#`.
-        let marked = |rule: &Rule| rule.head.place != Place::Here || rule.located || rule.at.is_some();
+        let marked =
+            |rule: &Rule| rule.head.place != Place::Here || rule.located || rule.at.is_some();
         let mut lacks_mark = self.hash
             && !self.facts.iter().any(|fact| fact.atom.place != Place::Everywhere)
             && !self.rules.iter().any(marked);
@@ -212,8 +221,14 @@ impl Model {
     /// Whether a rule depends on the order of values, by a comparison or by `min` or `max`.
     pub fn orders_values(&self) -> bool {
         self.rules.iter().any(|rule| {
-            rule.body.iter().any(|literal| matches!(literal, Literal::Compare(_, "<" | "<=" | ">" | ">=", _)))
-                || rule.head.terms.iter().any(|term| matches!(term, Term::Aggregate("min" | "max", ..)))
+            rule.body
+                .iter()
+                .any(|literal| matches!(literal, Literal::Compare(_, "<" | "<=" | ">" | ">=", _)))
+                || rule
+                    .head
+                    .terms
+                    .iter()
+                    .any(|term| matches!(term, Term::Aggregate("min" | "max", ..)))
         })
     }
 
@@ -265,7 +280,9 @@ impl Model {
             rule.head.for_each_constant(visit);
             for literal in &mut rule.body {
                 match literal {
-                    Literal::Positive(atom) | Literal::Negative(atom) => atom.for_each_constant(visit),
+                    Literal::Positive(atom) | Literal::Negative(atom) => {
+                        atom.for_each_constant(visit)
+                    }
                     Literal::Compare(left, _, right) => {
                         left.for_each_constant(visit);
                         right.for_each_constant(visit);

@@ -1,6 +1,6 @@
-//! Generates random programs that overwrite their state: registers, sets that are changed in place, and
-//! acknowledgments. Most of them depend on the order of deliveries. Sometimes, this depends on what the rules mean, and
-//! not only on their form.
+//! Generates random programs that overwrite their state: registers, sets that are changed in place,
+//! and acknowledgments. Most of them depend on the order of deliveries. Sometimes, this depends on
+//! what the rules mean, and not only on their form.
 
 use super::model::{Atom, Constant, Fact, Literal, Model, Place, Rule, Term, When};
 use rand::rngs::ChaCha8Rng;
@@ -103,9 +103,17 @@ impl Generator {
                 self.model.facts.push(fact);
             }
         }
-        self.rule(When::Async, atom(name, at("n2"), vec![var("X")]), vec![Literal::Positive(here(&source, var("X")))]);
+        self.rule(
+            When::Async,
+            atom(name, at("n2"), vec![var("X")]),
+            vec![Literal::Positive(here(&source, var("X")))],
+        );
         if self.chance(25) {
-            self.rule(When::Next, here(name, var("X")), vec![Literal::Positive(here(name, var("X")))]);
+            self.rule(
+                When::Next,
+                here(name, var("X")),
+                vec![Literal::Positive(here(name, var("X")))],
+            );
         }
         self.readable.push(name.to_string());
     }
@@ -115,7 +123,11 @@ impl Generator {
         let (message, function) = (self.readable[0].clone(), self.pick(&["max", "min"]));
         let seen = format!("{state}seen");
         for source in [&message, state] {
-            self.rule(When::Now, here(&seen, var("X")), vec![Literal::Positive(here(source, var("X")))]);
+            self.rule(
+                When::Now,
+                here(&seen, var("X")),
+                vec![Literal::Positive(here(source, var("X")))],
+            );
         }
         let best = Term::Aggregate(function, "X".to_string(), vec![]);
         self.rule(When::Next, here(state, best), vec![Literal::Positive(here(&seen, var("X")))]);
@@ -144,7 +156,10 @@ impl Generator {
             Literal::Compare(var("X"), comparison, var("Y")),
         ];
         self.rule(When::Now, here(&beaten, var("X")), older);
-        let kept = vec![Literal::Positive(here(state, var("X"))), Literal::Negative(here(&beaten, var("X")))];
+        let kept = vec![
+            Literal::Positive(here(state, var("X"))),
+            Literal::Negative(here(&beaten, var("X"))),
+        ];
         self.rule(When::Next, here(state, var("X")), kept);
         let late = format!("{state}late");
         let mut new = vec![Literal::Positive(here(&message, var("X")))];
@@ -169,14 +184,23 @@ impl Generator {
         let (message, other) = (self.pick(&readable), self.pick(&readable));
         let when = self.pick(&[When::Now, When::Next]);
         if self.chance(70) {
-            self.rule(When::Next, here(state, var("X")), vec![Literal::Positive(here(state, var("X")))]);
+            self.rule(
+                When::Next,
+                here(state, var("X")),
+                vec![Literal::Positive(here(state, var("X")))],
+            );
         }
         for sign in [true, false] {
             if self.chance(90) {
                 let literal = here(&other, var("X"));
-                let literal = if sign { Literal::Positive(literal) } else { Literal::Negative(literal) };
+                let literal =
+                    if sign { Literal::Positive(literal) } else { Literal::Negative(literal) };
                 let body = vec![Literal::Positive(here(&message, var("X"))), literal];
-                self.rule(if other == state { When::Next } else { when }, here(state, var("X")), body);
+                self.rule(
+                    if other == state { When::Next } else { when },
+                    here(state, var("X")),
+                    body,
+                );
             }
         }
     }
@@ -188,7 +212,11 @@ impl Generator {
             self.rule(When::Next, here(state, var("X")), body);
         }
         if self.chance(30) {
-            self.rule(When::Next, here(state, var("X")), vec![Literal::Positive(here(state, var("X")))]);
+            self.rule(
+                When::Next,
+                here(state, var("X")),
+                vec![Literal::Positive(here(state, var("X")))],
+            );
         }
     }
 
@@ -216,11 +244,19 @@ impl Generator {
         };
         self.rule(When::Async, atom("a", at("n1"), vec![var("X")]), body);
         if self.chance(50) {
-            self.rule(When::Next, here("a", var("X")), vec![Literal::Positive(here("a", var("X")))]);
+            self.rule(
+                When::Next,
+                here("a", var("X")),
+                vec![Literal::Positive(here("a", var("X")))],
+            );
             self.model.outputs.push("a".to_string());
         } else {
             for source in ["a", "b"] {
-                self.rule(When::Next, here("b", var("X")), vec![Literal::Positive(here(source, var("X")))]);
+                self.rule(
+                    When::Next,
+                    here("b", var("X")),
+                    vec![Literal::Positive(here(source, var("X")))],
+                );
             }
             self.model.outputs.push("b".to_string());
         }

@@ -37,10 +37,17 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     }
     tally.count("accepted");
     tally.count_if(!strict, "accepted, outside Dedalus+");
-    tally.count_if(!strict && found.cut.is_none(), "accepted, outside Dedalus+, explored to the end");
-    tally.count_if(found.statistics.cap == 0 && found.cut.is_none(), "accepted, explored on exact counts");
-    let standing =
-        |wanted: Standing| program.outputs.iter().any(|&output| *analysis.polarity.standing(output) == wanted);
+    tally.count_if(
+        !strict && found.cut.is_none(),
+        "accepted, outside Dedalus+, explored to the end",
+    );
+    tally.count_if(
+        found.statistics.cap == 0 && found.cut.is_none(),
+        "accepted, explored on exact counts",
+    );
+    let standing = |wanted: Standing| {
+        program.outputs.iter().any(|&output| *analysis.polarity.standing(output) == wanted)
+    };
     tally.count_if(standing(Standing::Settles), "accepted, an output settles without a flag");
     tally.count_if(standing(Standing::Ends), "accepted, an output ends");
     if contested {
@@ -67,5 +74,6 @@ pub fn accepts_with(program: &Program, mutation: Mutation) -> bool {
     let dependencies = Dependencies::of(program);
     let recurrence = Recurrence::of(program, &dependencies);
     let counters = analyse(program).counters;
-    Polarity::mutated(program, &dependencies, &recurrence, &counters, Some(mutation)).is_confluent(program)
+    Polarity::mutated(program, &dependencies, &recurrence, &counters, Some(mutation))
+        .is_confluent(program)
 }

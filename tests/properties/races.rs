@@ -8,14 +8,19 @@ use verify::{Plan, Problem, decide};
 use watershed::check::race::first_race;
 use watershed::check::view::race::describe;
 
-/// Each message of a race must be sent to the node of the race, by the sender that it names, in a run of the answer.
+/// Each message of a race must be sent to the node of the race, by the sender that it names, in a
+/// run of the answer.
 fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = library::program(&model.text()) else { return Ok(()) };
     let analysis = analyse(&program);
     let budget = library::budget();
     let problem = Problem::new(&program, &analysis).with_single_outcome();
-    let Ok(answer) = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ()) else { return Ok(()) };
-    let Some(race) = first_race(&problem.program, &analysis, &answer, &budget) else { return Ok(()) };
+    let Ok(answer) = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ()) else {
+        return Ok(());
+    };
+    let Some(race) = first_race(&problem.program, &analysis, &answer, &budget) else {
+        return Ok(());
+    };
     tally.count("races");
 
     let witness = answer.witness.as_ref().ok_or("a race without a divergence")?;
@@ -23,7 +28,10 @@ fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), Stri
         let mut steps = witness.runs.iter().flat_map(|run| &run.records);
         let is_sent = steps.any(|step| step.node == *sender && step.sent.contains(message));
         if !is_sent || message.node != race.node {
-            return Err(format!("a message of this race is never sent: {}", describe(&program, &race)));
+            return Err(format!(
+                "a message of this race is never sent: {}",
+                describe(&program, &race)
+            ));
         }
     }
     Ok(())

@@ -29,7 +29,8 @@ fn options(reductions: Reductions) -> instance::Options {
 
 /// Returns the reductions to test, with their names.
 pub fn tried() -> Vec<(String, Reductions)> {
-    let alone = Reductions::names().filter_map(|name| Some((name.to_string(), Reductions::only(name)?)));
+    let alone =
+        Reductions::names().filter_map(|name| Some((name.to_string(), Reductions::only(name)?)));
     alone.chain([("all".to_string(), Reductions::ALL)]).collect()
 }
 
@@ -52,8 +53,10 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     for (name, reductions) in tried() {
         let found = explore(program, reductions);
         let Some(reduced) = library::answer(program, &found) else {
-            let complaint =
-                format!("{name}: cut by {:?}, but {} transitions suffice without it", found.cut, whole.transitions);
+            let complaint = format!(
+                "{name}: cut by {:?}, but {} transitions suffice without it",
+                found.cut, whole.transitions
+            );
             if found.bound().is_none() {
                 return Err(complaint);
             }
@@ -74,7 +77,9 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
             _ => "all leave out transitions",
         };
         tally.count_if(reduced.transitions < whole.transitions, less);
-        if name == "symmetry" && found.statistics.tables.is_some_and(|savings| savings.symmetric > 0) {
+        if name == "symmetry"
+            && found.statistics.tables.is_some_and(|savings| savings.symmetric > 0)
+        {
             tally.count("states renamed");
             tally.count_if(
                 program.rules.iter().any(|rule| rule.head.is_aggregated()),
@@ -93,23 +98,25 @@ pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
     let budget = library::budget();
     if let Some(divergence) = found.outcome.counterexample() {
         for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
-            check_claim(program, schedule, &divergence.fact, holds, &budget)
-                .map_err(|error| format!("{}\n{}", error.describe(program), schedule.show(program)))?;
+            check_claim(program, schedule, &divergence.fact, holds, &budget).map_err(|error| {
+                format!("{}\n{}", error.describe(program), schedule.show(program))
+            })?;
         }
     } else if !found.contested.is_empty() {
         return Err("contested facts and no witness".to_string());
     }
     for (property, invariant) in program.properties.iter().zip(&found.properties) {
         if let Status::Fails(schedule) = invariant {
-            check_violation(program, schedule, property, &budget)
-                .map_err(|error| format!("{}\n{}", error.describe(program), schedule.show(program)))?;
+            check_violation(program, schedule, property, &budget).map_err(|error| {
+                format!("{}\n{}", error.describe(program), schedule.show(program))
+            })?;
         }
     }
     Ok(())
 }
 
-/// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does not replay, or if
-/// the search panics.
+/// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does
+/// not replay, or if the search panics.
 pub fn is_caught(model: &Model, mutation: Mutation) -> bool {
     library::program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
 }
@@ -117,9 +124,11 @@ pub fn is_caught(model: &Model, mutation: Mutation) -> bool {
 /// Like [`is_caught`], for a program.
 pub fn is_caught_in(program: &Program, mutation: Mutation) -> bool {
     let whole = explore(program, Reductions::NONE);
-    let mutated =
-        std::panic::catch_unwind(|| explore(program, Reductions { mutation: Some(mutation), ..Reductions::ALL }));
+    let mutated = std::panic::catch_unwind(|| {
+        explore(program, Reductions { mutation: Some(mutation), ..Reductions::ALL })
+    });
     let Ok(found) = mutated else { return true };
     let both = whole.cut.is_none() && found.cut.is_none();
-    both && (matches!(compare(program, &whole, &found), Verified::Different(_)) || replayed(program, &found).is_err())
+    both && (matches!(compare(program, &whole, &found), Verified::Different(_))
+        || replayed(program, &found).is_err())
 }

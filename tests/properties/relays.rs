@@ -1,7 +1,9 @@
-//! Generates random programs in which messages cause other messages, and the outcome depends on the number of copies.
+//! Generates random programs in which messages cause other messages, and the outcome depends on the
+//! number of copies.
 //!
-//! If two causes occur in the same step, they send one copy. If they occur in two steps, they send two. All relations
-//! are without columns. So the systems stay small, although messages can travel over three nodes.
+//! If two causes occur in the same step, they send one copy. If they occur in two steps, they send
+//! two. All relations are without columns. So the systems stay small, although messages can travel
+//! over three nodes.
 
 use super::model::{Atom, Constant, Fact, Literal, Model, Place, Rule, Term, When};
 use rand::rngs::ChaCha8Rng;
@@ -142,13 +144,17 @@ impl Generator {
         self.heard.push((name, layer));
     }
 
-    /// Returns a body that reads a relation below this layer, and sometimes a second one. Prefers the layer just below.
+    /// Returns a body that reads a relation below this layer, and sometimes a second one. Prefers
+    /// the layer just below.
     fn cause(&mut self, layer: usize) -> Vec<Literal> {
-        let just_below: Vec<String> = self.heard.iter().filter(|(_, l)| l + 1 == layer).map(|h| h.0.clone()).collect();
-        let below: Vec<String> = self.heard.iter().filter(|(_, l)| *l < layer).map(|h| h.0.clone()).collect();
+        let just_below: Vec<String> =
+            self.heard.iter().filter(|(_, l)| l + 1 == layer).map(|h| h.0.clone()).collect();
+        let below: Vec<String> =
+            self.heard.iter().filter(|(_, l)| *l < layer).map(|h| h.0.clone()).collect();
         let from = if !just_below.is_empty() && self.chance(80) { &just_below } else { &below };
         let mut body = vec![positive(&self.pick(from))];
-        let kept: Vec<String> = self.kept.iter().filter(|(_, l)| *l < layer).map(|k| k.0.clone()).collect();
+        let kept: Vec<String> =
+            self.kept.iter().filter(|(_, l)| *l < layer).map(|k| k.0.clone()).collect();
         match self.below(10) {
             0 => body.push(positive(&self.pick(&below))),
             1 if !kept.is_empty() => body.push(positive(&self.pick(&kept))),

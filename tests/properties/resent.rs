@@ -5,8 +5,8 @@ use super::{library, reductions, retries};
 use crate::seeds;
 use dedalus::program::{Order, Program};
 
-/// Programs for conditions that no program of [`retries`] needs. Node `b` reacts to messages in its first three steps
-/// only.
+/// Programs for conditions that no program of [`retries`] needs. Node `b` reacts to messages in its
+/// first three steps only.
 const RARE: [&str; 2] = [
     // If copies come in the second and in the third step, `missed` is never derived.
     "output missed; missed(#b)@next :- early(#b), notin here(#b); missed()@next :- missed(); here(#b)@1; here() :- m();",
@@ -39,7 +39,8 @@ fn reductions_keep_every_answer_of_retry_loops() {
         if seed % 4 == 3 {
             restrict(&mut program, seed / 4);
         }
-        reductions::reductions_change_nothing_in(&program, tally).map_err(|error| format!("{error}\n{text}"))
+        reductions::reductions_change_nothing_in(&program, tally)
+            .map_err(|error| format!("{error}\n{text}"))
     });
     tally.share("diffluent").at_least(1, 10);
     tally.share("violated").at_least(1, 20);

@@ -1,5 +1,5 @@
-//! Tests random programs with restrictions on deliveries and with faults. Compares searches with brute force, and
-//! searches with and without reductions.
+//! Tests random programs with restrictions on deliveries and with faults. Compares searches with
+//! brute force, and searches with and without reductions.
 
 use super::campaign::{Tally, campaign};
 use super::model::Model;
@@ -36,17 +36,21 @@ pub fn with(model: &Model, extra: Extra) -> Option<Program> {
         .filter(|(_, relation)| relation.kind == Kind::Idb && !relation.observer)
         .map(|(id, _)| RelationId(id))
         .collect();
-    let has = |one, rng: &mut ChaCha8Rng| extra == one || extra == Extra::Several && rng.random_range(0..3) == 0;
+    let has = |one, rng: &mut ChaCha8Rng| {
+        extra == one || extra == Extra::Several && rng.random_range(0..3) == 0
+    };
     if has(Extra::Serial, &mut rng) {
         let all = rng.random_bool(0.5);
-        program.delivery.serial = program.nodes.iter().map(|_| all || rng.random_bool(0.5)).collect();
+        program.delivery.serial =
+            program.nodes.iter().map(|_| all || rng.random_bool(0.5)).collect();
     }
     if has(Extra::Connections, &mut rng) && idb.len() > 1 {
         program.order = Order::Fifo;
         let mut relations = idb.clone();
         relations.truncate(rng.random_range(1..=idb.len()));
         let second = relations.split_off(rng.random_range(0..relations.len()));
-        program.delivery.connections = [relations, second].into_iter().filter(|all| !all.is_empty()).collect();
+        program.delivery.connections =
+            [relations, second].into_iter().filter(|all| !all.is_empty()).collect();
     }
     if has(Extra::Drift, &mut rng) {
         program.delivery.drift = Some(rng.random_range(1..3));

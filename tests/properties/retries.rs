@@ -61,8 +61,20 @@ pub fn program(seed: u64) -> String {
             "ack(#A, B, x)@async :- msg(#B, A, _);",
             "ack(#A, B, P)@async :- msg(#B, _, P), peer(#B, A);",
         ]),
-        one_of(&["", "", "", "", "ack(#a, B, P)@async :- go(P), peer(B);", "ack(#a, b, P)@async :- log(#b, P);"]),
-        one_of(&["ack(B, P)@next :- ack(B, P);", "ack(B, P)@next :- ack(B, P);", "ack(B, P)@next :- ack(B, P);", ""]),
+        one_of(&[
+            "",
+            "",
+            "",
+            "",
+            "ack(#a, B, P)@async :- go(P), peer(B);",
+            "ack(#a, b, P)@async :- log(#b, P);",
+        ]),
+        one_of(&[
+            "ack(B, P)@next :- ack(B, P);",
+            "ack(B, P)@next :- ack(B, P);",
+            "ack(B, P)@next :- ack(B, P);",
+            "",
+        ]),
         one_of(&["", "ready(#b)@async :- go(_); ready()@next :- ready();"]),
         one_of(&[
             "kept(P)@next :- msg(_, P);",
@@ -73,10 +85,20 @@ pub fn program(seed: u64) -> String {
             "kept(P)@next :- msg(_, P), notin kept(P);",
             "kept(P)@next :- msg(_, P), notin kept(_);",
         ]),
-        one_of(&["kept(P)@next :- kept(P);", "kept(P)@next :- kept(P);", "kept(P)@next :- kept(P);", ""]),
+        one_of(&[
+            "kept(P)@next :- kept(P);",
+            "kept(P)@next :- kept(P);",
+            "kept(P)@next :- kept(P);",
+            "",
+        ]),
         "idle() :- notin busy(); busy() :- log(P), peer(B), notin ack(B, P);".to_string(),
-        one_of(&["seen()@next :- idle();", "seen()@next :- msg(_, _);", "seen()@next :- ack(_, x), notin kept(x);"]),
-        "seen()@next :- seen(); ready(#b)@async :- none(_); none(P)@next :- none(P), go(P);".to_string(),
+        one_of(&[
+            "seen()@next :- idle();",
+            "seen()@next :- msg(_, _);",
+            "seen()@next :- ack(_, x), notin kept(x);",
+        ]),
+        "seen()@next :- seen(); ready(#b)@async :- none(_); none(P)@next :- none(P), go(P);"
+            .to_string(),
         one_of(&[
             "",
             "never lost; lost() :- ack(_, P), notin kept(P);",

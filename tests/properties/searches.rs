@@ -27,29 +27,55 @@ use verify::scheduler::{Context, Storage};
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {
-    let Some(at) = expected.chars().zip(found.chars()).position(|(one, other)| one != other) else { return Ok(()) };
-    let around = |text: &str| text.chars().skip(at.saturating_sub(200)).take(400).collect::<String>();
+    let Some(at) = expected.chars().zip(found.chars()).position(|(one, other)| one != other) else {
+        return Ok(());
+    };
+    let around =
+        |text: &str| text.chars().skip(at.saturating_sub(200)).take(400).collect::<String>();
     Err(format!("{setting}\nexpected {}\nfound    {}", around(expected), around(found)))
 }
 
-/// Compares the three searches, with random numbers of threads and workers, and a random size of rounds.
-fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tally: &mut Tally) -> Result<(), String> {
+/// Compares the three searches, with random numbers of threads and workers, and a random size of
+/// rounds.
+fn compare(
+    program: &Program,
+    budget: &Budget,
+    options: Options,
+    seed: u64,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    let [count, grain, workers] = [rng.random_range(1..4), 1 << rng.random_range(2..8), rng.random_range(2..4)]
-        .map(|number| NonZeroUsize::new(number).expect("not 0"));
-    let setting = format!("{options:?}, {} states, {} transitions", budget.max_states, budget.max_transitions);
+    let [count, grain, workers] =
+        [rng.random_range(1..4), 1 << rng.random_range(2..8), rng.random_range(2..4)]
+            .map(|number| NonZeroUsize::new(number).expect("not 0"));
+    let setting = format!(
+        "{options:?}, {} states, {} transitions",
+        budget.max_states, budget.max_transitions
+    );
     let run = |store: Option<&mut dyn SharedStore>, budget: &Budget| {
-        #[expect(clippy::redundant_closure, reason = "the closure shortens the lifetime of the trait object")]
+        #[expect(
+            clippy::redundant_closure,
+            reason = "the closure shortens the lifetime of the trait object"
+        )]
         let storage = store.map_or(Storage::Memory, |store| Storage::Cluster(store));
-        explore_instance_in(program, options, Context { storage, ..Context::new(budget, &mut |_| ()) })
+        explore_instance_in(
+            program,
+            options,
+            Context { storage, ..Context::new(budget, &mut |_| ()) },
+        )
     };
     let findings = run(None, budget);
     let expected = format!("{findings:?}");
     let budget = &Budget { threads: Threads::new(count).with_grain(grain), ..budget.clone() };
-    same(&expected, &format!("{:?}", run(None, budget)), &format!("{count} threads, grain {grain}, {setting}"))?;
+    same(
+        &expected,
+        &format!("{:?}", run(None, budget)),
+        &format!("{count} threads, grain {grain}, {setting}"),
+    )?;
     #[cfg(feature = "timely")]
     {
-        let layout = cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
+        let layout =
+            cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
         let mut crew = cluster::Workers::start(budget, layout)?;
         let found = format!("{:?}", run(Some(&mut crew), budget));
         tally.count_if(crew.searched_alone, "not distributed");
@@ -60,16 +86,27 @@ fn compare(program: &Program, budget: &Budget, options: Options, seed: u64, tall
     tally.count_by(findings.statistics.states as u64, "states");
     tally.count_if(findings.cut.is_some(), "cut");
     tally.count_if(!findings.contested.is_empty(), "diffluent");
-    tally.count_if(findings.properties.iter().any(|found| matches!(found, Status::Fails(_))), "violated");
+    tally.count_if(
+        findings.properties.iter().any(|found| matches!(found, Status::Fails(_))),
+        "violated",
+    );
     tally.count_if(findings.statistics.cap > 0, "pumped");
-    tally.count_if(findings.statistics.tables.is_some_and(|savings| savings.symmetric > 0), "symmetric");
+    tally.count_if(
+        findings.statistics.tables.is_some_and(|savings| savings.symmetric > 0),
+        "symmetric",
+    );
     tally.count_if(findings.models_found > findings.models.len(), "more models than are listed");
     Ok(())
 }
 
 /// Compares the searches with random limits and options.
-fn compare_somehow(program: &Program, rng: &mut ChaCha8Rng, tally: &mut Tally) -> Result<(), String> {
-    let mut budget = Budget { max_states: 500, max_transitions: 2_000, max_facts: 10_000, ..Budget::default() };
+fn compare_somehow(
+    program: &Program,
+    rng: &mut ChaCha8Rng,
+    tally: &mut Tally,
+) -> Result<(), String> {
+    let mut budget =
+        Budget { max_states: 500, max_transitions: 2_000, max_facts: 10_000, ..Budget::default() };
     match rng.random_range(0..12) {
         0 => budget.max_states = rng.random_range(1..100),
         1 => budget.max_transitions = rng.random_range(1..500),
@@ -103,12 +140,16 @@ fn random_programs_have_the_same_findings_in_all_searches() {
         let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
         let program = match rng.random_range(0..6) {
             0 => with(model, Extra::Several),
-            1 => library::program(&model.text()).ok().map(|program| Program { order: Order::Fifo, ..program }),
+            1 => library::program(&model.text())
+                .ok()
+                .map(|program| Program { order: Order::Fifo, ..program }),
             _ => library::program(&model.text()).ok(),
         };
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
     });
-    for case in ["cut", "diffluent", "violated", "pumped", "symmetric", "more models than are listed"] {
+    for case in
+        ["cut", "diffluent", "violated", "pumped", "symmetric", "more models than are listed"]
+    {
         tally.share(case).at_least(1, seeds::size(70, 50));
     }
 }
@@ -116,20 +157,25 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 #[test]
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
-    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files)
+        .expect("a readable corpus");
     for (file, seed) in seeds::sample(files.iter().zip(seeds::first()..), 7) {
-        let Some((program, _)) = read(&[Input::Path(file.clone())], &resolve::Options::default()).program else {
+        let Some((program, _)) =
+            read(&[Input::Path(file.clone())], &resolve::Options::default()).program
+        else {
             continue;
         };
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         for _ in 0..if program.nodes.is_empty() { 0 } else { seeds::size(1, 2) } {
-            compare_somehow(&program, &mut rng, &mut tally).unwrap_or_else(|error| panic!("{file:?}: {error}"));
+            compare_somehow(&program, &mut rng, &mut tally)
+                .unwrap_or_else(|error| panic!("{file:?}: {error}"));
         }
     }
     assert!(!seeds::is_fixed() || tally.of("states") > seeds::size(700, 10_000), "{tally}");
 }
 
-/// Returns a program in which a node records the order of some messages. None of its local steps occurs twice.
+/// Returns a program in which a node records the order of some messages. None of its local steps
+/// occurs twice.
 fn order_recording(messages: usize) -> Program {
     let mut text = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);\
         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"

@@ -2,13 +2,15 @@
 
 use super::model::Model;
 
-/// Returns a program for which `check` still fails, but no longer without any of its parts. Also returns the error.
-/// `check` must accept programs that are no longer valid.
+/// Returns a program for which `check` still fails, but no longer without any of its parts. Also
+/// returns the error. `check` must accept programs that are no longer valid.
 pub fn shrink(model: &Model, check: &dyn Fn(&Model) -> Result<(), String>) -> (Model, String) {
     let mut smallest = model.clone();
     let mut complaint = check(model).expect_err("only a program that fails is shrunk");
     // A different error is another failure, or the result of a removed part.
-    let kind = |complaint: &str| complaint.split_whitespace().take(2).map(str::to_string).collect::<Vec<String>>();
+    let kind = |complaint: &str| {
+        complaint.split_whitespace().take(2).map(str::to_string).collect::<Vec<String>>()
+    };
     let wanted = kind(&complaint);
     let fails = |model: Model| {
         let why = check(&model).err().filter(|why| kind(why) == wanted)?;

@@ -1,4 +1,5 @@
-//! Tests that the answer does not depend on how a program is printed, on the order of its rules, or on its names.
+//! Tests that the answer does not depend on how a program is printed, on the order of its rules, or
+//! on its names.
 
 use super::campaign::Tally;
 use super::library::{self, Answer};
@@ -8,12 +9,13 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 use std::collections::BTreeMap;
 
-/// Returns new names for the symbols of a program. They have the same order if the program orders values, and otherwise
-/// any order.
+/// Returns new names for the symbols of a program. They have the same order if the program orders
+/// values, and otherwise any order.
 fn names(model: &Model, rng: &mut ChaCha8Rng) -> BTreeMap<String, String> {
     let old: Vec<String> = model.symbols().into_iter().collect();
-    let mut new: Vec<String> =
-        (0..old.len()).map(|i| format!("{}{i}", ["K ", "k", "\u{e9}"][i * 3 / old.len()])).collect();
+    let mut new: Vec<String> = (0..old.len())
+        .map(|i| format!("{}{i}", ["K ", "k", "\u{e9}"][i * 3 / old.len()]))
+        .collect();
     if !model.orders_values() {
         new.shuffle(rng);
     }
@@ -36,15 +38,17 @@ pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
     tally.count_if(model.orders_values(), "renamed in order");
     let mut rng = ChaCha8Rng::seed_from_u64(text.len() as u64);
     let names = names(model, &mut rng);
-    // The order of the search determines which messages are pumped. So the size of a system with saturated counts may
-    // change.
+    // The order of the search determines which messages are pumped. So the size of a system with
+    // saturated counts may change.
     let mut same = |how: &str, expected: &Answer, text: &str| match answer(text)? {
         Some(found) if found.exact && found != *expected => {
             Err(format!("{how}: {found:?}\ninstead of {expected:?}\n{text}"))
         }
-        Some(found) if found.judgement() != expected.judgement() => {
-            Err(format!("{how}: {:?}\ninstead of {:?}\n{text}", found.judgement(), expected.judgement()))
-        }
+        Some(found) if found.judgement() != expected.judgement() => Err(format!(
+            "{how}: {:?}\ninstead of {:?}\n{text}",
+            found.judgement(),
+            expected.judgement()
+        )),
         Some(_) => Ok(()),
         None => tally.skip_at_limit(format!("{how}: cut")),
     };

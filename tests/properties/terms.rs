@@ -1,5 +1,6 @@
-//! Random protocols whose nodes keep the greatest value that they have heard of, such as a term. Searches for
-//! violations drop messages that can no longer have an effect, and assume a bound for terms that are counted up.
+//! Random protocols whose nodes keep the greatest value that they have heard of, such as a term.
+//! Searches for violations drop messages that can no longer have an effect, and assume a bound for
+//! terms that are counted up.
 
 use super::library;
 use crate::seeds;
@@ -17,7 +18,11 @@ fn program(seed: u64) -> String {
     let mut one_of = |choices: &[&str]| choices[rng.random_range(0..choices.len())].to_string();
     let lines = [
         "nodes a, b; never bad; output term;".to_string(),
-        one_of(&["go(#a, 1)@1; go(#a, 2)@1;", "go(#a, 1)@1; go(#a, 2)@2; go(#b, 1)@1;", "go(#a, 1); go(#a, 2)@1;"]),
+        one_of(&[
+            "go(#a, 1)@1; go(#a, 2)@1;",
+            "go(#a, 1)@1; go(#a, 2)@2; go(#b, 1)@1;",
+            "go(#a, 1); go(#a, 2)@1;",
+        ]),
         "term(#a, 0)@1; term(#b, 0)@1;".to_string(),
         one_of(&[
             "",
@@ -50,7 +55,11 @@ fn program(seed: u64) -> String {
             "term(T)@next :- now(T), notin reset();",
             "term(T)@next :- seen(T);",
         ]),
-        one_of(&["", "reset(#b)@async :- go(#a, _);", "reset(#b)@async :- go(#a, _); term(0)@next :- reset();"]),
+        one_of(&[
+            "",
+            "reset(#b)@async :- go(#a, _);",
+            "reset(#b)@async :- go(#a, _); term(0)@next :- reset();",
+        ]),
         one_of(&["", "closed()@next :- up(2); closed()@next :- closed();"]),
         one_of(&[
             "",
@@ -72,7 +81,8 @@ fn program(seed: u64) -> String {
     lines.join("\n")
 }
 
-/// Returns whether a run violates `never bad`, as a search with these reductions finds. `None` if a limit cut it.
+/// Returns whether a run violates `never bad`, as a search with these reductions finds. `None` if a
+/// limit cut it.
 fn is_violated(program: &Program, reductions: Reductions) -> Option<bool> {
     let options = instance::Options { reductions, ..instance::Options::default() };
     let findings = explore_instance(program, &library::budget(), options, &mut |_| ());
@@ -105,9 +115,13 @@ fn violations_do_not_depend_on_dead_messages() {
         // `check` searches only the part of the program on which the property depends.
         let analysis = analysis::analyse(&program);
         let options = Plan::CHECK.without_theorems();
-        let answer =
-            decide(&Problem::new(&program, &analysis).without_outcome(), options, &library::budget(), &mut |_| ())
-                .expect("no rule fails");
+        let answer = decide(
+            &Problem::new(&program, &analysis).without_outcome(),
+            options,
+            &library::budget(),
+            &mut |_| (),
+        )
+        .expect("no rule fails");
         if answer.verdict == verify::Verdict::Inconclusive {
             cut += 1;
             continue;

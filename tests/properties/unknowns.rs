@@ -21,8 +21,8 @@ use verify::{Plan, Problem, Verdict, decide};
 /// The number of valuations to try for each program.
 const TRIED: usize = 15;
 
-/// Returns the text of a model in which some constants are unknown. Sometimes, it is also unknown whether a fact is
-/// given.
+/// Returns the text of a model in which some constants are unknown. Sometimes, it is also unknown
+/// whether a fact is given.
 fn text(model: &Model, rng: &mut ChaCha8Rng) -> String {
     shown(&opened(model, rng))
 }
@@ -32,7 +32,8 @@ fn shown(model: &Model) -> String {
     model.text().replace("zzq", "?u")
 }
 
-/// Makes some constants of a model unknown. In the model, an unknown constant is a symbol with a special name.
+/// Makes some constants of a model unknown. In the model, an unknown constant is a symbol with a
+/// special name.
 fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
     let mut model = model.clone();
     let unknowns = rng.random_range(1..=3);
@@ -42,7 +43,8 @@ fn opened(model: &Model, rng: &mut ChaCha8Rng) -> Model {
     }
     for number in 0..unknowns {
         if let Some(&(fact, column)) = columns.choose(rng) {
-            model.facts[fact].atom.terms[column] = Term::Constant(Constant::Symbol(format!("zzq{number}")));
+            model.facts[fact].atom.terms[column] =
+                Term::Constant(Constant::Symbol(format!("zzq{number}")));
         }
     }
     let given = model.facts.len();
@@ -69,11 +71,18 @@ fn candidates(open: &Open) -> (Vec<TermKind>, Vec<TermKind>) {
         }
         _ => {}
     };
-    open.program.facts.iter().flat_map(|given| given.fact.values.iter()).for_each(|&value| constant(value));
+    open.program
+        .facts
+        .iter()
+        .flat_map(|given| given.fact.values.iter())
+        .for_each(|&value| constant(value));
     for id in 0..open.program.symbols.len() as u32 {
         constant(Value::Symbol(dedalus::program::SymbolId(id)));
     }
-    (integers.into_iter().map(TermKind::from).collect(), symbols.into_iter().map(TermKind::from).collect())
+    (
+        integers.into_iter().map(TermKind::from).collect(),
+        symbols.into_iter().map(TermKind::from).collect(),
+    )
 }
 
 /// Returns the unknown constants in columns with integers.
@@ -106,17 +115,24 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let text = text(model, &mut rng);
     let Some(open) = read_open(&text) else { return Ok(()) };
     // Otherwise, a clock may start at any negative number, and there are infinitely many cases.
-    let assumed: String = integral(&open).iter().map(|name| format!("assume ?{name} >= 0;\n")).collect();
+    let assumed: String =
+        integral(&open).iter().map(|name| format!("assume ?{name} >= 0;\n")).collect();
     let text = text + &assumed;
     let Some(open) = read_open(&text) else { return Err(text) };
     // The limits skip the few programs that take long, because they test nothing more.
     let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..library::budget() };
     let options = Plan::CHECK.without_theorems();
-    // If this instance is too large, the others are too, and the search would take long without an answer.
+    // If this instance is too large, the others are too, and the search would take long without an
+    // answer.
     let (integers, symbols) = candidates(&open);
-    let least =
-        open.unknowns.constants.iter().map(|(name, _)| (name.clone(), integers[integers.len() - 1].clone())).collect();
-    let some = open.with(&Valuation { constants: least, given: vec![true; open.unknowns.facts.len()] });
+    let least = open
+        .unknowns
+        .constants
+        .iter()
+        .map(|(name, _)| (name.clone(), integers[integers.len() - 1].clone()))
+        .collect();
+    let some =
+        open.with(&Valuation { constants: least, given: vec![true; open.unknowns.facts.len()] });
     if let Some((program, analysis)) = &some.program
         && decide(&Problem::new(program, analysis), options, &budget, &mut |_| ())
             .is_ok_and(|answer| answer.verdict == Verdict::Inconclusive)
@@ -131,7 +147,9 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
             tally.count("a rule errs");
             return Ok(());
         }
-        Err(NoAnswer::Contradictory | NoAnswer::Assumption(_)) => return Err(format!("{text}: no values")),
+        Err(NoAnswer::Contradictory | NoAnswer::Assumption(_)) => {
+            return Err(format!("{text}: no values"));
+        }
     };
     let cases = &outcome.searched.cases;
     let verdicts: BTreeSet<Verdict> = cases.iter().map(|case| case.verdict).collect();
@@ -161,8 +179,11 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
         }
         let shown = open.unknowns.show(&valuation);
         let valued = open.with(&valuation);
-        let Some((program, analysis)) = &valued.program else { return Err(format!("{shown} is not read")) };
-        let Ok(answer) = decide(&Problem::new(program, analysis), options, &budget, &mut |_| ()) else {
+        let Some((program, analysis)) = &valued.program else {
+            return Err(format!("{shown} is not read"));
+        };
+        let Ok(answer) = decide(&Problem::new(program, analysis), options, &budget, &mut |_| ())
+        else {
             return Err(format!("a rule errs with {shown}, and in no case"));
         };
         if answer.verdict == Verdict::Inconclusive {
@@ -178,7 +199,8 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     Ok(())
 }
 
-/// Assumes the values of a valuation in the program `text`. Then there is one case, which must have this verdict.
+/// Assumes the values of a valuation in the program `text`. Then there is one case, which must have
+/// this verdict.
 fn compare_with_assumed_values(
     text: &str,
     open: &Open,
@@ -187,21 +209,34 @@ fn compare_with_assumed_values(
     budget: &Budget,
     tally: &mut Tally,
 ) -> Result<(), String> {
-    let known = open.unknowns.constants.iter().map(|(name, _)| format!("?{name} == {}", valuation.constants[name]));
+    let known = open
+        .unknowns
+        .constants
+        .iter()
+        .map(|(name, _)| format!("?{name} == {}", valuation.constants[name]));
     let assumed = format!("{text}assume {};", known.collect::<Vec<_>>().join(", "));
     let Some(open) = read_open(&assumed) else {
         return Err(format!("{assumed} is not read"));
     };
-    let Ok(outcome) =
-        search(&open, |_| true, Problem::new(&open.program, &open.analysis).goals, Plan::EXPLORE, budget, &mut |_| ())
-    else {
+    let Ok(outcome) = search(
+        &open,
+        |_| true,
+        Problem::new(&open.program, &open.analysis).goals,
+        Plan::EXPLORE,
+        budget,
+        &mut |_| (),
+    ) else {
         return Err(format!("{assumed}: no answer"));
     };
     if outcome.answer.verdict == Verdict::Inconclusive {
         return Ok(());
     }
     if outcome.searched.cases.len() != 1 || outcome.answer.verdict != verdict {
-        return Err(format!("{assumed}: {} in place of {}", outcome.answer.verdict.name(), verdict.name()));
+        return Err(format!(
+            "{assumed}: {} in place of {}",
+            outcome.answer.verdict.name(),
+            verdict.name()
+        ));
     }
     tally.count("values assumed");
     Ok(())

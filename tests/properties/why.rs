@@ -1,10 +1,12 @@
-//! Tests explanations of contested facts. The reference evaluator must confirm each claim, and no claim may depend on
-//! itself.
+//! Tests explanations of contested facts. The reference evaluator must confirm each claim, and no
+//! claim may depend on itself.
 
 use super::campaign::Tally;
 use super::model::Model;
 use super::{library, reductions};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When};
+use dedalus::program::{
+    Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When,
+};
 use explorer::reduction::Reductions;
 use semantics::StepRecord;
 use semantics::budget::Budget;
@@ -26,7 +28,8 @@ pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), Str
         let run = check_claim(&program, schedule, &divergence.fact, holds, &budget)
             .map_err(|error| error.describe(&program))?;
         let shows = |record: &StepRecord| {
-            record.node == divergence.fact.node && record.derived.contains(&divergence.fact.fact) == holds
+            record.node == divergence.fact.node
+                && record.derived.contains(&divergence.fact.fact) == holds
         };
         let step = run.records.iter().rposition(shows).ok_or("no step shows it")?;
         let why = Explainer::new(&program, &run.records).explain(&divergence.fact, step, &budget);
@@ -79,7 +82,9 @@ fn is_true(
         }
         Claim::Absent(pattern, step) => {
             tally.count("absent");
-            let at = pattern.values[0].and_then(|value| program.node_of(value)).ok_or("a pattern at no node")?;
+            let at = pattern.values[0]
+                .and_then(|value| program.node_of(value))
+                .ok_or("a pattern at no node")?;
             check(records[*step].node == at, "a step of another node")?;
             let mut facts = records[*step].derived.iter();
             check(!facts.any(|fact| pattern.matches(&located(program, at, fact))), "there is one")
@@ -95,7 +100,8 @@ fn is_true(
 }
 
 fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
-    let values: Vec<Value> = std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
+    let values: Vec<Value> =
+        std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
     Fact { relation: fact.relation, values: values.into() }
 }
 
@@ -106,16 +112,27 @@ fn fires(program: &Program, rule: &Rule, node: NodeId, facts: &BTreeSet<Fact>) -
     Naive::within(&alone, Budget::default()).step(node, facts).unwrap_or_default()
 }
 
-fn derives(program: &Program, rule: &Rule, fired: &StepResult, node: NodeId, pattern: &Pattern) -> bool {
-    let here = |fact: &Fact| fact.relation == rule.head.relation && pattern.matches(&located(program, node, fact));
+fn derives(
+    program: &Program,
+    rule: &Rule,
+    fired: &StepResult,
+    node: NodeId,
+    pattern: &Pattern,
+) -> bool {
+    let here = |fact: &Fact| {
+        fact.relation == rule.head.relation && pattern.matches(&located(program, node, fact))
+    };
     match rule.kind {
         RuleKind::Deductive => fired.derived.iter().any(here),
         RuleKind::Inductive => fired.next.iter().any(here),
-        RuleKind::Async => fired.sent.iter().any(|m| pattern.matches(&located(program, m.node, &m.fact))),
+        RuleKind::Async => {
+            fired.sent.iter().any(|m| pattern.matches(&located(program, m.node, &m.fact)))
+        }
     }
 }
 
-/// Checks that a fact follows from the reasons of its claim: the named rule derives the fact from these alone.
+/// Checks that a fact follows from the reasons of its claim: the named rule derives the fact from
+/// these alone.
 fn rests(
     program: &Program,
     records: &[StepRecord],
@@ -149,7 +166,10 @@ fn rests(
     let is = match reason.how {
         How::Given => {
             let now = |when: When| when == When::Always || when == When::Step(records[step].step);
-            program.facts.iter().any(|given| given.node == node && given.fact == *fact && now(given.when))
+            program
+                .facts
+                .iter()
+                .any(|given| given.node == node && given.fact == *fact && now(given.when))
                 || program.relation(fact.relation).builtin
         }
         How::Rule(span) => {
@@ -164,7 +184,9 @@ fn rests(
         How::Sent(sent, span) => {
             let fired = fires(program, of_rule(span)?, records[sent].node, &from);
             let delivered = records[step].delivered.iter().any(|delivered| delivered.fact == *fact);
-            sent < step && delivered && fired.sent.contains(&LocatedFact { node, fact: fact.clone() })
+            sent < step
+                && delivered
+                && fired.sent.contains(&LocatedFact { node, fact: fact.clone() })
         }
         How::Kept(since, span) => {
             let fired = fires(program, of_rule(span)?, node, &from);

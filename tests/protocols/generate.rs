@@ -1,8 +1,9 @@
 //! Generates protocols, without their properties.
 //!
-//! A protocol is a chain of phases. Each phase sends a message `mI(Sender, Term, Value)` because of the event of the phase
-//! before. If the addressee accepts the message, it has the event `eI(Sender, Term, Value)`, which can change its state.
-//! Terms are limited, and no phase leads back to an earlier one. So only heartbeats and repetitions go on forever.
+//! A protocol is a chain of phases. Each phase sends a message `mI(Sender, Term, Value)` because of
+//! the event of the phase before. If the addressee accepts the message, it has the event
+//! `eI(Sender, Term, Value)`, which can change its state. Terms are limited, and no phase leads
+//! back to an earlier one. So only heartbeats and repetitions go on forever.
 
 use dedalus::program::resolve::Faults;
 use rand::RngExt;
@@ -22,11 +23,19 @@ impl Protocol {
     /// Returns a shell command that checks the protocol.
     pub fn command(&self) -> String {
         let Faults { omissions, crashes, restarts, duplications, nodes } = &self.faults;
-        let limits =
-            [("omissions", omissions), ("crashes", crashes), ("restarts", restarts), ("duplications", duplications)];
-        let limits = limits.iter().filter(|(_, limit)| **limit > 0).map(|(name, limit)| format!(" --{name} {limit}"));
-        let options: String =
-            limits.chain(nodes.iter().map(|nodes| format!(" --faulty {}", nodes.join(",")))).collect();
+        let limits = [
+            ("omissions", omissions),
+            ("crashes", crashes),
+            ("restarts", restarts),
+            ("duplications", duplications),
+        ];
+        let limits = limits
+            .iter()
+            .filter(|(_, limit)| **limit > 0)
+            .map(|(name, limit)| format!(" --{name} {limit}"));
+        let options: String = limits
+            .chain(nodes.iter().map(|nodes| format!(" --faulty {}", nodes.join(","))))
+            .collect();
         format!("watershed check - --all{options} <<END\n{}END", self.text)
     }
 }
@@ -50,7 +59,8 @@ struct Generator<'r> {
     state: Vec<String>,
 }
 
-/// Returns a random protocol. Its nodes are `s1`, `s2`, … and perhaps `hub`, and its values are `v1`, `v2` and `none`.
+/// Returns a random protocol. Its nodes are `s1`, `s2`, … and perhaps `hub`, and its values are
+/// `v1`, `v2` and `none`.
 pub fn protocol(random: &mut ChaCha8Rng) -> Protocol {
     std::iter::repeat_with(|| attempt(random)).flatten().next().expect("a protocol")
 }
@@ -58,8 +68,15 @@ pub fn protocol(random: &mut ChaCha8Rng) -> Protocol {
 /// Returns a random protocol, or `None` if it seems too large.
 fn attempt(random: &mut ChaCha8Rng) -> Option<Protocol> {
     let has_hub = random.random_bool(0.5);
-    let mut generator =
-        Generator { random, text: String::new(), has_hub, servers: 2, events: 1, size: 0, state: Vec::new() };
+    let mut generator = Generator {
+        random,
+        text: String::new(),
+        has_hub,
+        servers: 2,
+        events: 1,
+        size: 0,
+        state: Vec::new(),
+    };
     generator.add_network();
     generator.add_state();
     let first = if has_hub && generator.chance(75) { Role::Hub } else { Role::Server };
@@ -96,7 +113,11 @@ impl Generator<'_> {
 
     /// Adds a line in which `$` stands for the number of a phase, and `^` for the number before it.
     fn add_for(&mut self, phase: u32, line: &str) {
-        self.add(&line.replace('$', &phase.to_string()).replace('^', &phase.saturating_sub(1).to_string()));
+        self.add(
+            &line
+                .replace('$', &phase.to_string())
+                .replace('^', &phase.saturating_sub(1).to_string()),
+        );
     }
 
     fn add_one(&mut self, phase: u32, lines: &[&str]) {
@@ -142,7 +163,9 @@ impl Generator<'_> {
         let terms = self.pick(&[1, 1, 2]);
         let line = match self.random.random_range(0..10) {
             0..4 => format!("may {} go(#N, V) :- {at}, value(#N, V);", self.pick(&[1, 1, 2])),
-            4..6 => format!("timer go;  go(#N, V)@async :- start(#N), {at}, value(#N, V);  go(V)@async :- go(V);"),
+            4..6 => format!(
+                "timer go;  go(#N, V)@async :- start(#N), {at}, value(#N, V);  go(V)@async :- go(V);"
+            ),
             6 => format!(
                 "timer go;  go(#N, V)@async :- start(#N), {at}, value(#N, V);  delete go(_)@next :- e1(_, _, _);"
             ),
@@ -150,8 +173,10 @@ impl Generator<'_> {
             _ => format!("go(#N, V) :- start(#N), {at}, value(#N, V);"),
         };
         self.add(&line);
-        let (starters, values) =
-            (if role == Role::Hub { 1 } else { self.servers }, 1 + u32::from(self.text.contains("v2")));
+        let (starters, values) = (
+            if role == Role::Hub { 1 } else { self.servers },
+            1 + u32::from(self.text.contains("v2")),
+        );
         self.events = match &line[..5] {
             "may 1" => 1,
             "may 2" => 2,
@@ -160,16 +185,25 @@ impl Generator<'_> {
         };
         self.size += values - 1 + if line.contains("@async") { starters * values / 2 } else { 0 };
         if line.contains("start") {
-            self.add_one(0, &["start()@1;", "start()@1;", "boot()@1;  start() :- boot();  start() :- restarted();"]);
+            self.add_one(
+                0,
+                &[
+                    "start()@1;",
+                    "start()@1;",
+                    "boot()@1;  start() :- boot();  start() :- restarted();",
+                ],
+            );
         }
-        self.add(&format!("e0(#N, N, T + 1, V) :- go(#N, V), term(#N, T), T < {terms};  bump(T) :- e0(_, T, _);"));
+        self.add(&format!(
+            "e0(#N, N, T + 1, V) :- go(#N, V), term(#N, T), T < {terms};  bump(T) :- e0(_, T, _);"
+        ));
         if self.chance(30) {
             self.add_effect(0);
         }
     }
 
-    /// Adds the message of a phase, and returns the role of its addressees. Nodes of `role` had the event before, because
-    /// of a message from `sender`.
+    /// Adds the message of a phase, and returns the role of its addressees. Nodes of `role` had the
+    /// event before, because of a message from `sender`.
     fn add_message(&mut self, phase: u32, sender: Role, role: Role) -> Role {
         let (addressees, next) = match self.random.random_range(0..10) {
             0..6 if phase > 1 => ("P == F", sender),
@@ -177,8 +211,16 @@ impl Generator<'_> {
             9 => ("s(#N, P)", Role::Server),
             _ => ("s(#N, P), P != N", Role::Server),
         };
-        let contents = self.pick(&["T == U, V == W", "T == U, V == W", "T == U, held(#N, V)", "term(#N, T), V == W"]);
-        self.add_for(phase, &format!("out$(#N, P, T, V) :- e^(#N, F, U, W), {addressees}, {contents};"));
+        let contents = self.pick(&[
+            "T == U, V == W",
+            "T == U, V == W",
+            "T == U, held(#N, V)",
+            "term(#N, T), V == W",
+        ]);
+        self.add_for(
+            phase,
+            &format!("out$(#N, P, T, V) :- e^(#N, F, U, W), {addressees}, {contents};"),
+        );
         self.add_one(
             phase,
             &[
@@ -208,7 +250,8 @@ send$(P, T, V) :- out$(P, T, V);  send$(P, T, V) :- beat$(P, T, V), term(T);"
         };
         self.add_for(phase, line);
         if addressees.starts_with("s(") {
-            self.events *= self.servers - u32::from(role == Role::Server && addressees.contains("!="));
+            self.events *=
+                self.servers - u32::from(role == Role::Server && addressees.contains("!="));
         }
         self.size += self.events
             * if line.contains("beat") {
@@ -221,7 +264,8 @@ send$(P, T, V) :- out$(P, T, V);  send$(P, T, V) :- beat$(P, T, V), term(T);"
         next
     }
 
-    /// Adds the condition on which a node accepts the message of a phase. A repeated message starts nothing twice.
+    /// Adds the condition on which a node accepts the message of a phase. A repeated message starts
+    /// nothing twice.
     fn add_event(&mut self, phase: u32) {
         let guards = [
             "",
@@ -232,7 +276,8 @@ send$(P, T, V) :- out$(P, T, V);  send$(P, T, V) :- beat$(P, T, V), term(T);"
             ", term(U), T >= U, notin m$(_, 2, _)",
         ];
         // In the first phase, a node must be able to accept a message in its initial state.
-        let others = if phase == 1 { [", term(U), T > U"; 2] } else { [", term(T)", ", notin held(none)"] };
+        let others =
+            if phase == 1 { [", term(U), T > U"; 2] } else { [", term(T)", ", notin held(none)"] };
         let guard = self.pick(&[guards.as_slice(), &others].concat());
         let gate = if self.chance(25) { self.add_gate(phase) } else { "" };
         self.add_for(phase, &format!("ok$(F, T, V) :- m$(F, T, V){guard}{gate};"));
@@ -263,7 +308,8 @@ e$(F, T, V) :- ok$(F, T, V), heard$(T, S), size(S) >= QUORUM, notin did$(T);  di
         self.state.push(format!("{state}{phase}"));
     }
 
-    /// Adds a condition that lets a message have an effect some time after it seemed to have none. Returns its literal.
+    /// Adds a condition that lets a message have an effect some time after it seemed to have none.
+    /// Returns its literal.
     fn add_gate(&mut self, phase: u32) -> &'static str {
         let gate = self.pick(&[
             "shut$()@next :- m$(_, _, _), notin shut$();  shut$()@next :- shut$(), notin go(_);
@@ -297,7 +343,8 @@ open$()@next :- door$();  keep open$;",
         ]);
         if !self.text.contains(&format!("{name}{phase}(")) {
             self.add_for(phase, line);
-            self.state.extend(["log", "last", "odd"].contains(&name).then(|| format!("{name}{phase}")));
+            self.state
+                .extend(["log", "last", "odd"].contains(&name).then(|| format!("{name}{phase}")));
         }
     }
 

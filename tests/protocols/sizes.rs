@@ -1,5 +1,5 @@
-//! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of states, and
-//! without a warning. The sample leaves out the large rows.
+//! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of
+//! states, and without a warning. The sample leaves out the large rows.
 
 use crate::seeds;
 use dedalus::program::{Program, resolve};
@@ -21,9 +21,18 @@ fn folder() -> PathBuf {
 
 fn answer(arguments: &str) -> Value {
     let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
-    let output = command.current_dir(folder()).args(["check", "--format", "json"]).args(arguments.split(' ')).output();
+    let output = command
+        .current_dir(folder())
+        .args(["check", "--format", "json"])
+        .args(arguments.split(' '))
+        .output();
     let output = output.expect("a process");
-    assert_ne!(output.status.code(), Some(2), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
+    assert_ne!(
+        output.status.code(),
+        Some(2),
+        "{arguments}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
 
@@ -31,16 +40,22 @@ fn answer(arguments: &str) -> Value {
 fn check(arguments: &str) -> (String, u64, u64) {
     let answer = answer(arguments);
     let count = |name: &str| answer["statistics"][name].as_u64().expect("a number");
-    (answer["verdict"].as_str().expect("a verdict").to_string(), count("states"), count("transitions"))
+    (
+        answer["verdict"].as_str().expect("a verdict").to_string(),
+        count("states"),
+        count("transitions"),
+    )
 }
 
 #[test]
 fn each_protocol_gets_its_answer_within_its_states() {
     let page = std::fs::read_to_string(folder().join("README.md")).expect("a page");
     let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
-        ["", arguments, verdict, states, ""] => {
-            Some((arguments.replace('`', ""), verdict.to_string(), states.replace(',', "").parse().ok()?))
-        }
+        ["", arguments, verdict, states, ""] => Some((
+            arguments.replace('`', ""),
+            verdict.to_string(),
+            states.replace(',', "").parse().ok()?,
+        )),
         _ => None,
     };
     let mut rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
@@ -48,7 +63,10 @@ fn each_protocol_gets_its_answer_within_its_states() {
     assert!(rows.len() > seeds::size(30, 40));
     rows.par_iter().for_each(|(arguments, right, max_states)| {
         let (verdict, states, _) = check(&format!("{arguments} --threads 1 --deny warnings"));
-        assert!(verdict == *right && states <= *max_states, "{arguments}: {verdict} after {states} states");
+        assert!(
+            verdict == *right && states <= *max_states,
+            "{arguments}: {verdict} after {states} states"
+        );
     });
 }
 
@@ -89,7 +107,8 @@ fn a_resumed_search_for_fair_runs_ends_like_an_unbroken_one() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_search_stays_within_a_small_memory_limit() {
-    let statistics = &answer("dynamo.ded --no-theorems --const clients=3 --max-memory 100MiB")["statistics"];
+    let statistics =
+        &answer("dynamo.ded --no-theorems --const clients=3 --max-memory 100MiB")["statistics"];
     let peak = statistics["peak_bytes"].as_u64().expect("a number");
     assert!((50 << 20..100 << 20).contains(&peak), "{statistics}");
 }
@@ -97,12 +116,18 @@ fn a_search_stays_within_a_small_memory_limit() {
 #[test]
 fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
     for name in ["raft.ded", "multi-paxos.ded"] {
-        let read = verify::read::read(&[Input::Path(folder().join(name))], &resolve::Options::default());
+        let read =
+            verify::read::read(&[Input::Path(folder().join(name))], &resolve::Options::default());
         let program = Program { outputs: Vec::new(), ..read.program.expect("a program").0 };
         let directory = tempfile::tempdir().expect("a directory");
         let search = |file: &str, max_states: usize| {
-            let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX).expect("a file");
-            let search = TableSearch::new(&program, &Budget { max_states, ..Budget::default() }, Reductions::ALL);
+            let checkpoints = Checkpoints::open(&directory.path().join(file), &[], Duration::MAX)
+                .expect("a file");
+            let search = TableSearch::new(
+                &program,
+                &Budget { max_states, ..Budget::default() },
+                Reductions::ALL,
+            );
             let storage = &mut Storage::File(checkpoints);
             let mut driver = Driver::new(search, &(), storage);
             let first = driver.progress.states;

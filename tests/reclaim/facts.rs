@@ -1,5 +1,5 @@
-//! Programs whose rewrite was once wrong for other facts than their own. The rules must be right for all facts that keep
-//! the declared promises.
+//! Programs whose rewrite was once wrong for other facts than their own. The rules must be right
+//! for all facts that keep the declared promises.
 
 use super::{read, reclaimed};
 use dedalus::program::Program;
@@ -177,15 +177,22 @@ fn the_rules_are_right_for_other_facts() {
     for (what, rules, own, other) in PROGRAMS {
         let answer = reclaimed(&format!("{rules}\n{own}"), [0, 0], None);
         assert!(answer.difference().is_none(), "{what}: {}", answer.written.text);
-        let events: Vec<&str> = own.split(';').map(str::trim).filter(|event| !event.is_empty()).collect();
-        let is_event = |line: &&str| events.iter().any(|event| line.trim_end_matches(';') == *event);
+        let events: Vec<&str> =
+            own.split(';').map(str::trim).filter(|event| !event.is_empty()).collect();
+        let is_event =
+            |line: &&str| events.iter().any(|event| line.trim_end_matches(';') == *event);
         let after: Vec<&str> = answer.written.text.lines().filter(|line| !is_event(line)).collect();
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
         let (_, trees) = read(&before);
         let options = Options { faults: [0, 0], instance: Default::default(), mutation: None };
-        let checks = recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
-        let checks = checks.unwrap_or_else(|error| panic!("{what}: a rule fails: {:?}\n{after}", error.error));
-        assert!(matches!(checks.outputs.comparison, Comparison::Same), "{what}: other outputs after\n{after}");
+        let checks =
+            recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
+        let checks = checks
+            .unwrap_or_else(|error| panic!("{what}: a rule fails: {:?}\n{after}", error.error));
+        assert!(
+            matches!(checks.outputs.comparison, Comparison::Same),
+            "{what}: other outputs after\n{after}"
+        );
     }
 }

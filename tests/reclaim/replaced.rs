@@ -1,4 +1,5 @@
-//! Frees storage in random stores in which a later write replaces an earlier one. Some of their rules need old entries.
+//! Frees storage in random stores in which a later write replaces an earlier one. Some of their
+//! rules need old entries.
 
 use super::{read, reclaimed};
 use crate::seeds;
@@ -51,13 +52,16 @@ fn rules(random: &mut ChaCha8Rng) -> (String, bool) {
         [&TRANSPORTS[..], &READERS, &EXTRAS].map(|all| *all.choose(random).expect("a choice"));
     let extra = random.random_bool(0.4).then(|| format!("output extra; {extra}"));
     let restriction = ["", "", "", "serial;"].choose(random).expect("a choice");
-    let text = format!("nodes a, b; event put, del; output value; keep w, d; {restriction}\n{transport}\n{reader}\n");
+    let text = format!(
+        "nodes a, b; event put, del; output value; keep w, d; {restriction}\n{transport}\n{reader}\n"
+    );
     (text + extra.as_deref().unwrap_or(""), extra.is_none())
 }
 
 fn events(random: &mut ChaCha8Rng) -> String {
     let event = |number| {
-        let [key, value] = [["k", "k", "k", "j"], ["x", "y", "x", "y"]].map(|all| all[random.random_range(0..4)]);
+        let [key, value] =
+            [["k", "k", "k", "j"], ["x", "y", "x", "y"]].map(|all| all[random.random_range(0..4)]);
         let (version, step) = (random.random_range(1..4), random.random_range(1..3));
         match number < 2 || random.random_bool(0.3) {
             true => format!("put(#a, {key}, {version}, {value})@{step};\n"),
@@ -89,8 +93,14 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
         let ((rules, is_plain), events) = (rules(&mut random), events(&mut random));
         let answer = reclaimed(&format!("{rules}\n{events}"), [1, 1], None);
         let text = &answer.written.text;
-        assert!(answer.difference().is_none(), "seed {seed}: other outcomes for\n{rules}\n{events}\n{text}");
-        assert!(!is_plain || answer.written.plan.freed.contains_key("w"), "seed {seed}: nothing is freed in\n{rules}");
+        assert!(
+            answer.difference().is_none(),
+            "seed {seed}: other outcomes for\n{rules}\n{events}\n{text}"
+        );
+        assert!(
+            !is_plain || answer.written.plan.freed.contains_key("w"),
+            "seed {seed}: nothing is freed in\n{rules}"
+        );
         if is_plain && seed % 6 == 0 {
             assert!(stored_after(text, 12) <= 4, "seed {seed}: the storage grows in\n{text}");
         }
@@ -102,7 +112,9 @@ fn random_stores_keep_their_outcomes_and_lose_their_old_entries() {
     };
     let results: Vec<[bool; 2]> = seeds::range(stores).into_par_iter().map(check).collect();
     let [freed, compared] = [0, 1].map(|at| results.iter().filter(|result| result[at]).count());
-    println!("{stores} stores, {freed} lose entries, {compared} compared to the end with both faults");
+    println!(
+        "{stores} stores, {freed} lose entries, {compared} compared to the end with both faults"
+    );
     seeds::share("compared to the end", compared as u64, stores).at_least(51, 100);
 }
 
@@ -119,7 +131,8 @@ fn a_reader_of_old_entries_is_noticed() {
 
 #[test]
 fn entries_stay_that_are_read_in_unusual_ways() {
-    const STORE: &str = "nodes a, b; event put, ok; output value; keep w; w(K, T, V) :- put(K, T, V);
+    const STORE: &str =
+        "nodes a, b; event put, ok; output value; keep w; w(K, T, V) :- put(K, T, V);
         put(#a, a, 1, x)@1; put(#a, a, 2, y)@1; ok(#a, 2)@2;";
     const LATEST: &str = "new(K, max<T>) :- w(K, T, _); value(K, V) :- new(K, T), w(K, T, V);";
     let frees = |rules: &str| {
@@ -128,8 +141,7 @@ fn entries_stay_that_are_read_in_unusual_ways() {
         edelweiss::question::write(&program, &trees, None).plan.freed.contains_key("w")
     };
     assert!(frees(LATEST));
-    let sent =
-        "w(#b, K, T, V)@async :- w(#a, K, T, V); new(K, max<T>) :- w(K, T, _); value(K, T) :- new(K, T), w(K, T, z);";
+    let sent = "w(#b, K, T, V)@async :- w(#a, K, T, V); new(K, max<T>) :- w(K, T, _); value(K, T) :- new(K, T), w(K, T, z);";
     assert!(frees(&format!("{sent} keep value;")));
     assert!(!frees(&format!("{sent} keep value; w(K, T, z) :- w(K, T, _), ok(T);")));
     let erased = "keep e; e(K, T) :- ok(T), put(K, _, _); old(K, T) :- w(K, T, _), e(K, U), U > T;
@@ -140,7 +152,9 @@ fn entries_stay_that_are_read_in_unusual_ways() {
         "keep m; m(K, T, T) :- put(K, T, _); stale(K, T, V + 1) :- m(K, T, V), w(K, U, _), U > T;
         value(K, V) :- m(K, T, M), w(K, T, V), notin stale(K, T, V + 1);"
     ));
-    assert!(!frees("old(N, T) :- w(N, T, _), w(#N, N, U, _), U > T; value(K, V) :- w(#N, K, T, V), notin old(K, T);"));
+    assert!(!frees(
+        "old(N, T) :- w(N, T, _), w(#N, N, U, _), U > T; value(K, V) :- w(#N, K, T, V), notin old(K, T);"
+    ));
     assert!(!frees(&format!(
         "{LATEST} c(K, T) :- w(K, T, _), ok(_); lemma never put(#N, K, T, _), notin c(#N, K, T);"
     )));

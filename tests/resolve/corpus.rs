@@ -1,4 +1,5 @@
-//! Resolves all programs of the corpus. Each one has no warning, or exactly the error that it expects.
+//! Resolves all programs of the corpus. Each one has no warning, or exactly the error that it
+//! expects.
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::resolve::{Options, resolve};
@@ -31,11 +32,13 @@ fn the_corpus_is_in_order() {
     for file in files() {
         if file.components().any(|part| part.as_os_str() == "unknown") {
             let read = read(&[Input::Path(file.clone())], &Options::default());
-            let errors: Vec<&Diagnostic> = read.diagnostics.iter().filter(|finding| finding.is_error()).collect();
+            let errors: Vec<&Diagnostic> =
+                read.diagnostics.iter().filter(|finding| finding.is_error()).collect();
             assert!(read.open.is_some() && errors.len() == 1, "{}: {errors:#?}", file.display());
             continue;
         }
-        let loaded = verify::read::with_facts(load(&[Input::Path(file.clone())]), &Default::default());
+        let loaded =
+            verify::read::with_facts(load(&[Input::Path(file.clone())]), &Default::default());
         let (_, mut found) = resolve(&loaded.sources, &loaded.trees, &Options::default());
         found.extend(loaded.diagnostics);
         let text = std::fs::read_to_string(&file).expect("a text");

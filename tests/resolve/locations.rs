@@ -1,4 +1,5 @@
-//! Locations of rule bodies and heads in both spellings. Also tests the roles of rules, and the rules that are refused.
+//! Locations of rule bodies and heads in both spellings. Also tests the roles of rules, and the
+//! rules that are refused.
 
 use super::reading::{diagnostics, findings, findings_with, program, read_with, relation};
 use dedalus::program::environment::NOWHERE;
@@ -21,7 +22,8 @@ fn observers_of_the_delivery_kind() {
     let program = program(DELIVERY);
     assert_eq!(program.rules.len(), 3);
     assert_eq!(program.observers.len(), 3, "`missing`, `pre` and `post`");
-    let observed: Vec<&str> = program.relations.iter().filter(|r| r.observer).map(|r| r.name.as_str()).collect();
+    let observed: Vec<&str> =
+        program.relations.iter().filter(|r| r.observer).map(|r| r.name.as_str()).collect();
     assert_eq!(observed, ["missing", "pre", "crash", "post"]);
     let [missing, pre, post] = &program.observers[..] else { panic!("three observers") };
     assert!(missing.location.is_none());
@@ -31,7 +33,8 @@ fn observers_of_the_delivery_kind() {
     assert_eq!(pre.negative[1].terms.len(), 3);
     assert!(matches!(post.negative[0].terms[0], NegatedTerm::Existential(0)));
     assert!(matches!(post.negative[0].terms[1], NegatedTerm::Expr(Expr::Variable(_))));
-    let outputs: Vec<&str> = program.outputs.iter().map(|id| program.relation(*id).name.as_str()).collect();
+    let outputs: Vec<&str> =
+        program.outputs.iter().map(|id| program.relation(*id).name.as_str()).collect();
     assert_eq!(outputs, ["log", "bcast"], "observers are no outputs by default");
     let stratum = |name| program.observer_strata[relation(&program, name).0 as usize];
     assert_eq!((stratum("missing"), stratum("post")), (1, 2));
@@ -43,16 +46,30 @@ fn a_body_is_at_one_place() {
     assert_eq!(with("r(#X)@next :- p(#X, A), q(#Y, A);"), [("E0301", 2)]);
     assert_eq!(with("r(#X)@next :- p(#X, A), notin q(#Y, A);"), [("E0301", 2)]);
     assert_eq!(with("r(#a)@next :- p(#a, A), q(#b, A);"), [("E0301", 2)]);
-    assert_eq!(with("r(#X)@async :- p(#_, A), q(#_, A), q(#X, A);"), [("E0301", 2)], "each `_` is a place of its own");
+    assert_eq!(
+        with("r(#X)@async :- p(#_, A), q(#_, A), q(#X, A);"),
+        [("E0301", 2)],
+        "each `_` is a place of its own"
+    );
     assert_eq!(with("r()@next :- p(#_, A), q(A);"), []);
     assert_eq!(with("r(#X)@next :- p(#X, A), q(A);"), [], "unlocated is the rule's own location");
     assert_eq!(with("r(#b)@async :- p(#a, A), q(#a, A);"), []);
-    // A deductive rule is an observer rule if a `never` relation depends on it, and no operational rule does.
+    // A deductive rule is an observer rule if a `never` relation depends on it, and no operational
+    // rule does.
     assert_eq!(with("never r; r(#X) :- p(#X, A), q(#Y, A);"), []);
     assert_eq!(with("r(#X) :- p(#X, A), q(#Y, A);"), [("E0301", 2)], "what for?");
-    assert_eq!(with("r(#X) :- p(#X, A), q(#Y, A);\ns(#X) :- r(#X);\nt(#X)@next :- notin s(#X);"), [("E0301", 2)]);
-    let found = diagnostics("nodes a;\nr(#X) :- p(#X, A), p(#Y, A); p(#a, 1);\ns(#X) :- r(#X);\nt(#X)@async :- s(#X);");
-    assert!(found[0].message.contains("`r`") && found[0].message.contains("`X`") && found[0].message.contains("`Y`"));
+    assert_eq!(
+        with("r(#X) :- p(#X, A), q(#Y, A);\ns(#X) :- r(#X);\nt(#X)@next :- notin s(#X);"),
+        [("E0301", 2)]
+    );
+    let found = diagnostics(
+        "nodes a;\nr(#X) :- p(#X, A), p(#Y, A); p(#a, 1);\ns(#X) :- r(#X);\nt(#X)@async :- s(#X);",
+    );
+    assert!(
+        found[0].message.contains("`r`")
+            && found[0].message.contains("`X`")
+            && found[0].message.contains("`Y`")
+    );
     assert_eq!(found[0].secondary.len(), 2, "the other location, and the reader: {found:?}");
 }
 
@@ -104,16 +121,25 @@ fn first_column_locations_are_bound_like_any_variable() {
 #[test]
 fn destinations() {
     let destination = |text: &str| program(text).rules[0].head.destination.clone();
-    assert!(matches!(destination("p(1, 2); q(N + 1, X)@async :- p(N, X);"), Destination::At(Expr::Binary(..))));
+    assert!(matches!(
+        destination("p(1, 2); q(N + 1, X)@async :- p(N, X);"),
+        Destination::At(Expr::Binary(..))
+    ));
     assert!(matches!(destination("p(1, 2); q(N, X)@async :- p(N, X);"), Destination::Here));
     assert!(matches!(destination("p(#a, 2); q(X)@async :- p(#N, X);"), Destination::Here));
     assert!(matches!(
         destination("p(#a, 2); q(#b, X)@async :- p(X);"),
         Destination::At(Expr::Constant(Value::Symbol(_)))
     ));
-    assert!(matches!(destination("p(#a, 2); q(#X)@async :- p(#_, X);"), Destination::At(Expr::Variable(_))));
+    assert!(matches!(
+        destination("p(#a, 2); q(#X)@async :- p(#_, X);"),
+        Destination::At(Expr::Variable(_))
+    ));
     assert!(matches!(destination("p(#a, 2); q(#N, X)@async :- p(X);"), Destination::Everywhere));
-    assert!(matches!(destination("p(#a, 2); q(#N, N)@async :- p(_), N == 3;"), Destination::At(Expr::Variable(_))));
+    assert!(matches!(
+        destination("p(#a, 2); q(#N, N)@async :- p(_), N == 3;"),
+        Destination::At(Expr::Variable(_))
+    ));
     assert_eq!(findings("p(#a, 2);\nq(#N, X)@async :- p(X);"), [("W0301", 2)]);
     assert_eq!(findings("p(#a, 2);\nq(#_N, X)@async :- p(X);\nr(#_, X)@async :- p(X);"), []);
 }
@@ -121,7 +147,9 @@ fn destinations() {
 #[test]
 fn a_relation_is_observed_or_kept() {
     let with = |rules: &str| {
-        findings(&format!("nodes a, b; up(#a); never both;\nboth(#X) :- up(#X), up(#Y), X != Y;\n{rules}"))
+        findings(&format!(
+            "nodes a, b; up(#a); never both;\nboth(#X) :- up(#X), up(#Y), X != Y;\n{rules}"
+        ))
     };
     assert_eq!(with("both(#X)@next :- up(#X);"), [("E0305", 3)]);
     assert_eq!(with("both(#X)@next :- both(#X);"), [("E0301", 2)]);
@@ -137,8 +165,16 @@ fn a_relation_is_observed_or_kept() {
 fn crash_is_for_observers() {
     assert_eq!(findings("p(a, b);\nr(X)@next :- p(X, Y), crash(X, Y, T);"), [("E0306", 2)]);
     assert_eq!(findings("p(a, b);\npost(X) :- p(X, Y), crash(X, Y, T);"), []);
-    assert_eq!(findings("p(a, b);\nr(X) :- p(X, Y), crash(X, Y);"), [("W0201", 2)], "not Molly's relation");
-    assert_eq!(findings("p(#a, b);\nr(#X) :- p(#X, Y), crash(#X, Y, T);"), [("W0201", 2)], "nor here");
+    assert_eq!(
+        findings("p(a, b);\nr(X) :- p(X, Y), crash(X, Y);"),
+        [("W0201", 2)],
+        "not Molly's relation"
+    );
+    assert_eq!(
+        findings("p(#a, b);\nr(#X) :- p(#X, Y), crash(#X, Y, T);"),
+        [("W0201", 2)],
+        "nor here"
+    );
 }
 
 #[test]
@@ -148,7 +184,8 @@ fn implicit_locations_of_observers() {
     assert!(found.is_empty(), "{found:?}");
     let program = program.expect("in order");
     let seen = &program.observers[1];
-    // `two(Y)` binds the location of the rule. The head has none, and the negated atom is about all nodes.
+    // `two(Y)` binds the location of the rule. The head has none, and the negated atom is about all
+    // nodes.
     let Term::Variable(own) = seen.positive[0].terms[0] else { panic!("a made-up variable") };
     assert!(matches!(seen.head.terms[0], HeadTerm::Expr(Expr::Constant(NOWHERE))));
     assert!(matches!(seen.negative[0].terms[0], NegatedTerm::Existential(_)));
@@ -169,8 +206,16 @@ fn synchronous_rounds() {
     assert_eq!((program.rules.len(), program.synchronous.len()), (1, 3));
     let heads: Vec<usize> = program.synchronous.iter().map(|rule| rule.head.terms.len()).collect();
     assert_eq!(heads, [1, 0, 0], "without the location");
-    assert!(program.synchronous.iter().all(|rule| matches!(rule.head.destination, Destination::At(Expr::Variable(_)))));
+    assert!(
+        program
+            .synchronous
+            .iter()
+            .all(|rule| matches!(rule.head.destination, Destination::At(Expr::Variable(_))))
+    );
     assert_eq!(program.synchronous[0].positive[1].terms.len(), 2, "with the location");
     assert_eq!(program.synchronous[1].positive[0].time, Some(1));
-    assert_eq!(findings_with("p(a, b);\nr(X)@next :- p(X, Y), crash(X, Y, T);", &options), [("E0306", 2)]);
+    assert_eq!(
+        findings_with("p(a, b);\nr(X)@next :- p(X, Y), crash(X, Y, T);", &options),
+        [("E0306", 2)]
+    );
 }

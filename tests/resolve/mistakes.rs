@@ -1,5 +1,5 @@
-//! Checks the code and the line of each error, and similar texts without errors. All errors of a program are reported
-//! at once.
+//! Checks the code and the line of each error, and similar texts without errors. All errors of a
+//! program are reported at once.
 
 use super::reading::{diagnostics, findings, findings_with};
 use dedalus::program::resolve::Options;
@@ -42,7 +42,10 @@ fn declarations_name_relations() {
 
 #[test]
 fn derived_relations_are_no_input() {
-    assert_eq!(findings("nodes n; q(#n); p(#X) :- q(#X);\nevent p;\ninput p();"), [("E0204", 2), ("E0204", 3)]);
+    assert_eq!(
+        findings("nodes n; q(#n); p(#X) :- q(#X);\nevent p;\ninput p();"),
+        [("E0204", 2), ("E0204", 3)]
+    );
     assert_eq!(findings("nodes n; p(#X)@next :- p(#X);\nevent p;"), [("E0204", 2)]);
     assert_eq!(findings("nodes n; p(#X) :- q(#X);\nevent q;"), []);
 }
@@ -59,7 +62,10 @@ fn arithmetic_is_for_integers() {
 fn aggregates_stand_in_heads() {
     assert_eq!(findings("p(#n, count<X>);"), [("E0206", 1)]);
     assert_eq!(findings(&at_n("p(#n, 1);\nq(#N) :- p(#N, count<X>);")), [("E0206", 2)]);
-    assert_eq!(findings(&at_n("p(#n, 1);\nq(#N) :- p(#N, X), notin p(#N, max<X>);")), [("E0206", 2)]);
+    assert_eq!(
+        findings(&at_n("p(#n, 1);\nq(#N) :- p(#N, X), notin p(#N, max<X>);")),
+        [("E0206", 2)]
+    );
     assert_eq!(findings(&at_n("p(#n, 1);\nq(#N, count<X>)@async :- p(#N, X);")), []);
 }
 
@@ -67,8 +73,8 @@ fn aggregates_stand_in_heads() {
 fn the_built_in_node_relation() {
     assert_eq!(findings("node(n);\nnode(X) :- p(#N, X); p(#n, 1);"), [("E0207", 2)]);
     assert_eq!(findings("node(n)@1;\np(#n, 1);"), [("E0207", 1)]);
-    // With a location or another number of columns, `node` is an ordinary relation. The same is true in the
-    // first-column spelling.
+    // With a location or another number of columns, `node` is an ordinary relation. The same is
+    // true in the first-column spelling.
     assert_eq!(findings("node(n); node(#n, m); q(#X) :- node(#X, Y), node(X);"), []);
     assert_eq!(findings("node(n, m); node(X, Y)@next :- node(X, Y);"), []);
 }
@@ -96,15 +102,20 @@ fn empty_relations_are_told() {
 fn symbols_among_integers() {
     assert_eq!(findings(&at_n("q(#X, N + 1) :- p(#X, N);\np(#n, a);")), [("W0202", 2)]);
     assert_eq!(findings(&at_n("q(#X, sum<N>) :- p(#X, N);\np(#n, a);")), [("W0202", 2)]);
-    assert_eq!(findings(&at_n("q(#X, count<N>) :- p(#X, N); p(#n, a);\nq(#n, a);")), [("W0202", 2)]);
-    // `min` and comparisons work for all values. What one relation requires does not apply to another.
+    assert_eq!(
+        findings(&at_n("q(#X, count<N>) :- p(#X, N); p(#n, a);\nq(#n, a);")),
+        [("W0202", 2)]
+    );
+    // `min` and comparisons work for all values. What one relation requires does not apply to
+    // another.
     assert_eq!(findings(&at_n("q(#X, min<N>) :- p(#X, N), N > 3; p(#n, a);")), []);
     assert_eq!(findings(&at_n("q(#X, N + 1) :- p(#X, N); p(#X, N) :- o(#X, N); o(#n, a);")), []);
 }
 
 #[test]
 fn sums_of_distinct_values() {
-    let deposits = |head: &str, body: &str| findings(&at_n(&format!("d(#n, 1, a, 5);\n{head} :- {body};")));
+    let deposits =
+        |head: &str, body: &str| findings(&at_n(&format!("d(#n, 1, a, 5);\n{head} :- {body};")));
     assert_eq!(deposits("b(#N, sum<X>)", "d(#N, Id, A, X)"), [("W0203", 2)]);
     assert_eq!(deposits("b(#N, sum<X>)", "d(#N, _, a, X)"), [("W0203", 2)]);
     assert_eq!(deposits("b(#N, sum<X; Id>)", "d(#N, Id, A, X)"), []);
@@ -182,12 +193,18 @@ fn heads_and_steps() {
     assert_eq!(findings(&at_n("q(#n);\np(#X) :- q(#X)@2;\nr(#X)@next :- p(#X);")), [("E0405", 2)]);
     assert_eq!(findings(&at_n("q(#n); never p;\np(#X) :- q(#X)@2;")), [("E0405", 2)]);
     assert_eq!(findings(&at_n("q(#n);\np(#X) :- q(#X)@0;")), [("E0502", 2)]);
-    assert_eq!(findings(&at_n("q(#n);\np(#X)@next :- q(#X)@next, q(#X)@async;")), [("W0401", 2), ("W0401", 2)]);
+    assert_eq!(
+        findings(&at_n("q(#n);\np(#X)@next :- q(#X)@next, q(#X)@async;")),
+        [("W0401", 2), ("W0401", 2)]
+    );
 }
 
 #[test]
 fn facts_are_constant() {
-    assert_eq!(findings("p(#n, X);\np(#n, _);\np(#n, X + 1);"), [("E0501", 1), ("E0501", 2), ("E0501", 3)]);
+    assert_eq!(
+        findings("p(#n, X);\np(#n, _);\np(#n, X + 1);"),
+        [("E0501", 1), ("E0501", 2), ("E0501", 3)]
+    );
     assert_eq!(findings("p(#N);"), [("W0501", 0), ("E0501", 1)]);
     assert_eq!(findings("p(N);"), [("W0501", 0), ("E0501", 1)]);
     assert_eq!(findings("p(#n)@0;"), [("E0502", 1)]);
@@ -212,11 +229,18 @@ fn networks() {
     assert_eq!(findings("p(#a);\np(#b);"), []);
     assert_eq!(findings("nodes a, b, a;"), [("W0502", 1)]);
     assert_eq!(findings("nodes a;\nnode(a);\nnode(b);\np(#a);"), [("W0503", 3)]);
-    assert_eq!(findings("nodes a;\nnode(b);"), [("E0505", 2)], "without `#`, `node(b)` is a fact at `b`");
+    assert_eq!(
+        findings("nodes a;\nnode(b);"),
+        [("E0505", 2)],
+        "without `#`, `node(b)` is a fact at `b`"
+    );
     assert_eq!(findings("p(#X) :- q(#X);\nq();"), [("W0501", 0)]);
     let given = |names: &[&str], synchronous| {
         let nodes = Some(names.iter().map(ToString::to_string).collect());
-        findings_with("nodes a, b; node(c);\np(#a);\np(#b);", &Options { nodes, synchronous, ..Options::default() })
+        findings_with(
+            "nodes a, b; node(c);\np(#a);\np(#b);",
+            &Options { nodes, synchronous, ..Options::default() },
+        )
     };
     assert_eq!(given(&["a"], false), [("E0505", 3)]);
     assert_eq!(given(&["a"], true), [("W0504", 3)]);
@@ -228,7 +252,10 @@ fn networks() {
 #[test]
 fn all_mistakes_at_once_and_each_once() {
     let text = "nodes n;\np(#n, 1);\np(#n);\nq(#N, X) :- p(#N, Y);\nr(#M) :- q(#N, X);\ns(#N) :- q(#N, 1), notin s(#N);\noutput t;\nu(#N) :- r(#N), q(#N, X);";
-    assert_eq!(findings(text), [("E0201", 3), ("E0401", 4), ("E0304", 5), ("E0403", 6), ("E0203", 7)]);
+    assert_eq!(
+        findings(text),
+        [("E0201", 3), ("E0401", 4), ("E0304", 5), ("E0403", 6), ("E0203", 7)]
+    );
 }
 
 #[test]

@@ -18,12 +18,17 @@ fn order_recording() {
     assert_eq!(program.nodes.len(), 2);
     assert_eq!(program.facts.len(), 5);
     let kind = |name| program.relation(relation(&program, name)).kind;
-    assert_eq!([kind("go"), kind("all"), kind("up"), kind("m")], [Kind::Event, Kind::Static, Kind::Static, Kind::Idb]);
+    assert_eq!(
+        [kind("go"), kind("all"), kind("up"), kind("m")],
+        [Kind::Event, Kind::Static, Kind::Static, Kind::Idb]
+    );
     assert_eq!(program.outputs, [relation(&program, "before")]);
     assert!(program.outputs_declared);
     assert_eq!(program.strata[relation(&program, "before").0 as usize], 1);
     assert_eq!(program.strata[relation(&program, "seen").0 as usize], 0);
     assert_eq!(program.rules[0].kind, RuleKind::Async);
     assert!(matches!(program.rules[0].head.destination, Destination::At(_)));
-    assert!(program.rules[1..].iter().all(|rule| matches!(rule.head.destination, Destination::Here)));
+    assert!(
+        program.rules[1..].iter().all(|rule| matches!(rule.head.destination, Destination::Here))
+    );
 }

@@ -6,10 +6,12 @@ use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, Loaded, load};
 
-/// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are left out.
+/// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are
+/// left out.
 pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
     let (sources, program, mut diagnostics) = read_whole(text, options);
-    diagnostics.retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
+    diagnostics
+        .retain(|finding| ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code));
     (sources, program, diagnostics)
 }
 
@@ -23,17 +25,27 @@ pub fn read_whole(text: &str, options: &Options) -> (SourceMap, Option<Program>,
     let (program, mut diagnostics) = resolve(&sources, &trees, options);
     let program = program.filter(|_| !mistakes.iter().any(Diagnostic::is_error));
     diagnostics.extend(mistakes);
-    assert_eq!(program.is_none(), diagnostics.iter().any(Diagnostic::is_error), "{text}\n{diagnostics:#?}");
+    assert_eq!(
+        program.is_none(),
+        diagnostics.iter().any(Diagnostic::is_error),
+        "{text}\n{diagnostics:#?}"
+    );
     (sources, program, diagnostics)
 }
 
-/// Returns the code and the line of each diagnostic, in order. The line is 0 if the diagnostic has no position.
+/// Returns the code and the line of each diagnostic, in order. The line is 0 if the diagnostic has
+/// no position.
 pub fn findings_with(text: &str, options: &Options) -> Vec<(&'static str, usize)> {
     let (sources, _, diagnostics) = read_with(text, options);
     for diagnostic in &diagnostics {
-        assert!(diagnostic.code.explanation().is_some(), "{:?} is not in the table", diagnostic.code);
+        assert!(
+            diagnostic.code.explanation().is_some(),
+            "{:?} is not in the table",
+            diagnostic.code
+        );
     }
-    let line = |d: &Diagnostic| d.primary.as_ref().map_or(0, |label| sources.line_column(label.span).0);
+    let line =
+        |d: &Diagnostic| d.primary.as_ref().map_or(0, |label| sources.line_column(label.span).0);
     diagnostics.iter().map(|d| (d.code.0, line(d))).collect()
 }
 
@@ -60,13 +72,17 @@ pub fn relation(program: &Program, name: &str) -> RelationId {
 
 #[test]
 fn a_variable_under_notin_is_unrelated_to_a_location_of_the_same_name() {
-    let facts = "nodes a, b; p(#a, a); p(#a, b); p(#b, b); q(#a, b); q(#b, a); r(#a, a); never bad;";
+    let facts =
+        "nodes a, b; p(#a, a); p(#a, b); p(#b, b); q(#a, b); q(#b, a); r(#a, a); never bad;";
     for (rules, code) in [
         ("h()@next :- notin r(B), forall (p(#Z, X) => r(#Z, X)); bad() :- h(#b);", "E1808"),
         ("bad() :- forall (notin q(#B, B) => p(#Z, Z), r(Z));", "E2107"),
     ] {
         for name in ["Z", "B"] {
-            let found = findings_with(&format!("{facts} {}", rules.replace('Z', name)), &Options::default());
+            let found = findings_with(
+                &format!("{facts} {}", rules.replace('Z', name)),
+                &Options::default(),
+            );
             assert!(found.contains(&(code, 1)), "{rules} with {name}: {found:?}");
         }
     }

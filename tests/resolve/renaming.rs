@@ -1,5 +1,5 @@
-//! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the resolved programs are
-//! the same, apart from positions and the names of variables.
+//! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the
+//! resolved programs are the same, apart from positions and the names of variables.
 
 use crate::seeds::sample;
 use dedalus::program::resolve::{Options, resolve};
@@ -11,7 +11,8 @@ use dedalus::syntax::visit::change::{Part, parts};
 use std::path::Path;
 
 /// The names that shorthands and the resolver would like to give to their own variables.
-const HOSTILE: [&str; 14] = ["C1", "C2", "C3", "C1_2", "L1", "L2", "L3", "X1", "X2", "X", "_1", "A", "Node", "Sender"];
+const HOSTILE: [&str; 14] =
+    ["C1", "C2", "C3", "C1_2", "L1", "L2", "L3", "X1", "X2", "X", "_1", "A", "Node", "Sender"];
 
 /// Returns the index of an element, and adds the element if it is new.
 fn number(known: &mut Vec<String>, new: String) -> usize {
@@ -21,8 +22,8 @@ fn number(known: &mut Vec<String>, new: String) -> usize {
     })
 }
 
-/// Returns the text of a file with a `const` for each constant. The variables of each item get hostile names, starting
-/// with the one at `shift`.
+/// Returns the text of a file with a `const` for each constant. The variables of each item get
+/// hostile names, starting with the one at `shift`.
 fn reworded(file: &Path, shift: usize) -> String {
     let mut tree = load_alone(&Input::Path(file.into())).trees.remove(0);
     let mut constants = Vec::new();
@@ -35,7 +36,8 @@ fn reworded(file: &Path, shift: usize) -> String {
             Part::Term(TermKind::Variable(variable), _) | Part::Aggregated(variable) => {
                 let number = number(&mut variables, variable.clone());
                 let hostile = HOSTILE[(number + shift) % HOSTILE.len()];
-                *variable = if number < HOSTILE.len() { hostile.to_string() } else { format!("V{number}") };
+                *variable =
+                    if number < HOSTILE.len() { hostile.to_string() } else { format!("V{number}") };
             }
             Part::Term(term @ TermKind::Constant(_), _) => *term = name(term.to_string()).into(),
             Part::Time(time) if !keeps_step => {
@@ -46,14 +48,19 @@ fn reworded(file: &Path, shift: usize) -> String {
             _ => {}
         });
     }
-    let declared = constants.iter().enumerate().map(|(number, value)| format!("const named_{number} = {value};\n"));
+    let declared = constants
+        .iter()
+        .enumerate()
+        .map(|(number, value)| format!("const named_{number} = {value};\n"));
     declared.chain([print(&tree)]).collect()
 }
 
 /// Returns everything that a verdict depends on, or `None` if the program has errors.
 fn meaning(file: &Path, text: String) -> Option<String> {
-    let loaded =
-        verify::read::with_facts(load(&[Input::Text { name: file.display().to_string(), text }]), &Default::default());
+    let loaded = verify::read::with_facts(
+        load(&[Input::Text { name: file.display().to_string(), text }]),
+        &Default::default(),
+    );
     if dedalus::diagnostic::any_error(&loaded.diagnostics) {
         return None;
     }
@@ -62,10 +69,15 @@ fn meaning(file: &Path, text: String) -> Option<String> {
     let program = resolve(&loaded.sources, &trees, &Options::default()).0?;
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
-    for (start, end) in [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']'), (" constants: [", ']')] {
+    for (start, end) in
+        [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']'), (" constants: [", ']')]
+    {
         let mut pieces = text.split(start);
         let first = pieces.next();
-        text = first.into_iter().chain(pieces.filter_map(|piece| Some(piece.split_once(end)?.1))).collect();
+        text = first
+            .into_iter()
+            .chain(pieces.filter_map(|piece| Some(piece.split_once(end)?.1)))
+            .collect();
     }
     Some(text)
 }

@@ -1,5 +1,5 @@
-//! The order and the repetition of items do not matter: a program stays valid or invalid, and a valid program stays the
-//! same.
+//! The order and the repetition of items do not matter: a program stays valid or invalid, and a
+//! valid program stays the same.
 
 use super::reading::{findings, program, read_with};
 use dedalus::diagnostic::any_error;
@@ -44,8 +44,8 @@ fn codes(items: &[&str]) -> Vec<&'static str> {
     codes
 }
 
-/// Returns whether the items are valid. The exact errors can depend on the order, for example if atoms have different
-/// numbers of columns.
+/// Returns whether the items are valid. The exact errors can depend on the order, for example if
+/// atoms have different numbers of columns.
 fn accepted(items: &[&str]) -> bool {
     !codes(items).iter().any(|code| code.starts_with('E'))
 }
@@ -141,15 +141,19 @@ const PIECES: [&str; 40] = [
     "p(X + 1)",
 ];
 
-/// Creates rules with random atoms and suffixes. They have no syntax errors, and the resolver accepts many of them.
+/// Creates rules with random atoms and suffixes. They have no syntax errors, and the resolver
+/// accepts many of them.
 fn arbitrary_rule() -> impl Strategy<Value = String> {
     let argument = || prop::sample::select(vec!["X", "X", "X", "X", "Z", "Z", "1", "a", "X + 1"]);
-    let location = || prop::sample::select(vec!["", "", "", "", "", "#L, ", "#L, ", "#M, ", "#n, ", "#_, "]);
+    let location =
+        || prop::sample::select(vec!["", "", "", "", "", "#L, ", "#L, ", "#M, ", "#n, ", "#_, "]);
     let atom = move |names: &'static [&'static str]| {
-        (prop::sample::select(names), location(), argument()).prop_map(|(name, at, a)| format!("{name}({at}{a})"))
+        (prop::sample::select(names), location(), argument())
+            .prop_map(|(name, at, a)| format!("{name}({at}{a})"))
     };
     let head = atom(&["p", "q", "s", "t"]);
-    let time = prop::sample::select(vec!["", "", "", "@next", "@next", "@async", "@async", "@async"]);
+    let time =
+        prop::sample::select(vec!["", "", "", "@next", "@next", "@async", "@async", "@async"]);
     let first = atom(&["p", "q", "r", "s"]);
     let literal = prop_oneof![
         4 => atom(&["p", "q", "r", "node"]),
@@ -158,10 +162,12 @@ fn arbitrary_rule() -> impl Strategy<Value = String> {
         2 => (argument(), argument()).prop_map(|(a, b)| format!("{a} == {b}")),
         1 => (argument(), argument()).prop_map(|(a, b)| format!("{a} < {b}")),
     ];
-    (head, time, first, prop::collection::vec(literal, 0..3)).prop_map(|(head, time, first, mut body)| {
-        body.insert(body.len() / 2, first);
-        format!("{head}{time} :- {};", body.join(", "))
-    })
+    (head, time, first, prop::collection::vec(literal, 0..3)).prop_map(
+        |(head, time, first, mut body)| {
+            body.insert(body.len() / 2, first);
+            format!("{head}{time} :- {};", body.join(", "))
+        },
+    )
 }
 
 proptest! {

@@ -1,17 +1,19 @@
-//! Checks resolved rules: the order of conditions, existential variables, possible runtime errors, repeated rules,
-//! kinds, strata and facts.
+//! Checks resolved rules: the order of conditions, existential variables, possible runtime errors,
+//! repeated rules, kinds, strata and facts.
 
 use super::reading::{findings, findings_with, program, read_with, relation};
 use dedalus::program::resolve::Options;
-use dedalus::program::{Condition, Expr, Kind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When};
+use dedalus::program::{
+    Condition, Expr, Kind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When,
+};
 
 fn only(program: &Program) -> &Rule {
     let [rule] = &program.rules[..] else { panic!("{} rules", program.rules.len()) };
     rule
 }
 
-/// Returns the conditions of a rule, in order: `C` for a comparison, `c` for a checked one, and otherwise the variable
-/// that is bound.
+/// Returns the conditions of a rule, in order: `C` for a comparison, `c` for a checked one, and
+/// otherwise the variable that is bound.
 fn order(rule: &Rule) -> Vec<String> {
     rule.conditions
         .iter()
@@ -37,10 +39,13 @@ fn conditions_wait_for_their_variables() {
 
 #[test]
 fn expressions_in_positive_atoms_become_conditions() {
-    let program = program("nodes n; q(#n, 1); r(#n, 2); p(#N) :- X > 0, q(#N, X), r(#N, X + 1), X < 9;");
+    let program =
+        program("nodes n; q(#n, 1); r(#n, 2); p(#N) :- X > 0, q(#N, X), r(#N, X + 1), X < 9;");
     let rule = only(&program);
     assert_eq!(order(rule), ["c", "C", "c"].map(String::from), "in the order of the source");
-    let Condition::Compare { left: Expr::Variable(made), right: Expr::Binary(..), .. } = &rule.conditions[1] else {
+    let Condition::Compare { left: Expr::Variable(made), right: Expr::Binary(..), .. } =
+        &rule.conditions[1]
+    else {
         panic!("{:?}", rule.conditions)
     };
     assert_eq!(rule.positive[1].terms, [Term::Variable(*made)]);
@@ -50,7 +55,9 @@ fn expressions_in_positive_atoms_become_conditions() {
 
 #[test]
 fn made_up_variables_are_new() {
-    let program = program("nodes n; q(#n, 1); p(#N, _1, _2, _3) :- q(#N, _1), q(#N, _2), q(#N, _3), q(#N, _1 + 1);");
+    let program = program(
+        "nodes n; q(#n, 1); p(#N, _1, _2, _3) :- q(#N, _1), q(#N, _2), q(#N, _3), q(#N, _1 + 1);",
+    );
     let mut names = only(&program).variables.clone();
     names.sort();
     names.dedup();
@@ -84,12 +91,20 @@ fn what_can_err() {
     assert!(can_err("p(#N)@next :- q(#N, X), 2 == X * X;"));
     assert!(!can_err("p(#N) :- q(#N, X), X > 0;"), "all values are ordered");
     assert!(can_err("p(#N) :- q(#N, X), X > 0; r(#N, X - 1) :- q(#N, X);"), "a column of integers");
-    assert!(can_err("p(#N) :- q(#N, X), X > 0; q(#N, count<X>)@next :- q(#N, X);"), "written by a count");
-    assert!(!can_err("p(#N) :- q(#N, X), X != 0; r(#N, X - 1) :- q(#N, X);"), "equality is of all values");
+    assert!(
+        can_err("p(#N) :- q(#N, X), X > 0; q(#N, count<X>)@next :- q(#N, X);"),
+        "written by a count"
+    );
+    assert!(
+        !can_err("p(#N) :- q(#N, X), X != 0; r(#N, X - 1) :- q(#N, X);"),
+        "equality is of all values"
+    );
     assert!(can_err("p(#N) :- q(#N, X), X + 1 > 0;"));
     assert!(!can_err("p(#N) :- q(#N, Y), X == Y, X > 0; r(#N, sum<X>) :- o(#N, X); input o(x);"));
     // Locations do not count as columns.
-    assert!(!program("p(1, 2); r(N, X) :- p(N, X), N > 0; s(N, N + 1) :- p(N, _);").rules[0].can_err);
+    assert!(
+        !program("p(1, 2); r(N, X) :- p(N, X), N > 0; s(N, N + 1) :- p(N, _);").rules[0].can_err
+    );
 }
 
 #[test]
@@ -115,7 +130,10 @@ fn kinds_of_relations() {
     assert_eq!(kind("event r;"), (Kind::Event, false));
     assert_eq!(kind("input r(x);"), (Kind::Static, false));
     assert_eq!(kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X);"), (Kind::Static, true));
-    assert_eq!(kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X); r(#M, Y)@next :- r(#M, Y);"), (Kind::Static, true));
+    assert_eq!(
+        kind("r(#n, 1)@1; r(#N, X)@next :- r(#N, X); r(#M, Y)@next :- r(#M, Y);"),
+        (Kind::Static, true)
+    );
     for not_exact in [
         "r(#n, 1)@2; r(#N, X)@next :- r(#N, X);",
         "r(#n, 1); r(#N, X)@next :- r(#N, X);",
@@ -138,13 +156,16 @@ fn normalised_relations_hold_always() {
     let program = program("nodes n; r(#n, 1)@1; r(X)@next :- r(X); o(X) :- r(X);");
     assert_eq!(program.rules.len(), 1);
     assert!(program.facts.iter().all(|fact| fact.when == When::Always));
-    let outputs: Vec<&str> = program.outputs.iter().map(|id| program.relation(*id).name.as_str()).collect();
+    let outputs: Vec<&str> =
+        program.outputs.iter().map(|id| program.relation(*id).name.as_str()).collect();
     assert_eq!(outputs, ["o"], "a static relation is no output by default");
 }
 
 #[test]
 fn facts_and_networks() {
-    let names = |program: &Program| program.node_ids().map(|node| program.show_node(node)).collect::<Vec<_>>();
+    let names = |program: &Program| {
+        program.node_ids().map(|node| program.show_node(node)).collect::<Vec<_>>()
+    };
     let everywhere = program("nodes b, a, 10, 9; p(1 + 1); q(7)@3; z(#a);");
     assert_eq!(names(&everywhere), ["9", "10", "a", "b"], "integers come before symbols");
     assert_eq!(everywhere.facts.len(), 9, "an unlocated fact holds at every node");
@@ -157,15 +178,23 @@ fn facts_and_networks() {
     assert_eq!(names(&program("p(#b, c); q(#a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(b, c); q(a, d)@2;")), ["a", "b"]);
     assert_eq!(names(&program("p(3 - 1, c);")), ["2"]);
-    let nodes = Some(vec!["z".to_string(), "\"a b\"".to_string(), "\"\\u{e9}\"".to_string(), "-4".to_string()]);
-    let given = read_with("nodes n; p(#z, 1);", &Options { nodes, ..Options::default() }).1.expect("in order");
+    let nodes = Some(vec![
+        "z".to_string(),
+        "\"a b\"".to_string(),
+        "\"\\u{e9}\"".to_string(),
+        "-4".to_string(),
+    ]);
+    let given = read_with("nodes n; p(#z, 1);", &Options { nodes, ..Options::default() })
+        .1
+        .expect("in order");
     assert_eq!(names(&given), ["-4", "\"a b\"", "z", "\"é\""]);
 }
 
 #[test]
 fn symbols_are_in_byte_order() {
     let program = program("p(#n, zeta, \"Alpha\", \"é\", alpha, \"\");");
-    let names: Vec<&str> = (0..program.symbols.len()).map(|i| program.symbols.name(SymbolId(i as u32))).collect();
+    let names: Vec<&str> =
+        (0..program.symbols.len()).map(|i| program.symbols.name(SymbolId(i as u32))).collect();
     assert_eq!(names, ["", "Alpha", "alpha", "n", "zeta", "é"]);
 }
 
@@ -174,19 +203,39 @@ fn outputs() {
     let text = "nodes n; e(#n); p(#N) :- e(#N); q(#N) :- p(#N); never q;";
     let outputs = |text: &str, outputs: Option<&[&str]>| {
         let outputs = outputs.map(|names| names.iter().map(ToString::to_string).collect());
-        let program = read_with(text, &Options { outputs, ..Options::default() }).1.expect("in order");
-        let names: Vec<String> = program.outputs.iter().map(|id| program.relation(*id).name.clone()).collect();
+        let program =
+            read_with(text, &Options { outputs, ..Options::default() }).1.expect("in order");
+        let names: Vec<String> =
+            program.outputs.iter().map(|id| program.relation(*id).name.clone()).collect();
         (names.join(" "), program.outputs_declared)
     };
-    assert_eq!(outputs(text, None), ("p q".to_string(), false), "a `never` relation is an output too");
+    assert_eq!(
+        outputs(text, None),
+        ("p q".to_string(), false),
+        "a `never` relation is an output too"
+    );
     assert_eq!(outputs(&format!("{text} output q;"), None), ("q".to_string(), true));
-    assert_eq!(outputs(&format!("{text} output q;"), Some(&["p", "e", "p"])), ("p e".to_string(), true));
-    assert_eq!(outputs(&format!("output q; {text} output p, q;"), None), ("q p".to_string(), true), "as declared");
+    assert_eq!(
+        outputs(&format!("{text} output q;"), Some(&["p", "e", "p"])),
+        ("p e".to_string(), true)
+    );
+    assert_eq!(
+        outputs(&format!("output q; {text} output p, q;"), None),
+        ("q p".to_string(), true),
+        "as declared"
+    );
     let nevers = |text: &str| {
         let program = read_with(text, &Options::default()).1.expect("in order");
-        program.nevers().map(|never| program.relation(never).name.clone()).collect::<Vec<_>>().join(" ")
+        program
+            .nevers()
+            .map(|never| program.relation(never).name.clone())
+            .collect::<Vec<_>>()
+            .join(" ")
     };
-    assert_eq!(nevers("nodes n; e(#n); p(#N) :- e(#N); q(#N) :- p(#N); never q, p; never q;"), "q p");
+    assert_eq!(
+        nevers("nodes n; e(#n); p(#N) :- e(#N); q(#N) :- p(#N); never q, p; never q;"),
+        "q p"
+    );
 }
 
 #[test]
@@ -225,6 +274,10 @@ fn conditions_in_the_worst_order() {
 
 #[test]
 fn molly_programs_narrowed_to_some_nodes() {
-    let options = Options { nodes: Some(vec!["a".to_string()]), synchronous: true, ..Options::default() };
-    assert_eq!(findings_with("p(a, b)@1;\np(b, a)@1; p(X, Y)@next :- p(X, Y);", &options), [("W0504", 2)]);
+    let options =
+        Options { nodes: Some(vec!["a".to_string()]), synchronous: true, ..Options::default() };
+    assert_eq!(
+        findings_with("p(a, b)@1;\np(b, a)@1; p(X, Y)@next :- p(X, Y);", &options),
+        [("W0504", 2)]
+    );
 }

@@ -18,7 +18,11 @@ fn a_message_needs_a_reader_where_it_arrives() {
         ("m(#N)@async :- go(), node(N); p() :- m(#a);", &[]),
         ("m(#b)@async :- go();", &[]),
     ] {
-        assert_eq!(codes(&format!("nodes a, b; go(#a)@1; peer(#a, b); {rules}")), expected, "{rules}");
+        assert_eq!(
+            codes(&format!("nodes a, b; go(#a)@1; peer(#a, b); {rules}")),
+            expected,
+            "{rules}"
+        );
     }
 }
 
@@ -58,7 +62,9 @@ fn sets_can_come_from_tuples_and_functions() {
 #[test]
 fn large_declarations_are_one_error() {
     let chain = |first: &str, length: usize, next: &str| {
-        let line = |at: usize| next.replace("THIS", &at.to_string()).replace("LAST", &(at - 1).to_string());
+        let line = |at: usize| {
+            next.replace("THIS", &at.to_string()).replace("LAST", &(at - 1).to_string())
+        };
         codes(&(1..length).map(line).fold(format!("p(#a); {first}"), |text, line| text + &line))
     };
     let (types, functions) = ("lattice t0 = (A: max, B: max);", "function f0(X) = X;");

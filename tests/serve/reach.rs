@@ -18,7 +18,10 @@ fn limited(max_transitions: usize) -> Budget {
 
 /// Returns the steps that make a goal true after a schedule, or `impossible`, or `inconclusive`.
 fn answer(text: &str, schedule: &str, goal: &str) -> String {
-    let read = read(&[Input::Text { name: "a.ded".to_string(), text: text.to_string() }], &Default::default());
+    let read = read(
+        &[Input::Text { name: "a.ded".to_string(), text: text.to_string() }],
+        &Default::default(),
+    );
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
     let budget = limited(20_000);
     let mut simulation = Simulation::remembering(&program, &budget);
@@ -26,7 +29,9 @@ fn answer(text: &str, schedule: &str, goal: &str) -> String {
         simulation.deliver(step).expect("a possible step");
     }
     match reach(&mut simulation, &Goal::parse(&program, goal).expect("a goal"), &budget) {
-        Ok(Reach::Possible { steps, .. }) => Schedule { stem: steps, cycle: Vec::new() }.show(&program),
+        Ok(Reach::Possible { steps, .. }) => {
+            Schedule { stem: steps, cycle: Vec::new() }.show(&program)
+        }
         Ok(Reach::Impossible { .. }) => "impossible".to_string(),
         Err(_) => "inconclusive".to_string(),
     }
@@ -44,7 +49,10 @@ fn restrictions_copies_and_events_count() {
     assert_eq!(answer(two, "a", "early(#a)"), "impossible");
     assert_eq!(answer(&format!("serial; {two}"), "a", "both"), "impossible");
     assert_eq!(answer(&format!("fifo m; {two}"), "a", "early"), "impossible");
-    assert_eq!(answer(&format!("fifo m; {two}"), "a", "both"), "a ; b{m(#b, 1) from a, m(#b, 2) from a}");
+    assert_eq!(
+        answer(&format!("fifo m; {two}"), "a", "both"),
+        "a ; b{m(#b, 1) from a, m(#b, 2) from a}"
+    );
     assert_eq!(answer(&format!("drift 1; {two}"), "a", "early"), "b ; a ; b{m(#b, 2)}");
 
     let twice = "nodes a, b; p(#a)@1; p(#a)@2; m(#b)@async :- p(); n(#b, 0)@1;
@@ -62,28 +70,42 @@ fn restrictions_copies_and_events_count() {
 #[test]
 fn random_runs_find_what_is_too_deep_for_the_search() {
     let items: String = (1..=24).map(|item| format!("p(#a, {item})@1;")).collect();
-    let rules = "m(#b, X)@async :- p(X); got(X) :- m(X); got(X)@next :- got(X); total(count<X>) :- got(X);
+    let rules =
+        "m(#b, X)@async :- p(X); got(X) :- m(X); got(X)@next :- got(X); total(count<X>) :- got(X);
         most() :- total(N), N >= 20;";
-    assert_eq!(answer(&format!("nodes a, b; {items} {rules}"), "a", "most").matches("m(#b").count(), 20);
+    assert_eq!(
+        answer(&format!("nodes a, b; {items} {rules}"), "a", "most").matches("m(#b").count(),
+        20
+    );
 }
 
 #[test]
 fn the_corpus_agrees_with_check_and_with_random_runs() {
     let (mut possible, mut impossible, mut later) = (0, 0, 0);
-    let folder = |name| std::fs::read_dir(format!("benchmarks/programs/{name}")).expect("a directory");
+    let folder =
+        |name| std::fs::read_dir(format!("benchmarks/programs/{name}")).expect("a directory");
     for entry in ["papers", "channels", "commit", "questions"].into_iter().flat_map(folder) {
         let path = entry.expect("an entry").path();
-        let Some((program, _)) = read(&[Input::Path(path.clone())], &Default::default()).program else { continue };
+        let Some((program, _)) = read(&[Input::Path(path.clone())], &Default::default()).program
+        else {
+            continue;
+        };
         let budget = limited(1_500);
         let mut simulation = Simulation::remembering(&program, &budget);
-        for (id, relation) in (0..).zip(&program.relations).filter(|(_, relation)| !relation.is_edb()) {
+        for (id, relation) in
+            (0..).zip(&program.relations).filter(|(_, relation)| !relation.is_edb())
+        {
             // No program can name the helper relation of a `may` rule.
             if program.input_rule(RelationId(id)).is_some() {
                 continue;
             }
             let goal = Goal::parse(&program, &relation.name).expect("a goal");
-            let never =
-                Property { kind: PropertyKind::Never, relation: RelationId(id), span: relation.span, promise: None };
+            let never = Property {
+                kind: PropertyKind::Never,
+                relation: RelationId(id),
+                span: relation.span,
+                promise: None,
+            };
             match reach(&mut simulation, &goal, &budget) {
                 Ok(Reach::Possible { steps, .. }) => {
                     let schedule = Schedule { stem: steps, cycle: Vec::new() };
@@ -108,7 +130,12 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                         &limited(200_000),
                         &mut |_| {},
                     );
-                    assert_eq!(answer.expect("no rule fails").verdict, Verdict::Holds, "{path:?} {}", relation.name);
+                    assert_eq!(
+                        answer.expect("no rule fails").verdict,
+                        Verdict::Holds,
+                        "{path:?} {}",
+                        relation.name
+                    );
                     impossible += 1;
                 }
                 Err(_) => {}
@@ -119,12 +146,20 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
         for (at, record) in records.iter().enumerate().take(8) {
             simulation.deliver(&record.scheduled()).expect("a possible step");
             let Some(ahead) = records.get(at + 5) else { break };
-            let is_goal = |relation| !program.relation(relation).is_edb() && program.input_rule(relation).is_none();
+            let is_goal = |relation| {
+                !program.relation(relation).is_edb() && program.input_rule(relation).is_none()
+            };
             for fact in ahead.derived.iter().filter(|fact| is_goal(fact.relation)) {
-                let goal = Goal::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
+                let goal =
+                    Goal::parse(&program, &program.show_fact(ahead.node, fact)).expect("a goal");
                 let found = reach(&mut simulation, &goal, &budget);
-                assert!(!matches!(found, Ok(Reach::Impossible { .. })), "{path:?} {goal:?} after step {at}");
-                later += usize::from(matches!(found, Ok(Reach::Possible { steps, .. }) if !steps.is_empty()));
+                assert!(
+                    !matches!(found, Ok(Reach::Impossible { .. })),
+                    "{path:?} {goal:?} after step {at}"
+                );
+                later += usize::from(
+                    matches!(found, Ok(Reach::Possible { steps, .. }) if !steps.is_empty()),
+                );
             }
         }
     }

@@ -19,12 +19,17 @@ fn codes_are_unique_found_and_explained() {
 #[test]
 fn the_examples_of_syntax_codes_are_wrong_and_right_as_they_say() {
     let example = |text: &str, mark: &str| {
-        text.lines().find_map(|line| line.strip_prefix(mark)).map(str::to_string).expect("an example")
+        text.lines()
+            .find_map(|line| line.strip_prefix(mark))
+            .map(str::to_string)
+            .expect("an example")
     };
     let codes_of = |text: String| parse(&text).2.into_iter().map(|d| d.code).collect::<Vec<_>>();
     // The examples of these two codes are abbreviated, or are not program texts.
     let skipped = [NESTING_TOO_DEEP.0, TOO_MANY_MISTAKES.0];
-    for (id, _, text) in TABLE.iter().filter(|(id, ..)| id.starts_with("E01") && !skipped.contains(id)) {
+    for (id, _, text) in
+        TABLE.iter().filter(|(id, ..)| id.starts_with("E01") && !skipped.contains(id))
+    {
         let wrong = example(text, "wrong: ");
         let right = example(text, "right: ");
         assert!(codes_of(wrong.clone()).contains(&Code(id)), "{id} {wrong}");

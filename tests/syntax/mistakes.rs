@@ -1,5 +1,5 @@
-//! Each syntax error leads to one diagnostic with its code, position and help. The items before and after it are still
-//! parsed.
+//! Each syntax error leads to one diagnostic with its code, position and help. The items before and
+//! after it are still parsed.
 
 use super::parse;
 use dedalus::diagnostic::codes;
@@ -8,8 +8,10 @@ use dedalus::diagnostic::codes;
 #[track_caller]
 fn check(text: &str, expected: &[(&str, &str)], items: usize) {
     let (sources, ast, diagnostics) = parse(text);
-    let found: Vec<(&str, &str)> =
-        diagnostics.iter().map(|d| (d.code.0, sources.text(d.primary.as_ref().expect("a place").span))).collect();
+    let found: Vec<(&str, &str)> = diagnostics
+        .iter()
+        .map(|d| (d.code.0, sources.text(d.primary.as_ref().expect("a place").span)))
+        .collect();
     assert_eq!(found, expected, "{text}\n{diagnostics:#?}");
     assert_eq!(ast.items.len(), items, "{text}\n{ast:#?}");
     for d in &diagnostics {
@@ -27,7 +29,11 @@ fn every_syntax_code() {
     check("p(\"ab);\nq(b);", &[("E0103", "\"ab);")], 1);
     check("p(a); /* x q(b);", &[("E0104", "/*")], 1);
     check("p(a) /* x q(b);", &[("E0104", "/*")], 0);
-    check(r#"p("a\q\u{110000}\u{}b"); q(b);"#, &[("E0105", r"\q"), ("E0105", r"\u{110000}"), ("E0105", r"\u{")], 2);
+    check(
+        r#"p("a\q\u{110000}\u{}b"); q(b);"#,
+        &[("E0105", r"\q"), ("E0105", r"\u{110000}"), ("E0105", r"\u{")],
+        2,
+    );
     check("p(1a, 2_); q(b);", &[("E0106", "1a"), ("E0106", "2_")], 2);
     check("p(9223372036854775808); q(b);", &[("E0107", "9223372036854775808")], 1);
     check("p(-9223372036854775809); q(b);", &[("E0107", "-9223372036854775809")], 1);
@@ -85,7 +91,10 @@ fn the_next_line_is_read_after_a_forgotten_parenthesis() {
 fn a_dot_inside_a_name_is_explained() {
     let (_, _, diagnostics) = parse("p(X) :- q(X), X == a.r(b).");
     assert_eq!(diagnostics.len(), 1);
-    assert!(diagnostics[0].help.iter().any(|help| help.contains("`a.r` is a single name")), "{diagnostics:?}");
+    assert!(
+        diagnostics[0].help.iter().any(|help| help.contains("`a.r` is a single name")),
+        "{diagnostics:?}"
+    );
 }
 
 #[test]
@@ -98,5 +107,9 @@ fn many_mistakes_are_cut_and_said_to_be() {
 
 #[test]
 fn mistakes_come_in_the_order_of_the_text() {
-    check("p(a; $ q(1a); p(\"x);\n", &[("E0102", ";"), ("E0101", "$"), ("E0106", "1a"), ("E0103", "\"x);")], 0);
+    check(
+        "p(a; $ q(1a); p(\"x);\n",
+        &[("E0102", ";"), ("E0101", "$"), ("E0106", "1a"), ("E0103", "\"x);")],
+        0,
+    );
 }

@@ -1,5 +1,5 @@
-//! Printing and parsing are inverse to each other, for random trees and random texts. Comments are preserved, and no
-//! text causes a panic.
+//! Printing and parsing are inverse to each other, for random trees and random texts. Comments are
+//! preserved, and no text causes a panic.
 
 use super::{parse, parse_clean, trees};
 use crate::seeds;
@@ -26,13 +26,15 @@ fn comments(ast: &Ast) -> Vec<String> {
     list.into_iter().map(|comment| comment.text.clone()).collect()
 }
 
-/// Checks a text without errors: printing preserves the tree and the comments, and printing again gives the same text.
+/// Checks a text without errors: printing preserves the tree and the comments, and printing again
+/// gives the same text.
 fn round_trip(text: &str) -> Result<(), TestCaseError> {
     let (_, ast, diagnostics) = parse(text);
     if !diagnostics.is_empty() {
         return Ok(());
     }
-    let lexed: Vec<String> = lex(FileId(0), text).comments.into_iter().map(|(_, comment)| comment.text).collect();
+    let lexed: Vec<String> =
+        lex(FileId(0), text).comments.into_iter().map(|(_, comment)| comment.text).collect();
     prop_assert_eq!(&comments(&ast), &lexed, "comments of {:?}", text);
     let printed = print(&ast);
     let (_, again, diagnostics) = parse(&printed);
@@ -249,11 +251,19 @@ fn a_body_is_broken_beyond_the_width_and_not_before() {
 
 #[test]
 fn comments_know_their_place() {
-    let ast = parse_clean("// a\n// b\n\n// c\n/* d */ p(x); // e\n/* f */ q(x); /* g */ r(x); /* h */\n\n");
-    let places: Vec<Vec<Spacing>> =
-        ast.items.iter().map(|item| item.leading.iter().map(|comment| comment.spacing).collect()).collect();
+    let ast = parse_clean(
+        "// a\n// b\n\n// c\n/* d */ p(x); // e\n/* f */ q(x); /* g */ r(x); /* h */\n\n",
+    );
+    let places: Vec<Vec<Spacing>> = ast
+        .items
+        .iter()
+        .map(|item| item.leading.iter().map(|comment| comment.spacing).collect())
+        .collect();
     use Spacing::{AfterEmptyLine, NewLine};
-    assert_eq!(places, [vec![NewLine, NewLine, AfterEmptyLine, NewLine], vec![NewLine], vec![NewLine]]);
+    assert_eq!(
+        places,
+        [vec![NewLine, NewLine, AfterEmptyLine, NewLine], vec![NewLine], vec![NewLine]]
+    );
     assert_eq!(ast.items.iter().map(|item| item.trailing.len()).collect::<Vec<_>>(), [1, 0, 1]);
 }
 
@@ -290,8 +300,12 @@ fn time_is_linear_in_the_text() {
         "sum<X;",
     ] {
         let short = (0..3).map(|_| seconds(&piece.repeat(4_000))).fold(f64::INFINITY, f64::min);
-        // The text is ten times as long. With a quadratic parser, the time would grow by a factor of a hundred.
+        // The text is ten times as long. With a quadratic parser, the time would grow by a factor
+        // of a hundred.
         let (long, limit) = (piece.repeat(40_000), 40.0 * short.max(0.002));
-        assert!((0..3).any(|_| seconds(&long) < limit), "{piece:?}: {short} s, then more than {limit} s");
+        assert!(
+            (0..3).any(|_| seconds(&long) < limit),
+            "{piece:?}: {short} s, then more than {limit} s"
+        );
     }
 }

@@ -36,17 +36,29 @@ fn show(steps: &[StepPhrase]) -> String {
 fn check(text: &str, stem: &str, cycle: &str) {
     let (phrase, diagnostics) = steps(text);
     assert!(diagnostics.is_empty(), "{text} {diagnostics:#?}");
-    assert_eq!((show(&phrase.stem).as_str(), show(&phrase.cycle).as_str()), (stem, cycle), "{text}");
+    assert_eq!(
+        (show(&phrase.stem).as_str(), show(&phrase.cycle).as_str()),
+        (stem, cycle),
+        "{text}"
+    );
 }
 
 #[test]
 fn stems_and_loops() {
-    check("n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s", "n1{} ; s{m(#s, a), m(#s, a)} ; s{}", "n1{} ; s{}");
+    check(
+        "n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s",
+        "n1{} ; s{m(#s, a), m(#s, a)} ; s{}",
+        "n1{} ; s{}",
+    );
     check("loop: n1", "", "n1{}");
     check("n1;s{};", "n1{} ; s{}", "");
     check("n1 ; loop:s;", "n1{}", "s{}");
     check("", "", "");
-    check("\"N 1\"{m(\"N 1\", -3)} ; 4 ; a.b loop:-1", "\"N 1\"{m(\"N 1\", -3)} ; 4{} ; \"a.b\"{}", "-1{}");
+    check(
+        "\"N 1\"{m(\"N 1\", -3)} ; 4 ; a.b loop:-1",
+        "\"N 1\"{m(\"N 1\", -3)} ; 4{} ; \"a.b\"{}",
+        "-1{}",
+    );
     check("loop ; loop{} loop: loop", "loop{} ; loop{}", "loop{}");
     check("s{m(#s, a) from n1, from(#s) from from}", "s{m(#s, a) from n1, from(#s) from from}", "");
     check("n1 /* first */ ;\n// then\nn2", "n1{} ; n2{}", "");
@@ -56,7 +68,10 @@ fn stems_and_loops() {
 fn mistakes_in_schedules_are_all_reported() {
     let codes = |text: &str| steps(text).1.iter().map(|d| d.code.0).collect::<Vec<_>>();
     assert_eq!(codes("N1 ; s"), ["E0117"]);
-    assert_eq!(codes("s{m(#s, X)} ; s{m(#_)} ; s{m(a)@1} ; s{m(1 + 2)} ; s{m(count<X>)} ; s"), ["E0117"; 5]);
+    assert_eq!(
+        codes("s{m(#s, X)} ; s{m(#_)} ; s{m(a)@1} ; s{m(1 + 2)} ; s{m(count<X>)} ; s"),
+        ["E0117"; 5]
+    );
     assert_eq!(codes("s{m} ; s{m(a) m(b)} ; s t"), ["E0109", "E0102", "E0102"]);
     assert_eq!(codes("s loop:"), ["E0102"]);
     assert_eq!(codes("s loop: t loop: u"), ["E0102"]);

@@ -3,8 +3,8 @@
 use super::{parse, parse_clean};
 use dedalus::aggregate::AggregateFunction::{Count, Max, Min, Sum};
 use dedalus::syntax::ast::{
-    Argument, Ast, BinaryOperator, Comparator, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Rule,
-    TermKind, Time,
+    Argument, Ast, BinaryOperator, Comparator, Declaration, Expr, ExprKind, ItemKind, Literal,
+    LiteralKind, Rule, TermKind, Time,
 };
 
 fn rule(ast: &Ast, index: usize) -> &Rule {
@@ -80,21 +80,29 @@ fn a_suffix_follows_a_parenthesis_without_space() {
             _ => None,
         })
         .collect();
-    assert_eq!(times, [Some(Time::Async), Some(Time::At(3)), Some(Time::Variable("N".to_string()))]);
+    assert_eq!(
+        times,
+        [Some(Time::Async), Some(Time::At(3)), Some(Time::Variable("N".to_string()))]
+    );
 }
 
 #[test]
 fn negation_words_are_names_before_anything_but_a_name() {
     for negation in ["notin ", "not ", "!", "! ", "¬", "¬ "] {
         let literals = body(&format!("{negation}p(X)"));
-        assert!(matches!(&literals[0].kind, LiteralKind::Negative(atom) if atom.name.text == "p"), "{negation}");
+        assert!(
+            matches!(&literals[0].kind, LiteralKind::Negative(atom) if atom.name.text == "p"),
+            "{negation}"
+        );
     }
     let literals = body("notin(X), not(X), not not(X), q(not), not == Y");
     assert!(matches!(&literals[0].kind, LiteralKind::Positive(atom) if atom.name.text == "notin"));
     assert!(matches!(&literals[1].kind, LiteralKind::Positive(atom) if atom.name.text == "not"));
     assert!(matches!(&literals[2].kind, LiteralKind::Negative(atom) if atom.name.text == "not"));
     assert!(matches!(&literals[3].kind, LiteralKind::Positive(atom) if atom.name.text == "q"));
-    assert!(matches!(&literals[4].kind, LiteralKind::Comparison(left, ..) if left.kind == symbol("not")));
+    assert!(
+        matches!(&literals[4].kind, LiteralKind::Comparison(left, ..) if left.kind == symbol("not"))
+    );
 }
 
 #[test]
@@ -104,8 +112,9 @@ fn declaration_words_are_relations_before_a_parenthesis() {
         assert_eq!(rule(&ast, 0).head.name.text, word);
         assert!(matches!(ast.items[1].kind, ItemKind::Fact(_)));
     }
-    let ast =
-        parse_clean("output output, never; nodes nodes, \"N 1\", -3; event e; never bad; input r(Loc, value), s();");
+    let ast = parse_clean(
+        "output output, never; nodes nodes, \"N 1\", -3; event e; never bad; input r(Loc, value), s();",
+    );
     let ItemKind::Declaration(Declaration::Output(names)) = &ast.items[0].kind else { panic!() };
     assert_eq!(names.iter().map(|n| n.text.as_str()).collect::<Vec<_>>(), ["output", "never"]);
     let ItemKind::Declaration(Declaration::Nodes(nodes)) = &ast.items[1].kind else { panic!() };
@@ -120,7 +129,9 @@ fn signs_belong_to_numbers_and_the_least_integer_is_one() {
     assert_eq!(argument("-9223372036854775808").kind, integer(i64::MIN));
     assert_eq!(argument("- 7").kind, integer(-7));
     assert_eq!(argument("007").kind, integer(7));
-    let ExprKind::Binary(BinaryOperator::Subtract, left, right) = argument("1 -5").kind else { panic!() };
+    let ExprKind::Binary(BinaryOperator::Subtract, left, right) = argument("1 -5").kind else {
+        panic!()
+    };
     assert_eq!((left.kind, right.kind), (integer(1), integer(5)));
     let ExprKind::Negate(inner) = argument("-(5)").kind else { panic!() };
     assert_eq!(inner.kind, integer(5));
@@ -130,17 +141,24 @@ fn signs_belong_to_numbers_and_the_least_integer_is_one() {
 
 #[test]
 fn products_bind_tighter_and_all_associate_to_the_left() {
-    let ExprKind::Binary(BinaryOperator::Subtract, left, right) = argument("1 - 2 * 3 - 4").kind else { panic!() };
+    let ExprKind::Binary(BinaryOperator::Subtract, left, right) = argument("1 - 2 * 3 - 4").kind
+    else {
+        panic!()
+    };
     assert_eq!(right.kind, integer(4));
     let ExprKind::Binary(BinaryOperator::Subtract, _, product) = left.kind else { panic!() };
     assert!(matches!(product.kind, ExprKind::Binary(BinaryOperator::Multiply, ..)));
-    let ExprKind::Binary(BinaryOperator::Multiply, left, _) = argument("-X * Y").kind else { panic!() };
+    let ExprKind::Binary(BinaryOperator::Multiply, left, _) = argument("-X * Y").kind else {
+        panic!()
+    };
     assert!(matches!(left.kind, ExprKind::Negate(_)));
 }
 
 #[test]
 fn aggregates_stand_where_arguments_stand() {
-    let ast = parse_clean("p(#N, count<X>, sum<X; K1, K2>, min<_x>, max < Y >, count, sum + 1) :- q(N, X);");
+    let ast = parse_clean(
+        "p(#N, count<X>, sum<X; K1, K2>, min<_x>, max < Y >, count, sum + 1) :- q(N, X);",
+    );
     let functions: Vec<_> = rule(&ast, 0)
         .head
         .arguments
@@ -178,7 +196,9 @@ fn nullary_atoms_anonymous_variables_and_variable_like_relations() {
     let ast = parse_clean("p() :- q(_, #2), Pre(_X);".replace("_, #2", "#2, _").as_str());
     let LiteralKind::Positive(atom) = &rule(&ast, 0).body[0].kind else { panic!() };
     assert_eq!(atom.location.as_ref().map(|t| t.kind.clone()), Some(TermKind::from(2)));
-    assert!(matches!(&atom.arguments[0], Argument::Expr(e) if e.kind == ExprKind::Term(TermKind::Anonymous)));
+    assert!(
+        matches!(&atom.arguments[0], Argument::Expr(e) if e.kind == ExprKind::Term(TermKind::Anonymous))
+    );
 }
 
 #[test]

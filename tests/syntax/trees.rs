@@ -12,9 +12,12 @@ fn identifier() -> impl Strategy<Value = String> {
     prop_oneof![
         "[a-z][a-zA-Z0-9_?]{0,5}",
         "[a-z]([.@][a-z0-9]){1,2}",
-        prop::sample::select(vec!["nodes", "output", "include", "notin", "not", "count", "next", "loop"])
+        prop::sample::select(vec![
+            "nodes", "output", "include", "notin", "not", "count", "next", "loop"
+        ])
+        .prop_map(String::from),
+        prop::sample::select(vec!["timer", "timely", "history", "reachable", "may"])
             .prop_map(String::from),
-        prop::sample::select(vec!["timer", "timely", "history", "reachable", "may"]).prop_map(String::from),
     ]
 }
 
@@ -67,8 +70,17 @@ fn expr() -> impl Strategy<Value = Expr> {
 }
 
 fn argument() -> impl Strategy<Value = Argument> {
-    let aggregate = (prop::sample::select(&AggregateFunction::ALL[..]), name(variable()), vec(name(variable()), 0..3))
-        .prop_map(|(function, variable, keys)| Aggregate { function, variable, keys, span: NOWHERE });
+    let aggregate = (
+        prop::sample::select(&AggregateFunction::ALL[..]),
+        name(variable()),
+        vec(name(variable()), 0..3),
+    )
+        .prop_map(|(function, variable, keys)| Aggregate {
+            function,
+            variable,
+            keys,
+            span: NOWHERE,
+        });
     prop_oneof![5 => expr().prop_map(Argument::Expr), 1 => aggregate.prop_map(|aggregate| Argument::Aggregate(Box::new(aggregate)))]
 }
 
@@ -79,28 +91,32 @@ fn atom() -> impl Strategy<Value = Atom> {
         any::<u64>().prop_map(Time::At),
         variable().prop_map(Time::Variable),
     ];
-    (relation(), prop::option::of(term(term_kind())), vec(argument(), 0..4), prop::option::of(time)).prop_map(
-        |(name, location, arguments, time)| Atom {
+    (relation(), prop::option::of(term(term_kind())), vec(argument(), 0..4), prop::option::of(time))
+        .prop_map(|(name, location, arguments, time)| Atom {
             exact: false,
             name,
             location,
             arguments,
             time: time.map(|time| (time, NOWHERE)),
             span: NOWHERE,
-        },
-    )
+        })
 }
 
 /// Creates comments that follow a token. A comment after a `//` comment is on a later line.
 fn comments(most: usize) -> impl Strategy<Value = Vec<Comment>> {
-    let spacing = prop::sample::select(vec![Spacing::SameLine, Spacing::NewLine, Spacing::AfterEmptyLine]);
+    let spacing =
+        prop::sample::select(vec![Spacing::SameLine, Spacing::NewLine, Spacing::AfterEmptyLine]);
     let text = prop_oneof!["//( [a-z;*/]{1,5}){0,2}", "/\\*[a-z \n;/]{0,6}\\*/"]
         .prop_filter("closed at its end only", |text| !text.starts_with("/*/") || text.len() > 4);
     vec((text, spacing), 0..most).prop_map(|list| {
         let mut after_line = false;
         list.into_iter()
             .map(|(text, spacing)| {
-                let spacing = if after_line && spacing == Spacing::SameLine { Spacing::NewLine } else { spacing };
+                let spacing = if after_line && spacing == Spacing::SameLine {
+                    Spacing::NewLine
+                } else {
+                    spacing
+                };
                 after_line = text.starts_with("//");
                 Comment { text, spacing, span: NOWHERE }
             })
@@ -120,14 +136,12 @@ fn literal() -> impl Strategy<Value = Literal> {
         1 => (expr(), comparator(), expr()).prop_map(|(l, c, r)| LiteralKind::Comparison(l, c, r)),
     ];
     let kind = kind.prop_recursive(2, 4, 2, |inner| {
-        let side = vec(inner.prop_map(|kind| Literal { kind, span: NOWHERE, leading: Vec::new() }), 1..3);
+        let side =
+            vec(inner.prop_map(|kind| Literal { kind, span: NOWHERE, leading: Vec::new() }), 1..3);
         (side.clone(), side).prop_map(|(left, right)| LiteralKind::Forall(left, right))
     });
-    (kind, prop_oneof![3 => Just(Vec::new()).boxed(), 1 => comments(3).boxed()]).prop_map(|(kind, leading)| Literal {
-        kind,
-        span: NOWHERE,
-        leading,
-    })
+    (kind, prop_oneof![3 => Just(Vec::new()).boxed(), 1 => comments(3).boxed()])
+        .prop_map(|(kind, leading)| Literal { kind, span: NOWHERE, leading })
 }
 
 fn item_kind() -> impl Strategy<Value = ItemKind> {
@@ -168,11 +182,13 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
 
 /// Creates roles, timers, history and `may` rules.
 fn environment() -> impl Strategy<Value = ItemKind> {
-    let role = || (name(identifier()), term(constant())).prop_map(|(name, size)| Member::Role(name, size));
+    let role =
+        || (name(identifier()), term(constant())).prop_map(|(name, size)| Member::Role(name, size));
     let members = || vec(prop_oneof![role(), term(constant()).prop_map(Member::Node)], 0..3);
     let declaration = prop_oneof![
-        (members(), role(), members())
-            .prop_map(|(before, role, after)| Declaration::Roles([before, vec![role], after].concat())),
+        (members(), role(), members()).prop_map(|(before, role, after)| Declaration::Roles(
+            [before, vec![role], after].concat()
+        )),
         vec(relation(), 1..4).prop_map(Declaration::Timer),
         vec(relation(), 1..4).prop_map(Declaration::History),
         Just(Declaration::Timely(NOWHERE)),
@@ -180,7 +196,10 @@ fn environment() -> impl Strategy<Value = ItemKind> {
             .prop_map(|(names, role)| Declaration::Converge(names, role)),
         premise(),
     ];
-    let word = prop_oneof![prop::option::of(term(constant())).prop_map(Shorthand::May), Just(Shorthand::Must)];
+    let word = prop_oneof![
+        prop::option::of(term(constant())).prop_map(Shorthand::May),
+        Just(Shorthand::Must)
+    ];
     let input = (word, atom(), vec(literal(), 0..3)).prop_map(|(word, head, body)| {
         let shorthand = Some(word);
         let head = Atom { time: None, ..head };
@@ -190,7 +209,8 @@ fn environment() -> impl Strategy<Value = ItemKind> {
 }
 
 fn premise() -> impl Strategy<Value = Declaration> {
-    let body = || vec(literal().prop_map(|literal| Literal { leading: Vec::new(), ..literal }), 1..4);
+    let body =
+        || vec(literal().prop_map(|literal| Literal { leading: Vec::new(), ..literal }), 1..4);
     let premise = prop_oneof![
         body().prop_map(Premise::Never),
         vec(relation(), 1..3).prop_map(Premise::Shared),
@@ -224,7 +244,8 @@ fn on_own_line(most: usize) -> impl Strategy<Value = Vec<Comment>> {
 /// Creates comments at the end of a line.
 fn trailing() -> impl Strategy<Value = Vec<Comment>> {
     comments(3).prop_map(|mut list| {
-        let whole = list.iter().position(|c| c.text.starts_with("//")).map_or(list.len(), |at| at + 1);
+        let whole =
+            list.iter().position(|c| c.text.starts_with("//")).map_or(list.len(), |at| at + 1);
         list.truncate(whole);
         list.iter_mut().for_each(|comment| comment.spacing = Spacing::SameLine);
         list
@@ -232,13 +253,9 @@ fn trailing() -> impl Strategy<Value = Vec<Comment>> {
 }
 
 fn item() -> impl Strategy<Value = Item> {
-    (item_kind(), on_own_line(3), trailing(), any::<bool>()).prop_map(|(kind, leading, trailing, spaced)| Item {
-        kind,
-        span: NOWHERE,
-        leading,
-        trailing,
-        spaced,
-    })
+    (item_kind(), on_own_line(3), trailing(), any::<bool>()).prop_map(
+        |(kind, leading, trailing, spaced)| Item { kind, span: NOWHERE, leading, trailing, spaced },
+    )
 }
 
 /// Creates a random syntax tree.

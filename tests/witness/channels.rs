@@ -1,5 +1,5 @@
-//! Ordered channels by their definition: which deliveries are possible, which loops can repeat, and which runs are
-//! fair.
+//! Ordered channels by their definition: which deliveries are possible, which loops can repeat, and
+//! which runs are fair.
 
 use super::{budget, program, schedule};
 use crate::seeds;
@@ -12,7 +12,8 @@ fn ordered(text: &str) -> Program {
     Program { order: Order::Fifo, ..program(text) }
 }
 
-/// Two nodes send `m(a)` and `k(a)`, and one of them sends `m(b)` later. The receiver remembers all messages.
+/// Two nodes send `m(a)` and `k(a)`, and one of them sends `m(b)` later. The receiver remembers all
+/// messages.
 const TWO: &str = "
     nodes c, d, s; output seen;
     go(#c, s, a)@1; go(#c, s, b)@2; go(#d, s, a)@1;
@@ -53,7 +54,10 @@ fn overtaking_and_ambiguous_deliveries_are_refused() {
     }
     assert!(matches!(refused(&p, "c ; d ; s{m(#s, a)}"), Some(Impossible::SeveralSenders { .. })));
     assert!(matches!(refused(&p, "c ; s{m(#s, a) from d}"), Some(Impossible::NotInFlight { .. })));
-    assert!(matches!(refused(&p, "c ; s{m(#s, a), m(#s, a)}"), Some(Impossible::NotInFlight { wanted: 2, .. })));
+    assert!(matches!(
+        refused(&p, "c ; s{m(#s, a), m(#s, a)}"),
+        Some(Impossible::NotInFlight { wanted: 2, .. })
+    ));
 }
 
 /// One node alternately sends `a` and `b`, from its first step on.
@@ -67,8 +71,8 @@ const TURNS: &str = "
 
 #[test]
 fn a_loop_that_covers_what_was_in_flight_need_not_repeat() {
-    // The channel is empty at the start of the loop, and contains `a` and then `b` at its end. So the second pass
-    // cannot deliver the same messages.
+    // The channel is empty at the start of the loop, and contains `a` and then `b` at its end. So
+    // the second pass cannot deliver the same messages.
     let p = ordered(TURNS);
     let text = "loop: c ; s{m(#s, a)} ; c ; c ; c ; s";
     let found = check_lasso(&p, &schedule(&p, text), &budget());
@@ -84,7 +88,8 @@ fn a_loop_that_covers_what_was_in_flight_need_not_repeat() {
 
 #[test]
 fn a_channel_of_one_set_may_grow() {
-    let p = ordered("nodes c, s; output m; up(#c); sink(#c, s); m(#S)@async :- up(#C), sink(#C, S);");
+    let p =
+        ordered("nodes c, s; output m; up(#c); sink(#c, s); m(#S)@async :- up(#C), sink(#C, S);");
     assert!(check_lasso(&p, &schedule(&p, "loop: c ; c ; s{m(#s)}"), &budget()).is_ok());
     let starved = check_lasso(&p, &schedule(&p, "loop: c ; s"), &budget());
     assert!(matches!(starved, Err(LassoError::ChannelStarved { .. })), "{starved:?}");
@@ -92,7 +97,8 @@ fn a_channel_of_one_set_may_grow() {
     assert!(matches!(shrinks, Err(LassoError::ChannelDiffers { .. })), "{shrinks:?}");
 }
 
-/// Both nodes send the same message. The loop delivers the copies of one sender, but never the copy of the other.
+/// Both nodes send the same message. The loop delivers the copies of one sender, but never the copy
+/// of the other.
 #[test]
 fn each_channel_is_served() {
     let p = ordered(
@@ -101,7 +107,10 @@ fn each_channel_is_served() {
     );
     let starved = check_lasso(&p, &schedule(&p, "d loop: c ; d ; s{m(#s) from c}"), &budget());
     assert!(matches!(starved, Err(LassoError::ChannelStarved { .. })), "{starved:?}");
-    assert!(check_lasso(&p, &schedule(&p, "d ; s{m(#s)} loop: c ; d ; s{m(#s) from c}"), &budget()).is_ok());
+    assert!(
+        check_lasso(&p, &schedule(&p, "d ; s{m(#s)} loop: c ; d ; s{m(#s) from c}"), &budget())
+            .is_ok()
+    );
 }
 
 #[test]

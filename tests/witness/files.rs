@@ -67,17 +67,27 @@ fn wrong_schedules_are_refused_with_the_reason() {
     let (place, error) = edit(&|schedules| {
         schedules[0]["stem"].as_array_mut().unwrap().remove(0);
     });
-    assert_eq!((place.as_str(), error.impossible().map(|step| step.index)), ("schedule 1", Some(0)));
+    assert_eq!(
+        (place.as_str(), error.impossible().map(|step| step.index)),
+        ("schedule 1", Some(0))
+    );
     let (_, error) = edit(&|schedules| schedules[0]["loop"] = serde_json::json!([]));
     assert_eq!(error, ClaimError::Lasso(LassoError::NoLoop));
 }
 
 #[test]
 fn violations_are_written_and_replay() {
-    let p = program(&ORDER.replace("output before;", "never bad, fine; bad() :- before(b, a); fine() :- go(X, X);"));
+    let p =
+        program(&ORDER.replace(
+            "output before;",
+            "never bad, fine; bad() :- before(b, a); fine() :- go(X, X);",
+        ));
     let [bad, fine] = [&p.properties[0], &p.properties[1]];
     let violation = check_violation(&p, &schedule(&p, "c ; s{m(b)}"), bad, &budget()).unwrap();
-    let invariants = vec![InvariantObject::violated(&p, bad, &violation), InvariantObject::new(&p, fine, Some(true))];
+    let invariants = vec![
+        InvariantObject::violated(&p, bad, &violation),
+        InvariantObject::new(&p, fine, Some(true)),
+    ];
     let text = WitnessFile::new(&p, "check", None, invariants).to_json();
     let claims = claims(&p, &text);
     assert_eq!(claims.violations, [(*bad, schedule(&p, "c ; s{m(b)}"))]);
@@ -95,7 +105,12 @@ fn mistakes_of_a_file_are_found_at_their_place() {
         ("runaway(#n1)", "runaway(#n1, x)", "E0702", (1, 22)),
         ("runaway(#n1)", "runaway()", "E0704", (1, 22)),
         ("\"runaway(#n1)\"", "7", "E0705", (1, 22)),
-        ("{\"node\": \"n1\", \"deliver\": []}", "{\"node\": \"n2\", \"deliver\": []}", "E0701", (2, 37)),
+        (
+            "{\"node\": \"n1\", \"deliver\": []}",
+            "{\"node\": \"n2\", \"deliver\": []}",
+            "E0701",
+            (2, 37),
+        ),
         ("[\"i_do(#n1, groom)\"]", "[\"i_do(#n1, cook)\"]", "E0702", (3, 40)),
         ("[\"i_do(#n1, groom)\"]", "[\"i_do(\"]", "E0102", (3, 40)),
         ("[\"i_do(#n1, groom)\"]", "\"i_do(#n1, groom)\"", "E0705", (3, 56)),
@@ -104,8 +119,10 @@ fn mistakes_of_a_file_are_found_at_their_place() {
     ] {
         let text = good.replacen(old, new, 1);
         let (sources, diagnostics) = read(&p, "w.json", &text).expect_err(&text);
-        let found =
-            (diagnostics[0].code.0, sources.line_column(diagnostics[0].primary.as_ref().expect("a place").span));
+        let found = (
+            diagnostics[0].code.0,
+            sources.line_column(diagnostics[0].primary.as_ref().expect("a place").span),
+        );
         assert_eq!(found, (code, place), "{text}\n{diagnostics:#?}");
     }
 }
@@ -117,7 +134,8 @@ fn a_node_outside_the_network_is_told_once() {
         r#"{{"witness": {{"fact": "runaway(#n1)", "schedules": [{{"holds": true, "stem": [{step}, {step}], "loop": [{step}]}}]}}}}"#
     );
     let (_, diagnostics) = read(&program(MARRIAGE), "w.json", &text).expect_err("no node is n2");
-    let found: Vec<(&str, &str)> = diagnostics.iter().map(|d| (d.code.0, d.message.as_str())).collect();
+    let found: Vec<(&str, &str)> =
+        diagnostics.iter().map(|d| (d.code.0, d.message.as_str())).collect();
     assert_eq!(found, [("E0701", "`n2` is not a node of the network; it is named 3 times")]);
 }
 

@@ -44,7 +44,8 @@ fn records_say_exactly_what_happened() {
         assert!(derived.iter().any(|f| f == expected), "{derived:?}");
     }
     assert!(!derived.iter().any(|f| f == "m(#s, b)" || f == "before(#s, a, b)"), "{derived:?}");
-    let sent: Vec<String> = run.records[0].sent.iter().map(|m| p.show_fact(m.node, &m.fact)).collect();
+    let sent: Vec<String> =
+        run.records[0].sent.iter().map(|m| p.show_fact(m.node, &m.fact)).collect();
     assert_eq!(sent, ["m(#s, a)", "m(#s, b)"]);
     assert_eq!(model(&p, &run), ["before(#s, b, a)"]);
 }
@@ -53,7 +54,11 @@ fn records_say_exactly_what_happened() {
 fn copies_that_are_not_in_flight_are_refused_with_their_step() {
     let p = program(ORDER);
     for (text, place, why) in [
-        ("s{m(#s, a)} ; c loop: c ; s", "step 1 of the schedule (local step 1 of s)", "none is in flight"),
+        (
+            "s{m(#s, a)} ; c loop: c ; s",
+            "step 1 of the schedule (local step 1 of s)",
+            "none is in flight",
+        ),
         (
             "c ; s{m(#s, a), m(#s, a)} loop: c ; s",
             "step 2 of the schedule",
@@ -87,7 +92,10 @@ fn a_finite_schedule_is_no_run() {
 #[test]
 fn a_node_without_steps_in_the_loop_starves() {
     let p = program(ORDER);
-    assert_eq!(refusal(&p, "c ; s{m(#s, a), m(#s, b)} loop: s"), "the run is not fair: c takes no step in the loop");
+    assert_eq!(
+        refusal(&p, "c ; s{m(#s, a), m(#s, b)} loop: s"),
+        "the run is not fair: c takes no step in the loop"
+    );
 }
 
 #[test]
@@ -107,7 +115,8 @@ const RESEND: &str = "
 #[test]
 fn a_message_sent_in_the_loop_and_never_delivered_starves() {
     let p = program(RESEND);
-    // At the start of the loop, no message is in flight. The loop sends a message and never delivers it.
+    // At the start of the loop, no message is in flight. The loop sends a message and never
+    // delivers it.
     assert!(refusal(&p, "loop: s").contains("f(#s) is in flight forever"));
 }
 

@@ -9,20 +9,32 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
     let p = program(source);
     let mut sources = SourceMap::default();
     sources.add("test.ded", source);
-    let runs: Vec<_> = schedules.iter().map(|text| check_lasso(&p, &schedule(&p, text), &budget()).unwrap()).collect();
+    let runs: Vec<_> = schedules
+        .iter()
+        .map(|text| check_lasso(&p, &schedule(&p, text), &budget()).unwrap())
+        .collect();
     let contested = contested.map(|text| fact(&p, text));
-    let recorded =
-        runs.iter().map(|run| Recorded { fact: contested.as_ref(), ..Recorded::new(&run.records, run.stem) });
+    let recorded = runs
+        .iter()
+        .map(|run| Recorded { fact: contested.as_ref(), ..Recorded::new(&run.records, run.stem) });
     let trace = Subject::new(&p, &sources, Vec::from_iter(recorded)).trace(false);
     report::trace::text(&trace, Style { width, color: false }).concat()
 }
 
 #[test]
 fn two_runs_share_their_first_steps_and_name_the_race() {
-    let runs = ["n1 ; n1{i_do(bride)} ; n1{i_do(groom)} loop: n1", "n1 ; n1{i_do(bride), i_do(groom)} loop: n1"];
+    let runs = [
+        "n1 ; n1{i_do(bride)} ; n1{i_do(groom)} loop: n1",
+        "n1 ; n1{i_do(bride), i_do(groom)} loop: n1",
+    ];
     let text = draw(MARRIAGE, &runs, Some("runaway(#n1)"), 120);
     assert!(text.contains("n1 ends with runaway in run A, but not in run B"), "{text}");
-    assert!(text.contains("A takes i_do(bride) from n1 [1]; B takes i_do(bride) from n1 [1] + i_do(groom)"), "{text}");
+    assert!(
+        text.contains(
+            "A takes i_do(bride) from n1 [1]; B takes i_do(bride) from n1 [1] + i_do(groom)"
+        ),
+        "{text}"
+    );
     let headings: Vec<&str> = text.lines().filter(|line| line.starts_with(['B', 'R'])).collect();
     assert_eq!(headings, ["Both runs", "Run A", "Run B"]);
     assert_eq!(text.matches("input says(bride)").count(), 1, "{text}");
@@ -48,7 +60,8 @@ fn crowd(n: usize) -> (String, String) {
         "日本語 long words ".repeat(12)
     );
     let word = format!("\"{}\"", "日本語 long words ".repeat(12));
-    let got: Vec<String> = nodes.iter().map(|node| format!("{node}{{m(#{node}, {word})}}")).collect();
+    let got: Vec<String> =
+        nodes.iter().map(|node| format!("{node}{{m(#{node}, {word})}}")).collect();
     (text, format!("node0 ; {} loop: {}", got.join(" ; "), nodes.join(" ; ")))
 }
 
@@ -58,9 +71,13 @@ fn long_facts_are_wrapped_and_never_cut() {
         let (source, schedule) = crowd(n);
         for width in [60, 100, 200] {
             let text = draw(&source, &[&schedule], None, width);
-            // The word is sent once, received and stored by each node, and listed in the final state.
+            // The word is sent once, received and stored by each node, and listed in the final
+            // state.
             assert_eq!(text.matches("日本語").count(), 12 * (2 * n + 2), "{text}");
-            assert!(text.lines().all(|line| unicode_width::UnicodeWidthStr::width(line) <= width), "{text}");
+            assert!(
+                text.lines().all(|line| unicode_width::UnicodeWidthStr::width(line) <= width),
+                "{text}"
+            );
         }
     }
 }

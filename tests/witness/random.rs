@@ -1,5 +1,5 @@
-//! Simulates random runs of small random programs. Each run replays from its text and from its JSON form with the same
-//! steps. If the check accepts a lasso, the unrolled run is fair.
+//! Simulates random runs of small random programs. Each run replays from its text and from its JSON
+//! form with the same steps. If the check accepts a lasso, the unrolled run is fair.
 
 use super::{budget, program, schedule};
 use crate::seeds;
@@ -15,8 +15,9 @@ use witness::file::{WitnessFile, WitnessObject, read};
 use witness::run::{End, Policy, run};
 use witness::shrink::{Claim, shrink_loop};
 
-/// Rules that can be combined in any way. They have messages that are sent once, in each step or in every second step,
-/// persistence, latches, timers, negation, aggregates, and messages to the sender itself or to all nodes.
+/// Rules that can be combined in any way. They have messages that are sent once, in each step or in
+/// every second step, persistence, latches, timers, negation, aggregates, and messages to the
+/// sender itself or to all nodes.
 const RULES: [&str; 20] = [
     "m(#S, X)@async :- go(#C, S, X);",
     "m(#S, X)@async :- every(#C, S, X);",
@@ -52,7 +53,9 @@ const FACTS: [&str; 7] = [
 ];
 
 fn random_program(generator: &mut ChaCha8Rng) -> Program {
-    let mut text = String::from("nodes a, b;\n event go, tick;\n output m, k, seen, late, both, many, first;\n");
+    let mut text = String::from(
+        "nodes a, b;\n event go, tick;\n output m, k, seen, late, both, many, first;\n",
+    );
     text.push_str("seen(X) :- seen0(X); late(X) :- seen0(X), k(X); first(X) :- seen0(X); many(N) :- seen0(N);\n");
     text.push_str("both() :- seen0(X), on(), off(), m(X), k(X), every(X, Y), go(X, Y), tick();\n");
     for line in RULES.iter().chain(&FACTS) {
@@ -77,7 +80,11 @@ fn runs_replay_from_their_text_and_their_json() {
             let End::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };
             let text = run.schedule.show(&p);
             assert_eq!(schedule(&p, &text), run.schedule, "{text}");
-            assert_eq!(replay(&p, &schedule(&p, &text), &budget()).as_ref(), Ok(&run.records), "{text}");
+            assert_eq!(
+                replay(&p, &schedule(&p, &text), &budget()).as_ref(),
+                Ok(&run.records),
+                "{text}"
+            );
             assert_eq!(check_lasso(&p, &run.schedule, &budget()).as_ref(), Ok(lasso), "{text}");
             closed.push(lasso);
         }
@@ -86,14 +93,16 @@ fn runs_replay_from_their_text_and_their_json() {
             let Some(fact) = models[0].symmetric_difference(&models[1]).next() else { continue };
             let mut order = [closed[0], *other];
             order.sort_by_key(|run| !run.holds(fact));
-            let file = WitnessFile::new(&p, "test", Some(WitnessObject::new(&p, fact, order)), Vec::new());
+            let file =
+                WitnessFile::new(&p, "test", Some(WitnessObject::new(&p, fact, order)), Vec::new());
             let claims = read(&p, "w.json", &file.to_json()).expect("what is written is read");
             let checked = claims.check(&p, &budget()).expect("what was found replays");
             assert_eq!(checked.runs, order.map(Clone::clone));
             compared += 1;
         }
     }
-    seeds::share("pairs of runs that differ", compared, 3 * count).at_least(seeds::size(13, 17), 150);
+    seeds::share("pairs of runs that differ", compared, 3 * count)
+        .at_least(seeds::size(13, 17), 150);
 }
 
 #[test]
@@ -105,7 +114,9 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
         let p = random_program(&mut generator);
         let found = run(&p, Policy::Seeded(seed), &budget());
         let End::Closed(lasso) = &found.end else { panic!("{:?}", found.end) };
-        let Some(fact) = lasso.records.iter().flat_map(|r| r.derived.iter().map(|f| (r.node, f))).last() else {
+        let Some(fact) =
+            lasso.records.iter().flat_map(|r| r.derived.iter().map(|f| (r.node, f))).last()
+        else {
             continue;
         };
         let fact = LocatedFact { node: fact.0, fact: fact.1.clone() };
@@ -130,8 +141,8 @@ fn shrinking_keeps_the_claim_and_leaves_nothing_to_drop() {
     seeds::share("shorter", shorter, count).at_least(21, 40);
 }
 
-/// The number of passes of the loop. It is greater than the number of copies that are ever in flight. So each copy that
-/// was sent in the first two passes must have arrived.
+/// The number of passes of the loop. It is greater than the number of copies that are ever in
+/// flight. So each copy that was sent in the first two passes must have arrived.
 const ROUNDS: usize = 40;
 
 #[test]
@@ -140,10 +151,14 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
     let (mut accepted, mut starving, mut growing) = (0, 0, 0);
     for seed in 0..seeds::capped(seeds::size(40, 150)) {
         let p = random_program(&mut generator);
-        let choices: Vec<_> = run(&p, Policy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
+        let choices: Vec<_> =
+            run(&p, Policy::Seeded(seed), &budget()).schedule.steps().take(26).cloned().collect();
         for start in 0..choices.len() {
             for end in start + 1..=choices.len().min(start + 9) {
-                let lasso = Schedule { stem: choices[..start].to_vec(), cycle: choices[start..end].to_vec() };
+                let lasso = Schedule {
+                    stem: choices[..start].to_vec(),
+                    cycle: choices[start..end].to_vec(),
+                };
                 match check_lasso(&p, &lasso, &budget()) {
                     Ok(run) => {
                         accepted += 1;
@@ -151,15 +166,30 @@ fn accepted_lassos_are_fair_when_unrolled_and_starving_ones_are_not() {
                         let unrolled = unroll(&p, &lasso).expect("an accepted loop repeats");
                         let round = end - start;
                         for (i, record) in unrolled.iter().enumerate().skip(end) {
-                            assert_eq!(record.derived, unrolled[i - round].derived, "{}", lasso.show(&p));
+                            assert_eq!(
+                                record.derived,
+                                unrolled[i - round].derived,
+                                "{}",
+                                lasso.show(&p)
+                            );
                         }
-                        assert_eq!(oldest_waiting(&unrolled, start + 2 * round), None, "{}", lasso.show(&p));
+                        assert_eq!(
+                            oldest_waiting(&unrolled, start + 2 * round),
+                            None,
+                            "{}",
+                            lasso.show(&p)
+                        );
                     }
                     Err(LassoError::MessageStarved(message)) => {
                         starving += 1;
                         let unrolled = unroll(&p, &lasso).expect("a starving loop repeats too");
                         let waiting = oldest_waiting(&unrolled, end);
-                        assert!(waiting.is_some(), "{} {}", lasso.show(&p), p.show_fact(message.node, &message.fact));
+                        assert!(
+                            waiting.is_some(),
+                            "{} {}",
+                            lasso.show(&p),
+                            p.show_fact(message.node, &message.fact)
+                        );
                     }
                     Err(_) => {}
                 }
@@ -178,8 +208,8 @@ fn unroll(p: &Program, lasso: &Schedule) -> Option<Vec<StepRecord>> {
     replay(p, &Schedule { stem, cycle: Vec::new() }, &budget()).ok()
 }
 
-/// Returns a message with a copy that is sent before the record `until` and never delivered. The oldest copy is always
-/// delivered first.
+/// Returns a message with a copy that is sent before the record `until` and never delivered. The
+/// oldest copy is always delivered first.
 fn oldest_waiting(records: &[StepRecord], until: usize) -> Option<LocatedFact> {
     let mut waiting: BTreeMap<LocatedFact, VecDeque<usize>> = BTreeMap::new();
     for (i, record) in records.iter().enumerate() {
@@ -192,5 +222,8 @@ fn oldest_waiting(records: &[StepRecord], until: usize) -> Option<LocatedFact> {
             waiting.entry(message.clone()).or_default().push_back(i);
         }
     }
-    waiting.into_iter().find(|(_, sent)| sent.front().is_some_and(|&at| at < until)).map(|(message, _)| message)
+    waiting
+        .into_iter()
+        .find(|(_, sent)| sent.front().is_some_and(|&at| at < until))
+        .map(|(message, _)| message)
 }

@@ -15,8 +15,8 @@ fn model(p: &Program, run: &Run) -> Vec<String> {
 fn fifo_delivers_in_rounds_until_the_run_repeats() {
     let p = program(ORDER);
     let fifo = run(&p, Policy::Fifo, &budget());
-    // In each round, `s` takes its step after `c`. So both messages arrive in the same step, and neither is recorded as
-    // earlier.
+    // In each round, `s` takes its step after `c`. So both messages arrive in the same step, and
+    // neither is recorded as earlier.
     assert_eq!(fifo.schedule.show(&p), "c ; s{m(#s, a), m(#s, b)} loop: c ; s");
     assert_eq!(model(&p, &fifo), [] as [&str; 0]);
     assert_eq!(fifo.records.len(), 4);
@@ -45,8 +45,14 @@ fn events_are_waited_for() {
 fn a_counter_ends_at_the_bound_that_is_hit() {
     let p = program("nodes a; c(0)@next :- start(); start(#a)@1; c(N + 1)@next :- c(N);");
     let bounded = |budget: Budget| run(&p, Policy::Fifo, &budget).end;
-    assert_eq!(bounded(Budget { max_transitions: 50, ..Budget::default() }), End::Stopped(Bound::Transitions));
-    assert_eq!(bounded(Budget { max_states: 50, ..Budget::default() }), End::Stopped(Bound::States));
+    assert_eq!(
+        bounded(Budget { max_transitions: 50, ..Budget::default() }),
+        End::Stopped(Bound::Transitions)
+    );
+    assert_eq!(
+        bounded(Budget { max_states: 50, ..Budget::default() }),
+        End::Stopped(Bound::States)
+    );
     let interrupted = Budget::default();
     interrupted.interrupted.store(true, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(bounded(interrupted), End::Stopped(Bound::Interrupt));
@@ -118,11 +124,15 @@ fn the_fast_simulator_takes_the_same_runs() {
     let mut compared = 0;
     for seed in seeds::range(count) {
         let (text, _) = crate::mixed::text_and_faults(seed);
-        let input = dedalus::syntax::load::Input::Text { name: "random.ded".to_string(), text: text.clone() };
+        let input = dedalus::syntax::load::Input::Text {
+            name: "random.ded".to_string(),
+            text: text.clone(),
+        };
         let read = verify::read::read(&[input], &Default::default());
         let Some((program, _)) = read.program else { continue };
         compared += 1;
-        let fast = witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
+        let fast =
+            witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
         assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
     }
     seeds::share("valid", compared, count).at_least(1, 2);

@@ -4,12 +4,17 @@ use dedalus::schedule::parse::{parse, parse_fact};
 #[test]
 fn text_is_read_and_written_back() {
     let p = program(ORDER);
-    for text in
-        ["c", "c ; s{m(#s, a), m(#s, a), m(#s, b)} ; s", "c ; s{m(#s, a)} loop: c ; s", "loop: c ; s{m(#s, b)}", ""]
-    {
+    for text in [
+        "c",
+        "c ; s{m(#s, a), m(#s, a), m(#s, b)} ; s",
+        "c ; s{m(#s, a)} loop: c ; s",
+        "loop: c ; s{m(#s, b)}",
+        "",
+    ] {
         assert_eq!(schedule(&p, text).show(&p), text);
     }
-    // The location may be omitted inside braces. Order and spaces do not matter, and copies are counted.
+    // The location may be omitted inside braces. Order and spaces do not matter, and copies are
+    // counted.
     let loose = schedule(&p, "c;s{m(b),m(#s,a), m(b)}loop:c");
     assert_eq!(loose.show(&p), "c ; s{m(#s, a), m(#s, b), m(#s, b)} loop: c");
     assert_eq!(loose.stem[1].deliver[1].copies, 2);
@@ -17,10 +22,14 @@ fn text_is_read_and_written_back() {
 
 #[test]
 fn first_columns_are_locations_where_the_program_says_so() {
-    let p = program("nodes c, s; go(c, s, \"A b\")@1; m(S, X)@async :- go(C, S, X); seen(S, X) :- m(S, X);");
+    let p = program(
+        "nodes c, s; go(c, s, \"A b\")@1; m(S, X)@async :- go(C, S, X); seen(S, X) :- m(S, X);",
+    );
     let text = "c ; s{m(s, \"A b\")} loop: c ; s";
     assert_eq!(schedule(&p, text).show(&p), text);
-    for (text, code) in [("s{m(#s, \"A b\")}", "E0704"), ("s{m(\"A b\")}", "E0701"), ("s{m()}", "E0704")] {
+    for (text, code) in
+        [("s{m(#s, \"A b\")}", "E0704"), ("s{m(\"A b\")}", "E0701"), ("s{m()}", "E0704")]
+    {
         let (_, diagnostics) = parse(&p, "schedule", text).expect_err(text);
         assert_eq!(diagnostics.iter().map(|d| d.code.0).collect::<Vec<_>>(), [code], "{text}");
     }
@@ -28,15 +37,18 @@ fn first_columns_are_locations_where_the_program_says_so() {
 
 #[test]
 fn nodes_with_names_that_need_quotes_are_read_back() {
-    let p = program("nodes 3, \"N 1\", \"not\"; m(#S)@async :- go(#C, S); go(#3, \"N 1\")@1; seen() :- m();");
+    let p = program(
+        "nodes 3, \"N 1\", \"not\"; m(#S)@async :- go(#C, S); go(#3, \"N 1\")@1; seen() :- m();",
+    );
     let text = "3 ; \"N 1\"{m(#\"N 1\")} loop: 3 ; \"N 1\" ; \"not\"";
     assert_eq!(schedule(&p, text).show(&p), text);
 }
 
 #[test]
 fn sets_maps_and_tuples_are_read_and_written_back() {
-    let p =
-        program("nodes c, s; lattice m(V: map<set>); m(#s, {(a, -1): {b}})@async :- go(); go(#c)@1; seen() :- m(V);");
+    let p = program(
+        "nodes c, s; lattice m(V: map<set>); m(#s, {(a, -1): {b}})@async :- go(); go(#c)@1; seen() :- m(V);",
+    );
     for fact in ["m(#s, {})", "m(#s, {(a, -1): {}, (a, 2): {a, b}})", "m(#s, (a, {b}, 3))"] {
         let text = format!("c ; s{{{fact}}}");
         assert_eq!(schedule(&p, &text).show(&p), text);

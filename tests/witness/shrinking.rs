@@ -5,7 +5,8 @@ use witness::shrink::{Claim, shrink_loop};
 fn unnecessary_steps_are_removed() {
     let p = program(MARRIAGE);
     let claim = |holds| Claim::Lasso { fact: fact(&p, "runaway(#n1)"), holds };
-    let long = "n1 ; n1 ; n1{i_do(bride)} ; n1 ; n1 ; n1{i_do(groom)} ; n1 loop: n1 ; n1 ; n1 ; n1 ; n1";
+    let long =
+        "n1 ; n1 ; n1{i_do(bride)} ; n1 ; n1 ; n1{i_do(groom)} ; n1 loop: n1 ; n1 ; n1 ; n1 ; n1";
     let short = shrink_loop(&p, &schedule(&p, long), &claim(true), &budget());
     assert_eq!(short.show(&p), "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1");
     // A schedule that does not show the claim stays unchanged.

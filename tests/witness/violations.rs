@@ -29,8 +29,8 @@ fn an_observer_relation_is_violated_in_the_last_snapshot() {
     );
     let both = &p.properties[0];
     assert!(p.relation(both.relation).observer);
-    // `a` has its tick in its first step, and `b` in its second. A snapshot contains both ticks only if `a` has taken
-    // no further step.
+    // `a` has its tick in its first step, and `b` in its second. A snapshot contains both ticks
+    // only if `a` has taken no further step.
     let seen = check_violation(&p, &schedule(&p, "b ; a ; b"), both, &budget()).unwrap();
     assert_eq!(seen.facts, ["both(a, b)"]);
     let missed = check_violation(&p, &schedule(&p, "b ; a ; a ; b"), both, &budget()).unwrap_err();
@@ -39,7 +39,9 @@ fn an_observer_relation_is_violated_in_the_last_snapshot() {
 
 #[test]
 fn there_is_no_snapshot_before_the_first_step_of_each_node() {
-    let p = program("nodes a, b; never alone; up(#a); up(#b); alone(#X) :- up(#X), node(Y), X != Y, notin up(#Y);");
+    let p = program(
+        "nodes a, b; never alone; up(#a); up(#b); alone(#X) :- up(#X), node(Y), X != Y, notin up(#Y);",
+    );
     let alone = check_violation(&p, &schedule(&p, "a"), &p.properties[0], &budget()).unwrap_err();
     assert_eq!(alone, ClaimError::NotViolated(p.properties[0]));
 }
@@ -57,8 +59,11 @@ fn a_fair_run_violates_what_must_hold_finally() {
     assert_eq!((missing.facts.len(), missing.stem, missing.at), (0, 2, 2));
     let seen = check_violation(&p, &run, twice, &budget()).unwrap();
     assert_eq!((seen.facts, seen.stem, seen.at), (vec!["twice(#b)".to_string()], 2, 2));
-    // The first pass starts while the snapshot still shows `done`, so the violation belongs to the second.
-    let late = check_violation(&p, &schedule(&p, "a ; b{m(#b)} ; b{n(#b)} loop: a ; b"), done, &budget()).unwrap();
+    // The first pass starts while the snapshot still shows `done`, so the violation belongs to the
+    // second.
+    let late =
+        check_violation(&p, &schedule(&p, "a ; b{m(#b)} ; b{n(#b)} loop: a ; b"), done, &budget())
+            .unwrap();
     assert_eq!((late.facts.len(), late.stem, late.at), (0, 5, 5));
     let finite = check_violation(&p, &schedule(&p, "a ; b{m(#b)}"), done, &budget()).unwrap_err();
     assert_eq!(finite, ClaimError::Lasso(LassoError::NoLoop));

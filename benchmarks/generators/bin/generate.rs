@@ -1,4 +1,5 @@
-//! Writes a larger instance of a protocol: `cargo run --release --example generate -- two-phase-commit --agents 5`.
+//! Writes a larger instance of a protocol:
+//! `cargo run --release --example generate -- two-phase-commit --agents 5`.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
 #[path = "../family.rs"]

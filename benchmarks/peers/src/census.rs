@@ -1,4 +1,5 @@
-//! Counts the states and transitions of a model with a simple search, which does not use stateright's checker.
+//! Counts the states and transitions of a model with a simple search, which does not use
+//! stateright's checker.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -16,8 +17,8 @@ pub struct Census {
     pub outcomes: usize,
 }
 
-/// Explores all states of `model` and counts them. `outcome` returns the outcome of a state, or `None` if the state is
-/// not final.
+/// Explores all states of `model` and counts them. `outcome` returns the outcome of a state, or
+/// `None` if the state is not final.
 pub fn census<M, O>(model: &M, outcome: impl Fn(&M, &M::State) -> Option<O>) -> Census
 where
     M: Model,

@@ -25,10 +25,12 @@ pub struct OrderRecordingArgs {
 }
 
 impl OrderRecordingArgs {
-    /// Explores the system. Afterwards, `peak` returns the peak of allocated bytes, or `None` if they are not counted.
+    /// Explores the system. Afterwards, `peak` returns the peak of allocated bytes, or `None` if
+    /// they are not counted.
     pub fn run(&self, peak: impl FnOnce() -> Option<usize>) -> Report {
         let self_loops = if self.drop_self_loops { SelfLoops::Dropped } else { SelfLoops::Counted };
-        let model = OrderRecording::new(self.n, self_loops).expect("the command line admits legal sizes only");
+        let model = OrderRecording::new(self.n, self_loops)
+            .expect("the command line admits legal sizes only");
         let run = explore(model, self.search, self.threads);
         Report::stateright(self.n, self.threads, self.search, self_loops, run, peak())
     }

@@ -1,4 +1,5 @@
-//! Runs Watershed and stateright alternately on the same system, and compares their time and memory.
+//! Runs Watershed and stateright alternately on the same system, and compares their time and
+//! memory.
 
 pub(crate) mod contender;
 mod error;
@@ -72,7 +73,8 @@ impl CompareArgs {
     /// Performs all runs and returns the table.
     ///
     /// # Errors
-    /// Returns an error if a run fails, or if a tool counts other states or transitions than expected.
+    /// Returns an error if a run fails, or if a tool counts other states or transitions than
+    /// expected.
     pub fn run(&self) -> Result<String, CompareError> {
         if !self.watershed.is_file() {
             return Err(CompareError::NoWatershed(self.watershed.clone()));
@@ -80,7 +82,8 @@ impl CompareArgs {
         let peer = self.peer_path()?;
         let folder = tempfile::tempdir().map_err(CompareError::TemporaryFile)?;
         let program = folder.path().join("order-recording.ded");
-        std::fs::write(&program, order_recording::dedalus(self.n)).map_err(CompareError::TemporaryFile)?;
+        std::fs::write(&program, order_recording::dedalus(self.n))
+            .map_err(CompareError::TemporaryFile)?;
 
         let watershed = self.watershed_contender(&program);
         let peers = self.peer_contenders(&peer);
@@ -92,7 +95,11 @@ impl CompareArgs {
         }
         let table = table::draw(self.n, &series);
         let disagreements = self.disagreements(&series);
-        if disagreements.is_empty() { Ok(table) } else { Err(CompareError::Disagree { table, disagreements }) }
+        if disagreements.is_empty() {
+            Ok(table)
+        } else {
+            Err(CompareError::Disagree { table, disagreements })
+        }
     }
 
     fn peer_path(&self) -> Result<PathBuf, CompareError> {
@@ -156,15 +163,22 @@ impl CompareArgs {
         let mut found = Vec::new();
         for series in series {
             for pair in &series.pairs {
-                let runs =
-                    [("watershed", pair.watershed, SelfLoops::Counted), (series.name.as_str(), pair.peer, peer_loops)];
+                let runs = [
+                    ("watershed", pair.watershed, SelfLoops::Counted),
+                    (series.name.as_str(), pair.peer, peer_loops),
+                ];
                 for (name, sample, self_loops) in runs {
                     let disagreement = Disagreement {
                         name: name.to_owned(),
                         counted: (sample.states, sample.transitions),
-                        expected: (order_recording::states(self.n), order_recording::transitions(self.n, self_loops)),
+                        expected: (
+                            order_recording::states(self.n),
+                            order_recording::transitions(self.n, self_loops),
+                        ),
                     };
-                    if disagreement.counted != disagreement.expected && !found.contains(&disagreement) {
+                    if disagreement.counted != disagreement.expected
+                        && !found.contains(&disagreement)
+                    {
                         found.push(disagreement);
                     }
                 }
@@ -180,9 +194,13 @@ impl Series {
     }
 }
 
-/// Runs both tools. stateright runs first if `swap` is true. The order alternates, so that neither tool always benefits
-/// from it.
-fn pair(watershed: &Contender<Figures>, peer: &Contender<Figures>, swap: bool) -> Result<Pair, CompareError> {
+/// Runs both tools. stateright runs first if `swap` is true. The order alternates, so that neither
+/// tool always benefits from it.
+fn pair(
+    watershed: &Contender<Figures>,
+    peer: &Contender<Figures>,
+    swap: bool,
+) -> Result<Pair, CompareError> {
     if swap {
         let peer = Sample::new(&peer.run()?);
         let watershed = Sample::new(&watershed.run()?);

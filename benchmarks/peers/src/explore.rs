@@ -42,8 +42,8 @@ where
     }
 }
 
-/// Explores a model with symmetry reduction: of all states with the same representative, it explores one. The search is
-/// depth-first and uses one thread.
+/// Explores a model with symmetry reduction: of all states with the same representative, it
+/// explores one. The search is depth-first and uses one thread.
 pub fn explore_up_to<M>(model: M, representative: fn(&M::State) -> M::State) -> Exploration
 where
     M: Model + Send + Sync + 'static,
@@ -55,8 +55,13 @@ where
     measure(model.checker().symmetry_fn(representative).spawn_dfs().join(), start, roots)
 }
 
-/// Reads the results of a finished checker. Its `state_count` includes the initial states, so they are subtracted.
+/// Reads the results of a finished checker. Its `state_count` includes the initial states, so they
+/// are subtracted.
 fn measure<M: Model>(checker: impl Checker<M>, start: Instant, roots: usize) -> Exploration {
     let time = start.elapsed();
-    Exploration { states: checker.unique_state_count(), transitions: checker.state_count() - roots, time }
+    Exploration {
+        states: checker.unique_state_count(),
+        transitions: checker.state_count() - roots,
+        time,
+    }
 }

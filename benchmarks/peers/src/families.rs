@@ -1,5 +1,6 @@
-//! Runs Watershed on families of programs, with and without reductions, and compares two protocols with stateright and
-//! SPIN. The results are Markdown tables. They replace the marked section of a page.
+//! Runs Watershed on families of programs, with and without reductions, and compares two protocols
+//! with stateright and SPIN. The results are Markdown tables. They replace the marked section of a
+//! page.
 
 mod spin;
 
@@ -68,7 +69,11 @@ impl Answer {
 
 impl FamiliesArgs {
     /// Performs all runs, writes the tables into the page, and returns them.
-    pub fn run(&self, instances: &[Instance], rivals: &[(Vec<Instance>, Protocol)]) -> Result<String, CompareError> {
+    pub fn run(
+        &self,
+        instances: &[Instance],
+        rivals: &[(Vec<Instance>, Protocol)],
+    ) -> Result<String, CompareError> {
         if !self.watershed.is_file() {
             return Err(CompareError::NoWatershed(self.watershed.clone()));
         }
@@ -90,14 +95,19 @@ SPIN reports its own total.\n\n",
             let reduced = self.explore(instance, &[], folder.path())?;
             let unreduced = self.explore(instance, &["--no-reduction"], folder.path())?;
             let cells = format!("{} | {}", our_cells(&reduced), our_cells(&unreduced));
-            row(&mut tables, &[&instance.name, &instance.size.to_string(), &reduced.printed.verdict, &cells]);
+            row(
+                &mut tables,
+                &[&instance.name, &instance.size.to_string(), &reduced.printed.verdict, &cells],
+            );
         }
         let no_spin = spin::missing();
         let beside = match no_spin {
             None => "Compared with stateright and SPIN, with one thread:".to_owned(),
             Some(tool) => {
                 eprintln!("families: `{tool}` is not installed, so the tables do not include SPIN");
-                format!("Compared with stateright, with one thread (without SPIN, because `{tool}` was not installed):")
+                format!(
+                    "Compared with stateright, with one thread (without SPIN, because `{tool}` was not installed):"
+                )
             }
         };
         writeln!(tables, "\n{beside}\n").expect("writing to a string does not fail");
@@ -107,7 +117,10 @@ SPIN reports its own total.\n\n",
             for instance in ours.iter().filter(|instance| instance.name.contains(&self.only)) {
                 let run = self.explore(instance, &[], folder.path())?;
                 let tool = format!("watershed: {}", run.printed.verdict);
-                row(&mut tables, &[&instance.name, &instance.size.to_string(), &tool, &our_cells(&run)]);
+                row(
+                    &mut tables,
+                    &[&instance.name, &instance.size.to_string(), &tool, &our_cells(&run)],
+                );
             }
             if ours.iter().any(|instance| instance.name.contains(&self.only)) {
                 self.peers(*protocol, &mut tables)?;
@@ -122,20 +135,42 @@ SPIN reports its own total.\n\n",
         Ok(tables)
     }
 
-    fn explore(&self, instance: &Instance, options: &[&str], folder: &Path) -> Result<Run<Answer>, CompareError> {
+    fn explore(
+        &self,
+        instance: &Instance,
+        options: &[&str],
+        folder: &Path,
+    ) -> Result<Run<Answer>, CompareError> {
         let program = folder.join("instance.ded");
         std::fs::write(&program, &instance.text).map_err(CompareError::TemporaryFile)?;
-        let [states, transitions] = [self.max_states, self.max_transitions].map(|bound| bound.to_string());
-        let fixed = ["explore", "--format", "json", "--threads", "1", "--max-models", "1", "--max-memory", "8GiB"];
+        let [states, transitions] =
+            [self.max_states, self.max_transitions].map(|bound| bound.to_string());
+        let fixed = [
+            "explore",
+            "--format",
+            "json",
+            "--threads",
+            "1",
+            "--max-models",
+            "1",
+            "--max-memory",
+            "8GiB",
+        ];
         let bounds = ["--max-states", &states, "--max-transitions", &transitions];
-        let arguments =
-            fixed.iter().chain(&bounds).chain(options).map(OsString::from).chain([program.into()]).collect();
+        let arguments = fixed
+            .iter()
+            .chain(&bounds)
+            .chain(options)
+            .map(OsString::from)
+            .chain([program.into()])
+            .collect();
         let name = format!("watershed on {} (n = {})", instance.name, instance.size);
         let read = |output: &[u8]| serde_json::from_slice(output);
         Contender { name, program: self.watershed.clone(), arguments, read }.run()
     }
 
-    /// Adds the rows of stateright: breadth-first, depth-first, and depth-first with symmetry reduction.
+    /// Adds the rows of stateright: breadth-first, depth-first, and depth-first with symmetry
+    /// reduction.
     fn peers(&self, protocol: Protocol, tables: &mut String) -> Result<(), CompareError> {
         let path = match &self.peer {
             Some(path) => path.clone(),
@@ -147,10 +182,14 @@ SPIN reports its own total.\n\n",
             return Err(CompareError::NoPeer(path));
         }
         let (name, size, system) = match protocol {
-            Protocol::TwoPhaseCommit { managers } => {
-                ("2PC of Gray and Lamport, n managers", managers, ["two-phase-commit", "--managers"])
+            Protocol::TwoPhaseCommit { managers } => (
+                "2PC of Gray and Lamport, n managers",
+                managers,
+                ["two-phase-commit", "--managers"],
+            ),
+            Protocol::Paxos { proposers } => {
+                ("Paxos, 3 acceptors, n proposers", proposers, ["paxos", "--proposers"])
             }
-            Protocol::Paxos { proposers } => ("Paxos, 3 acceptors, n proposers", proposers, ["paxos", "--proposers"]),
         };
         let size = size.to_string();
         let searches: [(&str, &[&str]); 3] = [
@@ -159,8 +198,19 @@ SPIN reports its own total.\n\n",
             ("stateright, symmetry", &["--symmetry"]),
         ];
         for (tool, options) in searches {
-            let arguments = options.iter().chain(&system).map(OsString::from).chain([OsString::from(&size)]).collect();
-            let run = Contender { name: tool.to_owned(), program: path.clone(), arguments, read: read_peer }.run()?;
+            let arguments = options
+                .iter()
+                .chain(&system)
+                .map(OsString::from)
+                .chain([OsString::from(&size)])
+                .collect();
+            let run = Contender {
+                name: tool.to_owned(),
+                program: path.clone(),
+                arguments,
+                read: read_peer,
+            }
+            .run()?;
             row(tables, &[name, &size, tool, &cells(&run.printed, run.processor_seconds)]);
         }
         Ok(())
@@ -181,13 +231,14 @@ fn spins(agents: u8, only: &str, folder: &Path, tables: &mut String) -> Result<(
     Ok(())
 }
 
-/// Adds a row to a Markdown table. An element of `cells` may contain several cells, separated by `|`.
+/// Adds a row to a Markdown table. An element of `cells` may contain several cells, separated by
+/// `|`.
 fn row(table: &mut String, cells: &[&str]) {
     writeln!(table, "| {} |", cells.join(" | ")).expect("writing to a string does not fail");
 }
 
-/// Returns the cells for states, transitions, seconds and megabytes. If the search reached a limit, each value is
-/// marked with `>`.
+/// Returns the cells for states, transitions, seconds and megabytes. If the search reached a limit,
+/// each value is marked with `>`.
 fn our_cells(run: &Run<Answer>) -> String {
     let cells = cells(&run.printed.statistics, run.processor_seconds);
     if run.printed.is_decided() { cells } else { given_up(&cells) }
@@ -198,8 +249,13 @@ fn given_up(cells: &str) -> String {
 }
 
 fn cells(figures: &Figures, seconds: f64) -> String {
-    let megabytes = figures.peak_bytes.map_or("—".to_owned(), |bytes| format!("{:.2}", bytes as f64 / 1e6));
-    format!("{} | {} | {seconds:.3} | {megabytes}", thousands(figures.states), thousands(figures.transitions))
+    let megabytes =
+        figures.peak_bytes.map_or("—".to_owned(), |bytes| format!("{:.2}", bytes as f64 / 1e6));
+    format!(
+        "{} | {} | {seconds:.3} | {megabytes}",
+        thousands(figures.states),
+        thousands(figures.transitions)
+    )
 }
 
 /// Formats a number with a comma before each group of three digits.
@@ -221,7 +277,13 @@ mod tests {
 
     #[test]
     fn digits_stand_in_groups_of_three() {
-        let cases = [(0, "0"), (999, "999"), (1000, "1,000"), (123_456, "123,456"), (1_091_671, "1,091,671")];
+        let cases = [
+            (0, "0"),
+            (999, "999"),
+            (1000, "1,000"),
+            (123_456, "123,456"),
+            (1_091_671, "1,091,671"),
+        ];
         for (number, text) in cases {
             assert_eq!(thousands(number), text);
         }
@@ -232,7 +294,12 @@ mod tests {
         let run = |verdict: &str| Run {
             printed: Answer {
                 verdict: verdict.to_owned(),
-                statistics: Figures { states: 1200, transitions: 7, seconds: 1.0, peak_bytes: Some(2_500_000) },
+                statistics: Figures {
+                    states: 1200,
+                    transitions: 7,
+                    seconds: 1.0,
+                    peak_bytes: Some(2_500_000),
+                },
             },
             process_seconds: 1.0,
             processor_seconds: 0.5,

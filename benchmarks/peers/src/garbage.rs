@@ -1,9 +1,10 @@
-//! Distributed garbage collection of a random graph: compares Watershed's stratified evaluation with the same query in
-//! ascent.
+//! Distributed garbage collection of a random graph: compares Watershed's stratified evaluation
+//! with the same query in ascent.
 //!
-//! A node sends its objects and pointers to a collector. The collector finds the objects that cannot be reached from
-//! the root. [`dedalus`] writes this as a Dedalus program, and [`collect`] evaluates it with three ascent rules over
-//! the same relations. Both tools read their facts from a file.
+//! A node sends its objects and pointers to a collector. The collector finds the objects that
+//! cannot be reached from the root. [`dedalus`] writes this as a Dedalus program, and [`collect`]
+//! evaluates it with three ascent rules over the same relations. Both tools read their facts from a
+//! file.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,8 @@ use crate::compare::CompareError;
 use crate::compare::contender::{Contender, Run};
 use crate::report::peak_resident_bytes;
 
-/// Run both tools on a random graph and print a table. With `--peer FILE`, run only ascent on the graph in this file
+/// Run both tools on a random graph and print a table. With `--peer FILE`, run only ascent on the
+/// graph in this file
 #[derive(Debug, Clone, Parser)]
 #[command(version)]
 pub struct GarbageArgs {
@@ -56,7 +58,8 @@ pub struct Graph {
 /// The results that both tools report.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Collection {
-    /// The number of objects that cannot be reached from the root. `None` for a run that only reads the program.
+    /// The number of objects that cannot be reached from the root. `None` for a run that only reads
+    /// the program.
     pub garbage: Option<usize>,
     /// The time of the query in seconds, without reading the input. `None` for Watershed.
     pub query_seconds: Option<f64>,
@@ -65,10 +68,12 @@ pub struct Collection {
 }
 
 impl GarbageArgs {
-    /// Performs all runs and returns the table. With `--peer`, returns the line of JSON for that file.
+    /// Performs all runs and returns the table. With `--peer`, returns the line of JSON for that
+    /// file.
     ///
     /// # Errors
-    /// Returns an error if a tool cannot be run, or if the tools find different numbers of garbage objects.
+    /// Returns an error if a tool cannot be run, or if the tools find different numbers of garbage
+    /// objects.
     pub fn run(&self) -> Result<String, CompareError> {
         if let Some(file) = &self.peer {
             let text = std::fs::read_to_string(file).map_err(CompareError::TemporaryFile)?;
@@ -76,15 +81,20 @@ impl GarbageArgs {
             let start = Instant::now();
             let garbage = Some(collect(&graph).len());
             let query_seconds = Some(start.elapsed().as_secs_f64());
-            let collection = Collection { garbage, query_seconds, peak_bytes: peak_resident_bytes() };
-            return Ok(format!("{}\n", serde_json::to_string(&collection).expect("numbers can be written")));
+            let collection =
+                Collection { garbage, query_seconds, peak_bytes: peak_resident_bytes() };
+            return Ok(format!(
+                "{}\n",
+                serde_json::to_string(&collection).expect("numbers can be written")
+            ));
         }
         if !self.watershed.is_file() {
             return Err(CompareError::NoWatershed(self.watershed.clone()));
         }
         let graph = Graph::random(self.objects, self.pointers, self.seed);
         let folder = tempfile::tempdir().map_err(CompareError::TemporaryFile)?;
-        let (program, pairs) = (folder.path().join("garbage.ded"), folder.path().join("pointers.txt"));
+        let (program, pairs) =
+            (folder.path().join("garbage.ded"), folder.path().join("pointers.txt"));
         std::fs::write(&program, dedalus(&graph)).map_err(CompareError::TemporaryFile)?;
         std::fs::write(&pairs, graph.text()).map_err(CompareError::TemporaryFile)?;
         let contenders = [self.watershed(&program), self.reading(&program), peer(&pairs)?];
@@ -94,7 +104,8 @@ impl GarbageArgs {
                 runs.push(contender.run()?);
             }
         }
-        let found: Vec<usize> = runs.iter().flatten().filter_map(|run| run.printed.garbage).collect();
+        let found: Vec<usize> =
+            runs.iter().flatten().filter_map(|run| run.printed.garbage).collect();
         if found.iter().any(|garbage| *garbage != found[0]) {
             return Err(CompareError::Garbage(found));
         }
@@ -102,14 +113,20 @@ impl GarbageArgs {
     }
 
     fn watershed(&self, program: &Path) -> Contender<Collection> {
-        let fixed = ["run", "--semantics", "stratified", "--max-facts", "100000000", "--format", "json"];
+        let fixed =
+            ["run", "--semantics", "stratified", "--max-facts", "100000000", "--format", "json"];
         let mut arguments: Vec<std::ffi::OsString> = fixed.map(Into::into).to_vec();
         arguments.push(program.into());
-        Contender { name: "watershed".to_owned(), program: self.watershed.clone(), arguments, read: read_watershed }
+        Contender {
+            name: "watershed".to_owned(),
+            program: self.watershed.clone(),
+            arguments,
+            read: read_watershed,
+        }
     }
 
-    /// Returns a command in which Watershed only reads, resolves and classifies the program. The difference to a
-    /// complete run is the time of the query.
+    /// Returns a command in which Watershed only reads, resolves and classifies the program. The
+    /// difference to a complete run is the time of the query.
     fn reading(&self, program: &Path) -> Contender<Collection> {
         let arguments = vec!["classify".into(), "--format".into(), "json".into(), program.into()];
         let name = "watershed, reading only".to_owned();
@@ -138,7 +155,11 @@ struct Statistics {
 fn read_watershed(output: &[u8]) -> serde_json::Result<Collection> {
     let report: Report = serde_json::from_slice(output)?;
     let peak_bytes = Some(report.statistics.peak_bytes);
-    Ok(Collection { garbage: report.ultimate_model.map(|model| model.len()), query_seconds: None, peak_bytes })
+    Ok(Collection {
+        garbage: report.ultimate_model.map(|model| model.len()),
+        query_seconds: None,
+        peak_bytes,
+    })
 }
 
 fn median(mut values: Vec<f64>) -> f64 {
@@ -155,10 +176,14 @@ fn table(contenders: &[Contender<Collection>], runs: &[Vec<Run<Collection>>]) ->
         let query: Option<Vec<f64>> = runs.iter().map(|run| run.printed.query_seconds).collect();
         let query = query.map_or("".to_string(), |seconds| format!("{:.2}", median(seconds)));
         let printed = runs[0].printed;
-        let peak = printed.peak_bytes.map_or("".to_string(), |bytes| format!("{}", bytes / 1_000_000));
+        let peak =
+            printed.peak_bytes.map_or("".to_string(), |bytes| format!("{}", bytes / 1_000_000));
         let garbage = printed.garbage.map_or("".to_string(), |garbage| garbage.to_string());
-        let _ =
-            writeln!(table, "| {} | {garbage} | {process:.2} | {processor:.2} | {query} | {peak} |", contender.name);
+        let _ = writeln!(
+            table,
+            "| {} | {garbage} | {process:.2} | {processor:.2} | {query} | {peak} |",
+            contender.name
+        );
     }
     table
 }
@@ -168,11 +193,13 @@ impl Graph {
     pub fn random(objects: usize, pointers: usize, seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let last = u32::try_from(objects).unwrap_or(u32::MAX);
-        let pointers = (0..pointers).map(|_| (rng.random_range(0..last), rng.random_range(0..last))).collect();
+        let pointers =
+            (0..pointers).map(|_| (rng.random_range(0..last), rng.random_range(0..last))).collect();
         Graph { objects, pointers }
     }
 
-    /// Returns the graph as text: a line with the number of objects, and then a line for each pointer.
+    /// Returns the graph as text: a line with the number of objects, and then a line for each
+    /// pointer.
     fn text(&self) -> String {
         let mut text = format!("{}\n", self.objects);
         for (from, to) in &self.pointers {
@@ -193,9 +220,11 @@ impl Graph {
     }
 }
 
-/// Returns the graph as a Dedalus program. One node has the objects, and another one collects garbage.
+/// Returns the graph as a Dedalus program. One node has the objects, and another one collects
+/// garbage.
 pub fn dedalus(graph: &Graph) -> String {
-    let mut text = "nodes memory, collector; output garbage; reports(#memory, collector); root(#collector, 0);
+    let mut text =
+        "nodes memory, collector; output garbage; reports(#memory, collector); root(#collector, 0);
 object(#To, X)@async :- allocated(X), reports(To);
 object(X)@next :- object(X);
 pointer(#To, X, Y)@async :- refers(X, Y), reports(To);
@@ -204,7 +233,7 @@ live(X) :- root(X);
 live(Y) :- live(X), pointer(X, Y);
 garbage(X) :- object(X), notin live(X);
 "
-    .to_string();
+        .to_string();
     for object in 0..graph.objects {
         let _ = writeln!(text, "allocated(#memory, {object});");
     }

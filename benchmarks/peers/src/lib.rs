@@ -1,8 +1,9 @@
 //! The systems of Watershed's benchmarks, written by hand for other tools.
 //!
-//! The systems for stateright are modules that implement [`stateright::Model`] like an experienced user would: states
-//! are bit masks, not relations. [`explore`] runs stateright's checker on a model and measures the time. [`census`]
-//! counts the same states without the checker. [`compare`] runs Watershed and stateright alternately.
+//! The systems for stateright are modules that implement [`stateright::Model`] like an experienced
+//! user would: states are bit masks, not relations. [`explore`] runs stateright's checker on a
+//! model and measures the time. [`census`] counts the same states without the checker. [`compare`]
+//! runs Watershed and stateright alternately.
 
 #![forbid(unsafe_code)]
 

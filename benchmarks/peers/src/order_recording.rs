@@ -1,11 +1,12 @@
 //! *Order-recording*: a receiver remembers the order in which messages arrive.
 //!
-//! Node c sends n messages in its first local step. In each step, node s receives any subset of the messages in flight.
-//! With the empty subset, the step is idle. If s has seen x but not y, it records `before(x, y)` forever. So each
-//! ordered partition of the messages leads to a different outcome.
+//! Node c sends n messages in its first local step. In each step, node s receives any subset of the
+//! messages in flight. With the empty subset, the step is idle. If s has seen x but not y, it
+//! records `before(x, y)` forever. So each ordered partition of the messages leads to a different
+//! outcome.
 //!
-//! Let F be the number of ordered partitions of n messages. Then there are 2F + 1 states and 6F + 1 transitions,
-//! including those from a state to itself.
+//! Let F be the number of ordered partitions of n messages. Then there are 2F + 1 states and 6F + 1
+//! transitions, including those from a state to itself.
 
 mod dedalus;
 mod formulas;
@@ -15,7 +16,8 @@ pub use formulas::{outcomes, states, transitions};
 
 use stateright::{Model, Property};
 
-/// The maximum number of messages. The relation `before` then fills the 64 bits of [`State::before`].
+/// The maximum number of messages. The relation `before` then fills the 64 bits of
+/// [`State::before`].
 pub const MAX_MESSAGES: u8 = 8;
 
 /// The lowest bit of each byte.
@@ -62,10 +64,12 @@ pub enum Action {
 }
 
 impl OrderRecording {
-    /// Creates the system with this number of messages. Returns `None` if the number is not between 1 and
-    /// [`MAX_MESSAGES`].
+    /// Creates the system with this number of messages. Returns `None` if the number is not between
+    /// 1 and [`MAX_MESSAGES`].
     pub fn new(messages: u8, self_loops: SelfLoops) -> Option<Self> {
-        (1..=MAX_MESSAGES).contains(&messages).then(|| Self { all: u8::MAX >> (MAX_MESSAGES - messages), self_loops })
+        (1..=MAX_MESSAGES)
+            .contains(&messages)
+            .then(|| Self { all: u8::MAX >> (MAX_MESSAGES - messages), self_loops })
     }
 
     /// Whether s has seen all messages. Then `before` no longer changes.
@@ -119,7 +123,8 @@ impl Model for OrderRecording {
     }
 }
 
-/// Returns the relation `left` × `right`, without branches. Byte x is `right` if x is in `left`, and 0 otherwise.
+/// Returns the relation `left` × `right`, without branches. Byte x is `right` if x is in `left`,
+/// and 0 otherwise.
 fn product(left: u8, right: u8) -> u64 {
     let spread = (u64::from(left) * LANES) & DIAGONAL;
     let rows = ((spread + (u64::MAX - (LANES << 7))) >> 7) & LANES;
@@ -134,8 +139,9 @@ mod tests {
     fn product_is_the_set_of_pairs() {
         for left in 0..=u8::MAX {
             for right in 0..=u8::MAX {
-                let expected =
-                    (0..8).filter(|x| left >> x & 1 == 1).fold(0, |pairs, x| pairs | u64::from(right) << (8 * x));
+                let expected = (0..8)
+                    .filter(|x| left >> x & 1 == 1)
+                    .fold(0, |pairs, x| pairs | u64::from(right) << (8 * x));
                 assert_eq!(product(left, right), expected, "{left:#b} × {right:#b}");
             }
         }

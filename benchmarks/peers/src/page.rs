@@ -12,8 +12,9 @@ use crate::compare::CompareError;
 pub fn update(path: &Path, name: &str, section: &str) -> Result<(), CompareError> {
     let failed = |source| CompareError::Page { path: path.to_owned(), source };
     let text = std::fs::read_to_string(path).map_err(failed)?;
-    let renewed = renewed(&text, name, section)
-        .ok_or_else(|| failed(io::Error::new(io::ErrorKind::InvalidData, "it has no marked section")))?;
+    let renewed = renewed(&text, name, section).ok_or_else(|| {
+        failed(io::Error::new(io::ErrorKind::InvalidData, "it has no marked section"))
+    })?;
     std::fs::write(path, renewed).map_err(failed)
 }
 
@@ -24,8 +25,8 @@ fn renewed(text: &str, name: &str, section: &str) -> Option<String> {
     Some(format!("{before}{begin}\n{section}\n{end}{after}"))
 }
 
-/// Returns each line with the cells that identify it, if it is a row with words: the first two, and all with letters. An
-/// empty first cell stands for the one above it.
+/// Returns each line with the cells that identify it, if it is a row with words: the first two, and
+/// all with letters. An empty first cell stands for the one above it.
 fn rows(text: &str) -> impl Iterator<Item = (Option<Vec<&str>>, &str)> {
     let mut subject = "";
     text.split_inclusive('\n').map(move |line| {
@@ -33,13 +34,18 @@ fn rows(text: &str) -> impl Iterator<Item = (Option<Vec<&str>>, &str)> {
         let ["", first, second, ref rest @ ..] = cells[..] else { return (None, line) };
         subject = if first.is_empty() { subject } else { first };
         let words = rest.iter().copied().filter(|cell| cell.contains(char::is_alphabetic));
-        (line.contains(char::is_alphabetic).then(|| [subject, second].into_iter().chain(words).collect()), line)
+        (
+            line.contains(char::is_alphabetic)
+                .then(|| [subject, second].into_iter().chain(words).collect()),
+            line,
+        )
     })
 }
 
 /// Returns `text`, with the figures of `source` in each row of a table that both have.
 pub fn with_rows_of(text: &str, source: &str) -> String {
-    let newer = |key| rows(source).find(|(other, _)| other.as_ref() == Some(&key)).map(|(_, line)| line);
+    let newer =
+        |key| rows(source).find(|(other, _)| other.as_ref() == Some(&key)).map(|(_, line)| line);
     rows(text).map(|(key, line)| key.and_then(newer).unwrap_or(line)).collect()
 }
 
@@ -53,7 +59,9 @@ mod tests {
     #[test]
     fn quoted_rows_get_the_new_figures() {
         let source = "| a | 1 | x | 5 |\n| | | y | 6 |\n| b | 1 | x | 7 |\n| | | y | 8 |\n";
-        let quoted = |x, y| format!("text\n|---|---|\n| b | 1 | x | {x} |\n| | | y | {y} |\n| c | 1 | x | 0 |\n");
+        let quoted = |x, y| {
+            format!("text\n|---|---|\n| b | 1 | x | {x} |\n| | | y | {y} |\n| c | 1 | x | 0 |\n")
+        };
         assert_eq!(with_rows_of(&quoted(0, 0), source), quoted(7, 8));
     }
 

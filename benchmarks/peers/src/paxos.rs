@@ -1,5 +1,6 @@
-//! Single-decree Paxos, as `generate paxos` writes it. There are P proposers, each with one ballot and its own value.
-//! The A acceptors remember every ballot that they have accepted. Each step delivers at most one message.
+//! Single-decree Paxos, as `generate paxos` writes it. There are P proposers, each with one ballot
+//! and its own value. The A acceptors remember every ballot that they have accepted. Each step
+//! delivers at most one message.
 
 use stateright::{Model, Property};
 
@@ -9,8 +10,8 @@ pub struct Paxos<const A: usize, const P: usize>;
 
 /// A global state.
 ///
-/// A promise is a number: 1 + the highest ballot that the acceptor has accepted, or 1 if it has accepted none. 0 means
-/// that there is no promise.
+/// A promise is a number: 1 + the highest ballot that the acceptor has accepted, or 1 if it has
+/// accepted none. 0 means that there is no promise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct State<const A: usize, const P: usize> {
     /// The proposers that have sent their `prepare` requests.
@@ -19,11 +20,11 @@ pub struct State<const A: usize, const P: usize> {
     pub prepare: [u8; P],
     /// For each proposer and acceptor, the promise in flight.
     pub promise: [[u8; A]; P],
-    /// For each proposer and acceptor, the promise that the proposer has received. Reset when the proposer proposes a
-    /// value.
+    /// For each proposer and acceptor, the promise that the proposer has received. Reset when the
+    /// proposer proposes a value.
     pub granted: [[u8; A]; P],
-    /// For each proposer, the value that it proposes, or 0 if it has not proposed one yet. Value v is the own value of
-    /// proposer v − 1.
+    /// For each proposer, the value that it proposes, or 0 if it has not proposed one yet. Value v
+    /// is the own value of proposer v − 1.
     pub value: [u8; P],
     /// For each proposer, the acceptors to which an `accept` request is in flight.
     pub accept: [u8; P],
@@ -51,26 +52,35 @@ impl<const A: usize, const P: usize> State<A, P> {
 
     /// Whether two different values are chosen.
     pub fn disagrees(&self) -> bool {
-        let chosen = |ballot: usize| self.accepted.iter().filter(|&set| set >> ballot & 1 > 0).count() > A / 2;
+        let chosen = |ballot: usize| {
+            self.accepted.iter().filter(|&set| set >> ballot & 1 > 0).count() > A / 2
+        };
         let mut values = (0..P).filter(|&ballot| chosen(ballot)).map(|ballot| self.value[ballot]);
         let first = values.next();
         values.any(|value| Some(value) != first)
     }
 
-    /// Returns the representative of all states that differ only in the names of acceptors: the one with sorted
-    /// acceptors.
+    /// Returns the representative of all states that differ only in the names of acceptors: the one
+    /// with sorted acceptors.
     pub fn representative(&self) -> Self {
         let column = |acceptor: usize| {
             let bits = |sets: [u8; P]| sets.map(|set| set >> acceptor & 1);
             (
-                (self.floor[acceptor], self.accepted[acceptor], bits(self.prepare), bits(self.accept)),
+                (
+                    self.floor[acceptor],
+                    self.accepted[acceptor],
+                    bits(self.prepare),
+                    bits(self.accept),
+                ),
                 (self.promise.map(|row| row[acceptor]), self.granted.map(|row| row[acceptor])),
             )
         };
         let mut order: [usize; A] = std::array::from_fn(|acceptor| acceptor);
         order.sort_unstable_by_key(|&acceptor| column(acceptor));
         let bits = |sets: [u8; P]| {
-            sets.map(|set| order.iter().enumerate().map(|(to, from)| (set >> from & 1) << to).sum::<u8>())
+            sets.map(|set| {
+                order.iter().enumerate().map(|(to, from)| (set >> from & 1) << to).sum::<u8>()
+            })
         };
         Self {
             prepare: bits(self.prepare),
@@ -92,7 +102,8 @@ impl<const A: usize, const P: usize> State<A, P> {
         let granted = self.granted[proposer];
         if granted.iter().filter(|&&promise| promise > 0).count() > A / 2 {
             let top = granted.iter().max().map_or(0, |top| top - 1);
-            self.value[proposer] = if top == 0 { proposer as u8 + 1 } else { self.value[top as usize - 1] };
+            self.value[proposer] =
+                if top == 0 { proposer as u8 + 1 } else { self.value[top as usize - 1] };
             self.accept[proposer] = Self::ALL;
             self.granted[proposer] = [0; A];
         }
@@ -167,6 +178,8 @@ impl<const A: usize, const P: usize> Model for Paxos<A, P> {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("no two values are chosen", |_, state: &Self::State| !state.disagrees())]
+        vec![Property::always("no two values are chosen", |_, state: &Self::State| {
+            !state.disagrees()
+        })]
     }
 }

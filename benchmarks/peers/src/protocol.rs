@@ -51,7 +51,8 @@ pub struct ProtocolReport {
     pub transitions: usize,
     /// The time of the exploration in seconds.
     pub seconds: f64,
-    /// The peak of the process's physical memory in bytes, or null if the system does not report it.
+    /// The peak of the process's physical memory in bytes, or null if the system does not report
+    /// it.
     pub peak_rss_bytes: Option<u64>,
 }
 
@@ -60,15 +61,25 @@ impl ProtocolArgs {
     pub fn run(&self) -> ProtocolReport {
         let run = match self.protocol {
             Protocol::TwoPhaseCommit { managers } => {
-                let model = TwoPhaseCommit::new(managers).expect("the command line admits legal sizes only");
+                let model = TwoPhaseCommit::new(managers)
+                    .expect("the command line admits legal sizes only");
                 self.explore(model, two_phase_commit::State::representative)
             }
-            Protocol::Paxos { proposers: 1 } => self.explore(Paxos::<3, 1>, paxos::State::representative),
-            Protocol::Paxos { proposers: 2 } => self.explore(Paxos::<3, 2>, paxos::State::representative),
+            Protocol::Paxos { proposers: 1 } => {
+                self.explore(Paxos::<3, 1>, paxos::State::representative)
+            }
+            Protocol::Paxos { proposers: 2 } => {
+                self.explore(Paxos::<3, 2>, paxos::State::representative)
+            }
             Protocol::Paxos { .. } => self.explore(Paxos::<3, 3>, paxos::State::representative),
         };
         let Exploration { states, transitions, time } = run;
-        ProtocolReport { states, transitions, seconds: time.as_secs_f64(), peak_rss_bytes: peak_resident_bytes() }
+        ProtocolReport {
+            states,
+            transitions,
+            seconds: time.as_secs_f64(),
+            peak_rss_bytes: peak_resident_bytes(),
+        }
     }
 
     fn explore<M>(&self, model: M, representative: fn(&M::State) -> M::State) -> Exploration
@@ -77,6 +88,10 @@ impl ProtocolArgs {
         M::State: Hash + Clone + PartialEq + Send + Sync + 'static,
         M::Action: Clone + PartialEq,
     {
-        if self.symmetry { explore_up_to(model, representative) } else { explore(model, self.search, 1) }
+        if self.symmetry {
+            explore_up_to(model, representative)
+        } else {
+            explore(model, self.search, 1)
+        }
     }
 }

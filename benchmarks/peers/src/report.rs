@@ -30,13 +30,14 @@ pub struct Report {
     pub peak_bytes: Option<usize>,
     /// The value of `peak_bytes / states`.
     pub bytes_per_state: Option<f64>,
-    /// The peak of the process's physical memory in bytes, or null if the system does not report it.
+    /// The peak of the process's physical memory in bytes, or null if the system does not report
+    /// it.
     pub peak_rss_bytes: Option<u64>,
 }
 
 impl Report {
-    /// Creates the report of a stateright exploration. Call it directly afterwards, because it reads the memory peak of
-    /// this process.
+    /// Creates the report of a stateright exploration. Call it directly afterwards, because it
+    /// reads the memory peak of this process.
     pub fn stateright(
         n: u8,
         threads: usize,

@@ -1,7 +1,8 @@
 //! Two-phase commit, as Gray and Lamport describe it (*Consensus on transaction commit*, 2006, §4).
 //!
-//! A resource manager may prepare or abort on its own. The transaction manager may commit when all resource managers
-//! have prepared, and may abort before that. A message stays readable forever, so the set of sent messages only grows.
+//! A resource manager may prepare or abort on its own. The transaction manager may commit when all
+//! resource managers have prepared, and may abort before that. A message stays readable forever, so
+//! the set of sent messages only grows.
 
 use stateright::{Model, Property};
 
@@ -25,7 +26,8 @@ pub enum Decision {
     Abort,
 }
 
-/// A global state. A set of resource managers is a mask. A manager in none of the first three sets is still working.
+/// A global state. A set of resource managers is a mask. A manager in none of the first three sets
+/// is still working.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct State {
     /// The managers that have prepared, and have neither committed nor aborted.
@@ -60,8 +62,8 @@ pub enum Action {
 }
 
 impl TwoPhaseCommit {
-    /// Creates the system with this number of resource managers. Returns `None` if it is not between 1 and
-    /// [`MAX_MANAGERS`].
+    /// Creates the system with this number of resource managers. Returns `None` if it is not
+    /// between 1 and [`MAX_MANAGERS`].
     pub fn new(managers: u8) -> Option<Self> {
         (1..=MAX_MANAGERS).contains(&managers).then_some(Self { managers })
     }
@@ -77,12 +79,23 @@ impl State {
         let sets = [self.prepared, self.committed, self.aborted, self.sent, self.read];
         let mut managers = [0u8; MAX_MANAGERS as usize];
         for (at, manager) in managers.iter_mut().enumerate() {
-            *manager = sets.iter().enumerate().map(|(bit, set)| ((set >> at & 1) as u8) << bit).sum();
+            *manager =
+                sets.iter().enumerate().map(|(bit, set)| ((set >> at & 1) as u8) << bit).sum();
         }
-        // Managers that do not exist are in no set. The descending order keeps them behind the others.
+        // Managers that do not exist are in no set. The descending order keeps them behind the
+        // others.
         managers.sort_unstable_by(|a, b| b.cmp(a));
-        let set = |bit: u8| (0..).zip(managers).map(|(at, manager)| u16::from(manager >> bit & 1) << at).sum();
-        Self { prepared: set(0), committed: set(1), aborted: set(2), sent: set(3), read: set(4), ..*self }
+        let set = |bit: u8| {
+            (0..).zip(managers).map(|(at, manager)| u16::from(manager >> bit & 1) << at).sum()
+        };
+        Self {
+            prepared: set(0),
+            committed: set(1),
+            aborted: set(2),
+            sent: set(3),
+            read: set(4),
+            ..*self
+        }
     }
 }
 
@@ -91,7 +104,14 @@ impl Model for TwoPhaseCommit {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State { prepared: 0, committed: 0, aborted: 0, sent: 0, read: 0, decision: Decision::Open }]
+        vec![State {
+            prepared: 0,
+            committed: 0,
+            aborted: 0,
+            sent: 0,
+            read: 0,
+            decision: Decision::Open,
+        }]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {

@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Creates a script that checks its arguments, prints a report with this number of states, and exits like Watershed
-/// with a diffluent program.
+/// Creates a script that checks its arguments, prints a report with this number of states, and
+/// exits like Watershed with a diffluent program.
 fn stand_in(folder: &Path, states: u64) -> std::path::PathBuf {
     let path = folder.join(format!("watershed-{states}"));
     let script = format!(
@@ -53,5 +53,8 @@ fn stand_ins() {
     let wrong = compare(&stand_in(folder.path(), 26));
     let message = String::from_utf8_lossy(&wrong.stderr);
     assert_eq!(wrong.status.code(), Some(1));
-    assert!(message.contains("watershed counted 26 states and 79 transitions, not 27 and 79"), "{message}");
+    assert!(
+        message.contains("watershed counted 26 states and 79 transitions, not 27 and 79"),
+        "{message}"
+    );
 }

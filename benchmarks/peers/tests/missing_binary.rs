@@ -3,7 +3,10 @@
 use std::process::{Command, Output};
 
 fn compare(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_compare")).args(arguments).output().expect("cargo has built the program")
+    Command::new(env!("CARGO_BIN_EXE_compare"))
+        .args(arguments)
+        .output()
+        .expect("cargo has built the program")
 }
 
 #[test]

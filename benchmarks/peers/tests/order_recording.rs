@@ -1,5 +1,5 @@
-//! Checks the state space of order-recording: the checker, a simple search and the closed formulas give the same
-//! numbers.
+//! Checks the state space of order-recording: the checker, a simple search and the closed formulas
+//! give the same numbers.
 
 use watershed_peers::census::{Census, census};
 use watershed_peers::explore::{Search, explore};

@@ -1,4 +1,5 @@
-//! Checks the state spaces of the protocols: published numbers, a simple search and the checker agree.
+//! Checks the state spaces of the protocols: published numbers, a simple search and the checker
+//! agree.
 
 use watershed_peers::census::census;
 use watershed_peers::explore::{Search, explore, explore_up_to};
@@ -51,5 +52,8 @@ fn two_chosen_values_disagree() {
     let both = paxos::State { value: [1, 2], accepted: [0b11, 0b11, 0], ..start };
     assert!(both.disagrees());
     assert!(!paxos::State { value: [1, 1], ..both }.disagrees());
-    assert!(!paxos::State { accepted: [0b01, 0b11, 0], ..both }.disagrees(), "one acceptor is no majority");
+    assert!(
+        !paxos::State { accepted: [0b01, 0b11, 0], ..both }.disagrees(),
+        "one acceptor is no majority"
+    );
 }

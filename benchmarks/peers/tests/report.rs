@@ -5,8 +5,10 @@ use std::process::Command;
 use serde_json::Value;
 
 fn report(program: &str) -> Value {
-    let output =
-        Command::new(program).args(["--n", "4", "--threads", "2"]).output().expect("cargo has built the program");
+    let output = Command::new(program)
+        .args(["--n", "4", "--threads", "2"])
+        .output()
+        .expect("cargo has built the program");
     assert!(output.status.success());
     let text = String::from_utf8(output.stdout).expect("JSON is UTF-8");
     assert_eq!(text.lines().count(), 1);

@@ -18,12 +18,14 @@ pub struct Literal {
     pub late: bool,
     /// Whether it reads the final value of a column that merges (`exact`).
     pub exact: bool,
-    /// Whether it makes no difference which parts of a merged value hold in the same step ([`super::distributive`]).
+    /// Whether it makes no difference which parts of a merged value hold in the same step
+    /// ([`super::distributive`]).
     pub distributive: bool,
     pub span: Span,
 }
 
-/// Returns the literals of a rule. Positive ones come first. `late` says which negated ones are late.
+/// Returns the literals of a rule. Positive ones come first. `late` says which negated ones are
+/// late.
 pub fn literals(
     program: &Program,
     columns: &[Option<ValueColumn>],
@@ -37,7 +39,8 @@ pub fn literals(
         read: use_of_atom(columns, rule, index),
         late: false,
         exact: atom.exact && !is_planted(mutation, Mutation::Exactness),
-        distributive: is_planted(mutation, Mutation::Distribution) || reads_distributively(program, rule, index),
+        distributive: is_planted(mutation, Mutation::Distribution)
+            || reads_distributively(program, rule, index),
         span: atom.span,
     });
     let negative = rule.negative.iter().zip(late).map(|(atom, &late)| Literal {
@@ -52,8 +55,14 @@ pub fn literals(
     positive.chain(negative).collect()
 }
 
-/// Returns the flags of a literal. `rows` and `groups` are the flags of its relation for complete rows and for groups.
-pub fn of_literal(literal: &Literal, rows: Flags, groups: Flags, mutation: Option<Mutation>) -> Flags {
+/// Returns the flags of a literal. `rows` and `groups` are the flags of its relation for complete
+/// rows and for groups.
+pub fn of_literal(
+    literal: &Literal,
+    rows: Flags,
+    groups: Flags,
+    mutation: Option<Mutation>,
+) -> Flags {
     let read = match literal.read {
         Use::Rows => rows,
         Use::Place if !is_planted(mutation, Mutation::Thresholds) => rows,

@@ -1,24 +1,28 @@
 //! Decides whether a rule reads a value that merges *distributively* (lattices §5).
 //!
-//! Fix all literals of a rule but one atom. Let h(a) be what the rule derives if the value in this atom is a, and ⊥ if
-//! a condition is false. The rule reads the atom distributively if h(a ⊔ b) = h(a) ⊔ h(b). Then it does not matter
-//! which messages arrive in the same step. Two cases are recognized:
+//! Fix all literals of a rule but one atom. Let h(a) be what the rule derives if the value in this
+//! atom is a, and ⊥ if a condition is false. The rule reads the atom distributively if h(a ⊔ b) =
+//! h(a) ⊔ h(b). Then it does not matter which messages arrive in the same step. Two cases are
+//! recognized:
 //!
-//! - The lattice is a total order. Then a ⊔ b is a or b, and h keeps the order because rules read values monotonically.
-//! - The value is used at most once, by functions that keep joins, or by `in`. Each element is then read on its own.
+//! - The lattice is a total order. Then a ⊔ b is a or b, and h keeps the order because rules read
+//!   values monotonically.
+//! - The value is used at most once, by functions that keep joins, or by `in`. Each element is then
+//!   read on its own.
 //!
-//! It is not sufficient that each function keeps joins. `let_in(S) :- batch(S), key in S` uses S twice. It derives
-//! everything that arrives together with the key.
+//! It is not sufficient that each function keeps joins. `let_in(S) :- batch(S), key in S` uses S
+//! twice. It derives everything that arrives together with the key.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::{
-    Condition, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, RuleKind, Term, VariableId,
+    Condition, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, RuleKind, Term,
+    VariableId,
 };
 
-/// Whether a rule reads a positive atom distributively. `index` is its position in [`Rule::positive`]. Atoms of other
-/// relations always are.
+/// Whether a rule reads a positive atom distributively. `index` is its position in
+/// [`Rule::positive`]. Atoms of other relations always are.
 pub fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> bool {
     let atom = &rule.positive[index];
     match (&program.relation(atom.relation).lattice, atom.terms.last()) {
@@ -27,8 +31,8 @@ pub fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> boo
     }
 }
 
-/// Warns about rules for which it matters which messages arrive in the same step, because they read a merged value of
-/// such messages that is not kept.
+/// Warns about rules for which it matters which messages arrive in the same step, because they read
+/// a merged value of such messages that is not kept.
 pub fn warnings(program: &Program) -> Vec<Diagnostic> {
     if !program.merges() {
         return Vec::new();
@@ -36,27 +40,40 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
     let persisted = crate::persistence::persisted(program);
     let mut readers: Vec<Vec<RelationId>> = vec![Vec::new(); program.relations.len()];
     for rule in program.rules.iter().filter(|rule| rule.kind != RuleKind::Async) {
-        rule.positive.iter().for_each(|atom| readers[atom.relation.0 as usize].push(rule.head.relation));
+        rule.positive
+            .iter()
+            .for_each(|atom| readers[atom.relation.0 as usize].push(rule.head.relation));
     }
     // Whether a relation has only messages of one step, or values that are derived from them.
     let mut arrives = vec![false; program.relations.len()];
     let sent = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let mut open: Vec<RelationId> = sent.map(|rule| rule.head.relation).collect();
     while let Some(RelationId(relation)) = open.pop() {
-        if !persisted[relation as usize] && !std::mem::replace(&mut arrives[relation as usize], true) {
+        if !persisted[relation as usize]
+            && !std::mem::replace(&mut arrives[relation as usize], true)
+        {
             open.extend(&readers[relation as usize]);
         }
     }
     let mut found = Vec::new();
     for rule in program.visible_rules() {
         for (index, atom) in rule.positive.iter().enumerate() {
-            if atom.exact || !arrives[atom.relation.0 as usize] || reads_distributively(program, rule, index) {
+            if atom.exact
+                || !arrives[atom.relation.0 as usize]
+                || reads_distributively(program, rule, index)
+            {
                 continue;
             }
             let name = &program.relation(atom.relation).name;
-            let message = format!("`{name}` is not kept, so this depends on which messages arrive in the same step");
-            let finding =
-                Diagnostic::at(codes::FORGOTTEN_VALUE, atom.span, message, "has only the values of this step");
+            let message = format!(
+                "`{name}` is not kept, so this depends on which messages arrive in the same step"
+            );
+            let finding = Diagnostic::at(
+                codes::FORGOTTEN_VALUE,
+                atom.span,
+                message,
+                "has only the values of this step",
+            );
             found.push(finding.help(format!("keep the value: `keep {name};`")));
         }
     }
@@ -77,7 +94,9 @@ fn distributes(rule: &Rule, value: VariableId, lattice: &Lattice) -> bool {
                 uses += 1;
             }
             Condition::Member {
-                pattern: Pattern::Tuple(parts), value: Expr::Apply(Function::Entries, all), ..
+                pattern: Pattern::Tuple(parts),
+                value: Expr::Apply(Function::Entries, all),
+                ..
             } if matches!(all[..], [Expr::Variable(all)] if all == value) => {
                 uses += 1;
                 if let (Some(Pattern::Bind(entry)), Lattice::Map(values)) = (parts.last(), lattice)
@@ -87,9 +106,12 @@ fn distributes(rule: &Rule, value: VariableId, lattice: &Lattice) -> bool {
                 }
             }
             // Fields of a record merge on their own, so one of them can be read.
-            Condition::Member { pattern: Pattern::Tuple(parts), value: Expr::Variable(all), each: false, .. }
-                if *all == value && matches!(lattice, Lattice::Record(_)) =>
-            {
+            Condition::Member {
+                pattern: Pattern::Tuple(parts),
+                value: Expr::Variable(all),
+                each: false,
+                ..
+            } if *all == value && matches!(lattice, Lattice::Record(_)) => {
                 uses += 1;
                 let Lattice::Record(fields) = lattice else { return false };
                 let read = parts.iter().zip(fields).filter_map(|(part, field)| match part {
@@ -97,7 +119,9 @@ fn distributes(rule: &Rule, value: VariableId, lattice: &Lattice) -> bool {
                     _ => None,
                 });
                 let read: Vec<(VariableId, &Lattice)> = read.collect();
-                if read.len() > 1 || !read.iter().all(|(part, field)| distributes(rule, *part, field)) {
+                if read.len() > 1
+                    || !read.iter().all(|(part, field)| distributes(rule, *part, field))
+                {
                     return false;
                 }
             }
@@ -106,13 +130,16 @@ fn distributes(rule: &Rule, value: VariableId, lattice: &Lattice) -> bool {
                     return false;
                 }
             }
-            Condition::Compare { left, right, .. } if count(left) + count(right) > 0 => return false,
+            Condition::Compare { left, right, .. } if count(left) + count(right) > 0 => {
+                return false;
+            }
             Condition::Bind { value: bound, .. } if count(bound) > 0 => return false,
             Condition::Compare { .. } | Condition::Bind { .. } => {}
         }
     }
     let in_negated = rule.negative.iter().flat_map(|atom| &atom.terms);
-    if in_negated.into_iter().any(|term| matches!(term, NegatedTerm::Expr(expr) if count(expr) > 0)) {
+    if in_negated.into_iter().any(|term| matches!(term, NegatedTerm::Expr(expr) if count(expr) > 0))
+    {
         return false;
     }
     for term in &rule.head.terms {

@@ -1,5 +1,5 @@
-//! Computes the greatest flags that all rules allow. Flags can only be lost, so a rule is checked again when a relation
-//! that it reads has lost one.
+//! Computes the greatest flags that all rules allow. Flags can only be lost, so a rule is checked
+//! again when a relation that it reads has lost one.
 
 use crate::dependency::Dependencies;
 use crate::polarity::bodies::{Literal, literals, of_body, of_derived, of_literal};
@@ -23,8 +23,8 @@ pub struct Typed {
     pub persists: Vec<bool>,
     /// Whether each relation is guarded.
     pub guarded: Vec<bool>,
-    /// For each relation with a value column, the flags of the condition that a group has a row, or a row beyond a
-    /// threshold.
+    /// For each relation with a value column, the flags of the condition that a group has a row, or
+    /// a row beyond a threshold.
     pub groups: Vec<Flags>,
 }
 
@@ -42,9 +42,15 @@ struct Shape {
 }
 
 /// Computes the flags of all relations and rules of a program.
-pub fn types(program: &Program, dependencies: &Dependencies, granted: &Granted, mutation: Option<Mutation>) -> Typed {
+pub fn types(
+    program: &Program,
+    dependencies: &Dependencies,
+    granted: &Granted,
+    mutation: Option<Mutation>,
+) -> Typed {
     let columns = value_columns(program);
-    let persists: Vec<bool> = program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
+    let persists: Vec<bool> =
+        program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
     let shapes = shapes(program, &persists);
     let rule_literals: Vec<Vec<Literal>> = (program.rules.iter())
         .zip(late(program, dependencies, mutation))
@@ -69,11 +75,14 @@ pub fn types(program: &Program, dependencies: &Dependencies, granted: &Granted, 
         literals: rule_literals,
         persists,
         guarded: shapes.iter().map(|shape| shape.guarded).collect(),
-        groups: (0..count).map(|index| if columns[index].is_some() { Flags::ALL } else { Flags::default() }).collect(),
+        groups: (0..count)
+            .map(|index| if columns[index].is_some() { Flags::ALL } else { Flags::default() })
+            .collect(),
     };
     // For each relation, the flags that all its rules have.
     let mut common = vec![Flags::ALL; count];
-    let mut open: Vec<usize> = (0..program.rules.len()).filter(|&rule| !typed.persists[rule]).rev().collect();
+    let mut open: Vec<usize> =
+        (0..program.rules.len()).filter(|&rule| !typed.persists[rule]).rev().collect();
     let mut waiting: Vec<bool> = typed.persists.iter().map(|persists| !persists).collect();
     while let Some(rule) = open.pop() {
         waiting[rule] = false;
@@ -83,7 +92,10 @@ pub fn types(program: &Program, dependencies: &Dependencies, granted: &Granted, 
         };
         let body = of_body(typed.literals[rule].iter().map(of), mutation);
         let mut derived = of_derived(&program.rules[rule], body, mutation);
-        if !derived.occurs && !granted.all_literals && typed.literals[rule].iter().any(|literal| literal.late) {
+        if !derived.occurs
+            && !granted.all_literals
+            && typed.literals[rule].iter().any(|literal| literal.late)
+        {
             let rest = typed.literals[rule].iter().filter(|literal| !literal.late);
             derived.occurs = of_body(rest.map(of), mutation).occurs;
         }
@@ -117,7 +129,12 @@ impl Shape {
         match self.kind {
             Kind::Static => return Flags::ALL,
             Kind::Event => {
-                return Flags { up: is_planted(mutation, Mutation::Events), down: false, timed: true, occurs: true };
+                return Flags {
+                    up: is_planted(mutation, Mutation::Events),
+                    down: false,
+                    timed: true,
+                    occurs: true,
+                };
             }
             Kind::Idb => {}
         }

@@ -8,8 +8,8 @@ use dedalus::program::Program;
 pub struct Granted {
     /// For each relation, flags of its facts.
     pub relations: Vec<Flags>,
-    /// Whether a relation occurs only if its rules occur with all their literals ([`super::late`]). Then such a
-    /// relation has no facts that come in every run, but stay in some only.
+    /// Whether a relation occurs only if its rules occur with all their literals ([`super::late`]).
+    /// Then such a relation has no facts that come in every run, but stay in some only.
     pub all_literals: bool,
 }
 

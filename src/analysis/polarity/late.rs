@@ -7,26 +7,30 @@
 //! ack(#A, B, X)@async :- msg(#B, A, X);
 //! ```
 //!
-//! A negated literal `notin g` of a rule with head f is *late* if, in every run, f has held at its node before g holds,
-//! or in the same step. Here, each acknowledgement comes from the message that it stops. [`super`] says what follows.
+//! A negated literal `notin g` of a rule with head f is *late* if, in every run, f has held at its
+//! node before g holds, or in the same step. Here, each acknowledgement comes from the message that
+//! it stops. [`super`] says what follows.
 //!
-//! The search goes back from g. Each rule that derives g must have a positive atom in its body that is f, or that is
-//! itself late. This is the greatest fixpoint over all atoms to which the search leads. It is correct by induction on
-//! the derivation of g, because each atom of a body has a smaller derivation. The search ignores conditions and negated
-//! atoms, so it only considers more derivations than there are. Values that it cannot follow are equal to no others.
+//! The search goes back from g. Each rule that derives g must have a positive atom in its body that
+//! is f, or that is itself late. This is the greatest fixpoint over all atoms to which the search
+//! leads. It is correct by induction on the derivation of g, because each atom of a body has a
+//! smaller derivation. The search ignores conditions and negated atoms, so it only considers more
+//! derivations than there are. Values that it cannot follow are equal to no others.
 
 use super::Mutation;
 use crate::dependency::Dependencies;
 use dedalus::mutation::is_planted;
 use dedalus::program::{
-    Destination, Expr, HeadTerm, Kind, NegatedTerm, Program, RelationId, Rule, RuleId, Term, Value, VariableId,
+    Destination, Expr, HeadTerm, Kind, NegatedTerm, Program, RelationId, Rule, RuleId, Term, Value,
+    VariableId,
 };
 use std::collections::BTreeMap;
 
 /// The maximum number of atoms that the search for one literal considers.
 const MAX_ATOMS: usize = 30;
 
-/// The maximum if the guard does not depend on the head. It is then late only if it never holds, which is rare.
+/// The maximum if the guard does not depend on the head. It is then late only if it never holds,
+/// which is rare.
 const MAX_UNRELATED_ATOMS: usize = 5;
 
 /// A value in a derivation.
@@ -51,7 +55,11 @@ struct Located {
 }
 
 /// Returns for each rule whether its negated literals are late.
-pub fn late(program: &Program, dependencies: &Dependencies, mutation: Option<Mutation>) -> Vec<Vec<bool>> {
+pub fn late(
+    program: &Program,
+    dependencies: &Dependencies,
+    mutation: Option<Mutation>,
+) -> Vec<Vec<bool>> {
     if is_planted(mutation, Mutation::Late) {
         let all = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
         return program.rules.iter().map(all).collect();
@@ -61,12 +69,16 @@ pub fn late(program: &Program, dependencies: &Dependencies, mutation: Option<Mut
         rules[rule.head.relation.0 as usize].push(RuleId(index as u32));
     }
     // Facts that are given have no derivation.
-    let mut given: Vec<bool> = program.relations.iter().map(|of| of.kind != Kind::Idb || of.builtin).collect();
+    let mut given: Vec<bool> =
+        program.relations.iter().map(|of| of.kind != Kind::Idb || of.builtin).collect();
     for (relation, _) in program.given_in_any_instance() {
         given[relation.0 as usize] = true;
     }
     // A merged value has no single derivation.
-    given.iter_mut().zip(&program.relations).for_each(|(given, relation)| *given |= relation.lattice.is_some());
+    given
+        .iter_mut()
+        .zip(&program.relations)
+        .for_each(|(given, relation)| *given |= relation.lattice.is_some());
     let search = GuardSearch { program, dependencies, rules, given };
     program.rules.iter().map(|rule| search.of_rule(rule)).collect()
 }
@@ -82,7 +94,9 @@ struct GuardSearch<'p> {
 impl GuardSearch<'_> {
     fn of_rule(&self, rule: &Rule) -> Vec<bool> {
         let merges = self.program.relation(rule.head.relation).lattice.is_some();
-        let Some(head) = head(rule).filter(|_| !merges) else { return vec![false; rule.negative.len()] };
+        let Some(head) = head(rule).filter(|_| !merges) else {
+            return vec![false; rule.negative.len()];
+        };
         let is_late = |atom: &dedalus::program::NegatedAtom| {
             let mut values = vec![own_place(rule)];
             values.extend(atom.terms.iter().zip(0..).map(|(term, column)| match term {
@@ -90,7 +104,8 @@ impl GuardSearch<'_> {
                 // Different numbers from those of expressions.
                 NegatedTerm::Existential(number) => Symbol::Unknown(1000 + number),
             }));
-            atom.time.is_none() && self.is_behind(Located { relation: atom.relation, values }, &head)
+            atom.time.is_none()
+                && self.is_behind(Located { relation: atom.relation, values }, &head)
         };
         rule.negative.iter().map(is_late).collect()
     }
@@ -100,7 +115,8 @@ impl GuardSearch<'_> {
         if guard == *message {
             return true;
         }
-        // For each atom, and for each rule that derives it, the atoms of the body, one of which must be behind.
+        // For each atom, and for each rule that derives it, the atoms of the body, one of which
+        // must be behind.
         let mut reasons: BTreeMap<Located, Vec<Vec<Located>>> = BTreeMap::new();
         let is_related = self.dependencies.on_cycle(guard.relation, message.relation);
         let most = if is_related { MAX_ATOMS } else { MAX_UNRELATED_ATOMS };
@@ -114,10 +130,13 @@ impl GuardSearch<'_> {
                 return false;
             }
             let relation = atom.relation.0 as usize;
-            // A body without atoms is the reason for a fact that is given: nothing in it is behind the message.
+            // A body without atoms is the reason for a fact that is given: nothing in it is behind
+            // the message.
             let mut bodies = if self.given[relation] { vec![Vec::new()] } else { Vec::new() };
             for rule in &self.rules[relation] {
-                let Some(body) = body(&self.program.rules[rule.0 as usize], &atom) else { continue };
+                let Some(body) = body(&self.program.rules[rule.0 as usize], &atom) else {
+                    continue;
+                };
                 if !body.contains(message) {
                     let body: Vec<Located> = body.into_iter().map(renumbered).collect();
                     open.extend(body.iter().cloned());
@@ -126,11 +145,17 @@ impl GuardSearch<'_> {
             }
             reasons.insert(atom, bodies);
         }
-        let mut behind: BTreeMap<&Located, bool> = reasons.keys().map(|atom| (atom, true)).collect();
+        let mut behind: BTreeMap<&Located, bool> =
+            reasons.keys().map(|atom| (atom, true)).collect();
         loop {
-            let holds = |atom: &Located| reasons[atom].iter().all(|body| body.iter().any(|atom| behind[atom]));
-            let lost: Vec<&Located> =
-                behind.iter().filter(|(atom, is)| **is && !holds(atom)).map(|(atom, _)| *atom).collect();
+            let holds = |atom: &Located| {
+                reasons[atom].iter().all(|body| body.iter().any(|atom| behind[atom]))
+            };
+            let lost: Vec<&Located> = behind
+                .iter()
+                .filter(|(atom, is)| **is && !holds(atom))
+                .map(|(atom, _)| *atom)
+                .collect();
             if lost.is_empty() {
                 return behind[&guard];
             }
@@ -173,7 +198,9 @@ fn body(rule: &Rule, atom: &Located) -> Option<Vec<Located>> {
     let mut bound: Vec<Option<Symbol>> = vec![None; rule.variables.len()];
     let mut is_possible = true;
     let mut bind = |term: Term, symbol: Symbol| match term {
-        Term::Constant(value) => is_possible &= !matches!(symbol, Symbol::Constant(other) if other != value),
+        Term::Constant(value) => {
+            is_possible &= !matches!(symbol, Symbol::Constant(other) if other != value)
+        }
         Term::Variable(variable) => {
             bound[variable.0 as usize].get_or_insert(symbol);
         }
@@ -204,7 +231,9 @@ fn body(rule: &Rule, atom: &Located) -> Option<Vec<Located>> {
         unknown += 1;
         match term {
             Term::Constant(value) => Symbol::Constant(value),
-            Term::Variable(variable) => *bound[variable.0 as usize].get_or_insert(Symbol::Unknown(unknown)),
+            Term::Variable(variable) => {
+                *bound[variable.0 as usize].get_or_insert(Symbol::Unknown(unknown))
+            }
             Term::Anonymous => Symbol::Unknown(unknown),
         }
     };
@@ -220,7 +249,8 @@ fn body(rule: &Rule, atom: &Located) -> Option<Vec<Located>> {
     Some(atoms.map(located).collect())
 }
 
-/// Numbers the unknown values of an atom in the order in which they occur, so that equal questions are equal.
+/// Numbers the unknown values of an atom in the order in which they occur, so that equal questions
+/// are equal.
 fn renumbered(mut atom: Located) -> Located {
     let mut numbers: Vec<u32> = Vec::new();
     for value in &mut atom.values {

@@ -1,29 +1,31 @@
-//! Finds columns of aggregates that only grow or only shrink, and literals that only compare such a column with a
-//! threshold.
+//! Finds columns of aggregates that only grow or only shrink, and literals that only compare such a
+//! column with a threshold.
 //!
-//! Let r be a relation without facts whose rules are all deductive and aggregate into the same single column.
+//! Let r be a relation without facts whose rules are all deductive and aggregate into the same
+//! single column.
 //!
-//! If the bodies of these rules are up, a group that has a row keeps one. Its count and its maximum never decrease, and
-//! its minimum never increases. So these literals are up, for every k:
+//! If the bodies of these rules are up, a group that has a row keeps one. Its count and its maximum
+//! never decrease, and its minimum never increases. So these literals are up, for every k:
 //!
 //! - `r(Ḡ, _)`,
 //! - `∃N: r(Ḡ, N), N >= k` for counts and maximum values,
 //! - `∃N: r(Ḡ, N), N <= k` for minimum values.
 //!
-//! If the bodies are down, all of this is reversed. The row disappears with the last tuple of its group, and each of
-//! these literals is down.
+//! If the bodies are down, all of this is reversed. The row disappears with the last tuple of its
+//! group, and each of these literals is down.
 //!
-//! The same is true across fair runs. Let the body be up. A tuple that a group has at some step of one run is in the
-//! group from some step on in any other run. So its count eventually is at least as high there. Let the body be down. A
-//! tuple that is missing at some step of one run is eventually missing in the other. So its count eventually is at most
-//! as high there.
+//! The same is true across fair runs. Let the body be up. A tuple that a group has at some step of
+//! one run is in the group from some step on in any other run. So its count eventually is at least
+//! as high there. Let the body be down. A tuple that is missing at some step of one run is
+//! eventually missing in the other. So its count eventually is at most as high there.
 //!
-//! Several rules create several rows, and one of them is sufficient. For sums, only the existence of a row matters,
-//! because terms may be negative.
+//! Several rules create several rows, and one of them is sufficient. For sums, only the existence
+//! of a row matters, because terms may be negative.
 
 use dedalus::program::rule::{Behavior, Comparator};
 use dedalus::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term, VariableId,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
+    VariableId,
 };
 use std::cmp::Ordering;
 
@@ -56,8 +58,8 @@ pub enum Use {
     Group,
     /// Only whether the group has a row on the side of a threshold toward which the values move.
     Threshold,
-    /// Whether the group has a row on the other side of a threshold, or with a certain value. This is treated like
-    /// [`Use::Rows`].
+    /// Whether the group has a row on the other side of a threshold, or with a certain value. This
+    /// is treated like [`Use::Rows`].
     Place,
 }
 
@@ -65,7 +67,10 @@ pub enum Use {
 pub fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
     let mut columns: Vec<Option<ValueColumn>> = vec![None; program.relations.len()];
     let mut refused = vec![false; program.relations.len()];
-    refused.iter_mut().zip(&program.relations).for_each(|(refused, relation)| *refused = relation.lattice.is_some());
+    refused
+        .iter_mut()
+        .zip(&program.relations)
+        .for_each(|(refused, relation)| *refused = relation.lattice.is_some());
     for (relation, _) in program.given_in_any_instance() {
         refused[relation.0 as usize] = true;
     }
@@ -100,7 +105,8 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
     found.filter(|_| rule.kind == RuleKind::Deductive)
 }
 
-/// Returns how a positive atom reads its relation. `index` is the position of the atom in [`Rule::positive`].
+/// Returns how a positive atom reads its relation. `index` is the position of the atom in
+/// [`Rule::positive`].
 pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> Use {
     let atom = &rule.positive[index];
     let Some(value) = columns[atom.relation.0 as usize] else { return Use::Rows };
@@ -112,10 +118,17 @@ pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -
 }
 
 /// Returns whether a negated atom only reads whether its group has a row.
-pub fn use_of_negated(columns: &[Option<ValueColumn>], relation: RelationId, terms: &[NegatedTerm]) -> Use {
+pub fn use_of_negated(
+    columns: &[Option<ValueColumn>],
+    relation: RelationId,
+    terms: &[NegatedTerm],
+) -> Use {
     let Some(value) = columns[relation.0 as usize] else { return Use::Rows };
     let NegatedTerm::Existential(own) = terms[value.column] else { return Use::Rows };
-    let uses = terms.iter().filter(|term| matches!(term, NegatedTerm::Existential(other) if *other == own)).count();
+    let uses = terms
+        .iter()
+        .filter(|term| matches!(term, NegatedTerm::Existential(other) if *other == own))
+        .count();
     if uses == 1 { Use::Group } else { Use::Rows }
 }
 
@@ -132,24 +145,30 @@ fn use_of_variable(
         .iter()
         .enumerate()
         .flat_map(|(i, atom)| atom.terms.iter().enumerate().map(move |(c, t)| (i, c, t)));
-    let elsewhere =
-        in_atoms.filter(|&(i, c, term)| (i, c) != (index, value.column) && *term == Term::Variable(variable)).count()
-            > 0
-            || rule.location == Some(Term::Variable(variable))
-            || rule
-                .negative
-                .iter()
-                .flat_map(|atom| &atom.terms)
-                .any(|term| matches!(term, NegatedTerm::Expr(e) if mentions(e)))
-            || matches!(&rule.head.destination, Destination::At(expr) if mentions(expr))
-            || rule.head.terms.iter().any(|term| match term {
-                HeadTerm::Expr(expr) => mentions(expr),
-                HeadTerm::Aggregate(aggregate) => aggregate.variable == variable || aggregate.keys.contains(&variable),
-            });
+    let elsewhere = in_atoms
+        .filter(|&(i, c, term)| {
+            (i, c) != (index, value.column) && *term == Term::Variable(variable)
+        })
+        .count()
+        > 0
+        || rule.location == Some(Term::Variable(variable))
+        || rule
+            .negative
+            .iter()
+            .flat_map(|atom| &atom.terms)
+            .any(|term| matches!(term, NegatedTerm::Expr(e) if mentions(e)))
+        || matches!(&rule.head.destination, Destination::At(expr) if mentions(expr))
+        || rule.head.terms.iter().any(|term| match term {
+            HeadTerm::Expr(expr) => mentions(expr),
+            HeadTerm::Aggregate(aggregate) => {
+                aggregate.variable == variable || aggregate.keys.contains(&variable)
+            }
+        });
     if elsewhere {
         return Use::Rows;
     }
-    // The value must be compared with something that other literals determine, and that is not a value column itself.
+    // The value must be compared with something that other literals determine, and that is not a
+    // value column itself.
     let fixed = |expr: &Expr| {
         let values: Vec<VariableId> = value_variables(columns, rule);
         expr.variables().all(|other| !values.contains(&other))
@@ -172,14 +191,22 @@ fn use_of_variable(
             Condition::Compare { left, right, comparator, .. } => (left, right, *comparator),
         };
         let up = match (left, right) {
-            (Expr::Variable(own), limit) if *own == variable && !mentions(limit) && fixed(limit) => comparator,
-            (limit, Expr::Variable(own)) if *own == variable && !mentions(limit) && fixed(limit) => match comparator {
-                Comparator::Lt => Comparator::Gt,
-                Comparator::Le => Comparator::Ge,
-                Comparator::Gt => Comparator::Lt,
-                Comparator::Ge => Comparator::Le,
-                same @ (Comparator::Eq | Comparator::Ne) => same,
-            },
+            (Expr::Variable(own), limit)
+                if *own == variable && !mentions(limit) && fixed(limit) =>
+            {
+                comparator
+            }
+            (limit, Expr::Variable(own))
+                if *own == variable && !mentions(limit) && fixed(limit) =>
+            {
+                match comparator {
+                    Comparator::Lt => Comparator::Gt,
+                    Comparator::Le => Comparator::Ge,
+                    Comparator::Gt => Comparator::Lt,
+                    Comparator::Ge => Comparator::Le,
+                    same @ (Comparator::Eq | Comparator::Ne) => same,
+                }
+            }
             (left, right) if mentions(left) || mentions(right) => return Use::Rows,
             _ => continue,
         };

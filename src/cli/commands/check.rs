@@ -57,7 +57,8 @@ fn with_sarif(format: clap::Arg) -> clap::Arg {
 
 /// Mentions ranges in the help for `--const`, because only `check` takes them.
 fn with_ranges(constants: clap::Arg) -> clap::Arg {
-    constants.help("Override a `const`, such as `n=5`, or try each value in `n=2..5`. Can be repeated")
+    constants
+        .help("Override a `const`, such as `n=5`, or try each value in `n=2..5`. Can be repeated")
 }
 
 /// The options that `check` and `explore` share.
@@ -86,7 +87,8 @@ pub struct QuestionOptions {
 
 /// Runs `watershed check`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut asking = Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
+    let mut asking =
+        Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
     asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
     asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
 
@@ -135,7 +137,8 @@ impl<'a> Asking<'a> {
     pub fn answer(&self, session: &mut Session) -> Result<Exit, Error> {
         let subject = session.accept(self.checker.load()?)?;
         if subject.open.is_some() && (self.question.checkpoint.is_asked() || self.shape.is_some()) {
-            let message = "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
+            let message =
+                "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
             return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message)
                 .help("give the values with `--valuation`")
                 .into());
@@ -163,13 +166,16 @@ impl<'a> Asking<'a> {
 
     /// Returns who makes the searches: this process with its checkpoints, or several workers.
     fn role(&self, model: &Model, session: &mut Session) -> Result<Role, Error> {
-        // Limits may change between two runs, except `max_facts`, which changes what a local step derives.
+        // Limits may change between two runs, except `max_facts`, which changes what a local step
+        // derives.
         let Asking { command, budget: Budget { max_facts, .. }, .. } = self;
         let plan = self.checker.plan(self.plan);
-        let asked = format!("{command} {:?} {plan:?} {max_facts}", self.checker.problem(model)?.goals);
+        let asked =
+            format!("{command} {:?} {plan:?} {max_facts}", self.checker.problem(model)?.goals);
         let checkpoints = self.question.checkpoint.open(&asked, model, self.shape.is_some())?;
         session.output().checkpoints.clone_from(&checkpoints);
-        let asked = format!("{command} {:?} {} {max_facts}", plan.max_method, plan.search.reductions);
+        let asked =
+            format!("{command} {:?} {} {max_facts}", plan.max_method, plan.search.reductions);
         match &self.shape {
             Some(shape) => join(shape, model, &asked, &self.budget, session),
             None => Ok(Role::Answers(Cluster::Alone(checkpoints))),
@@ -177,7 +183,8 @@ impl<'a> Asking<'a> {
     }
 }
 
-/// What a command adds to a check: a progress line, checkpoints, other machines, and early answers for the watchdog.
+/// What a command adds to a check: a progress line, checkpoints, other machines, and early answers
+/// for the watchdog.
 struct CommandHost<'a> {
     asking: &'a Asking<'a>,
     session: &'a mut Session,
@@ -195,25 +202,39 @@ impl Watcher for CommandHost<'_> {
         let mut options = self.asking.program.clone();
         options.reading.valuation = Some(text.to_string());
         let names = [options.names(), options.shell_words()];
-        let case = Case::new(self.asking.command, [&names[0], &names[1]], &read.sources, (program, analysis), answer);
+        let case = Case::new(
+            self.asking.command,
+            [&names[0], &names[1]],
+            &read.sources,
+            (program, analysis),
+            answer,
+        );
         secure(self.asking, &case, self.session);
     }
 }
 
 impl Host for CommandHost<'_> {
-    fn search(&mut self, model: &Model, problem: &Problem<'_>, plan: Plan, budget: &Budget) -> Result<Answer, Error> {
+    fn search(
+        &mut self,
+        model: &Model,
+        problem: &Problem<'_>,
+        plan: Plan,
+        budget: &Budget,
+    ) -> Result<Answer, Error> {
         let CommandHost { asking, session, watch, cluster, .. } = self;
         let checkpoints = session.output().checkpoints.clone();
         let names = [asking.program.names(), asking.program.shell_words()];
         let on_interim = &mut |answer: &Answer| {
             let program = (&model.program, &model.analysis);
-            let case = Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
+            let case =
+                Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
             // One size that holds says nothing about the rest of a range.
             if asking.sizes.is_none() || !case.is_verified() {
                 secure(asking, &case, session);
             }
         };
-        let context = Context { budget, storage: cluster.storage(), watch, on_interim: Some(on_interim) };
+        let context =
+            Context { budget, storage: cluster.storage(), watch, on_interim: Some(on_interim) };
         let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
         let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
         let file = &asking.question.checkpoint;

@@ -1,4 +1,5 @@
-//! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it is not smaller.
+//! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it
+//! is not smaller.
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -47,7 +48,14 @@ impl Answer for Classified {
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let Classified(files, Model { sources, program, analysis }) = self;
-        ClassificationObject::new(files.clone(), program, sources, analysis, diagnostics, statistics)
+        ClassificationObject::new(
+            files.clone(),
+            program,
+            sources,
+            analysis,
+            diagnostics,
+            statistics,
+        )
     }
 
     fn graph(&self) -> Option<String> {

@@ -7,7 +7,9 @@ use clap_complete::{Shell, generate};
 
 /// The arguments of `watershed completions`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = "Example:\n  watershed completions bash > ~/.local/share/bash-completion/completions/watershed")]
+#[command(
+    after_help = "Example:\n  watershed completions bash > ~/.local/share/bash-completion/completions/watershed"
+)]
 pub struct Arguments {
     /// Shell for which to generate the script
     #[arg(value_enum, value_name = "SHELL")]

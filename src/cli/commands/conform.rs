@@ -47,7 +47,8 @@ pub struct Arguments {
     /// The log has every message that arrived, apart from timers. This makes the search much faster
     #[arg(long, help_heading = None)]
     complete: bool,
-    /// The log has every timer that fired (`timers`), every message that a logged step sent (`sends`), or both
+    /// The log has every timer that fired (`timers`), every message that a logged step sent
+    /// (`sends`), or both
     #[arg(long, help_heading = None, value_name = "KINDS", value_delimiter = ',', value_parser = ["timers", "sends"])]
     logged: Vec<String>,
     /// The whole log is in chronological order. By default, only each node's own lines are
@@ -60,11 +61,16 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let given = arguments.source.options();
     let names = given.names();
     if arguments.log == "-" && given.files.iter().any(|file| file == "-") {
-        let message = "`-` stands for both the program and the log, but there is only one standard input";
-        return Err(Diagnostic::new(codes::USAGE, message).help("name a file for one of them").into());
+        let message =
+            "`-` stands for both the program and the log, but there is only one standard input";
+        return Err(Diagnostic::new(codes::USAGE, message)
+            .help("name a file for one of them")
+            .into());
     }
-    let settings = both(parsed(|wrong| arguments.limits.parse(wrong)), arguments.faults.apply(&given));
-    let ((limits, mut options), (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
+    let settings =
+        both(parsed(|wrong| arguments.limits.parse(wrong)), arguments.faults.apply(&given));
+    let ((limits, mut options), (log_name, log)) =
+        both(settings, read_log(&arguments.log, session))?;
     let budget = session.budget(&limits);
     options.reading.symbols = log.symbols();
     let mut subject = Subject::closed(session.checker(&options).read()?)?;
@@ -82,13 +88,22 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         has_sends: arguments.logged.iter().any(|kind| kind == "sends"),
     };
     let answer = conform(program, &steps, which, &budget, &mut session.progress());
-    let answer =
-        answer.map_err(|failure| Error::new(&model.sources, [failure_diagnostic(&failure, &steps, &log_name)]))?;
+    let answer = answer.map_err(|failure| {
+        Error::new(&model.sources, [failure_diagnostic(&failure, &steps, &log_name)])
+    })?;
     if let Conformance::Accepted(run) = &answer.result
         && let Some((logged, property)) = violation_in_order(program, &steps, which, run, &budget)
     {
-        let message = format!("in the order of its lines, the log violates `{}`", program.show_property(&property));
-        let finding = Diagnostic::at(codes::ORDER_VIOLATES, steps[logged].lines[0].1, message, "up to this step");
+        let message = format!(
+            "in the order of its lines, the log violates `{}`",
+            program.show_property(&property)
+        );
+        let finding = Diagnostic::at(
+            codes::ORDER_VIOLATES,
+            steps[logged].lines[0].1,
+            message,
+            "up to this step",
+        );
         let help = "if the lines of all nodes are in chronological order, add `--ordered`, which answers `violated`";
         session.report(&log.sources, &[finding.help(help)]);
     }
@@ -96,7 +111,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         options.reading.instance = Some(instance);
         options.reading.nodes = None;
     }
-    // `--instance` cannot be combined with a valuation, and it would replace a symbol that has the name of a constant.
+    // `--instance` cannot be combined with a valuation, and it would replace a symbol that has the
+    // name of a constant.
     let reading = &options.reading;
     let is_ambiguous = reading.symbols.iter().any(|symbol| program.constant_names.contains(symbol));
     let is_replayable = reading.instance.is_none() || reading.valuation.is_none() && !is_ambiguous;
@@ -140,12 +156,18 @@ impl Answer for ConformCase<'_> {
 fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
     let mut finding = watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
-        finding = finding
-            .help(format!("to replay it with the inputs of the log, add --instance {}", escape::shell(instance)));
+        finding = finding.help(format!(
+            "to replay it with the inputs of the log, add --instance {}",
+            escape::shell(instance)
+        ));
     }
     finding.help(match failure.logged {
-        Some(logged) => format!("the last step is that of line {} of {log_name}", steps[logged].line()),
-        None => format!("no run was found that explains {log_name}, and this error may be the reason"),
+        Some(logged) => {
+            format!("the last step is that of line {} of {log_name}", steps[logged].line())
+        }
+        None => {
+            format!("no run was found that explains {log_name}, and this error may be the reason")
+        }
     })
 }
 

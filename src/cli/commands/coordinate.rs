@@ -45,15 +45,16 @@ pub struct Arguments {
     faults: FaultOptions,
     #[command(flatten)]
     limits: LimitOptions,
-    /// Write the rewrite P(S) of Marczak et al., in which every rule with a negation or an aggregate waits until its input is
-    /// complete, and every message is acknowledged
+    /// Write the rewrite P(S) of Marczak et al., in which every rule with a negation or an
+    /// aggregate waits until its input is complete, and every message is acknowledged
     #[arg(long, help_heading = None)]
     full: bool,
-    /// Read the costs of a message, a round and a wait from this TOML file, with the keys `messages`, `rounds` and
-    /// `waits` [default: 1, 5 and 1]
+    /// Read the costs of a message, a round and a wait from this TOML file, with the keys
+    /// `messages`, `rounds` and `waits` [default: 1, 5 and 1]
     #[arg(long, help_heading = None, value_name = "FILE")]
     prices: Option<PathBuf>,
-    /// Choose an outcome with this fact, such as `total(#r, 10)`, if the program has several outcomes. Can be repeated
+    /// Choose an outcome with this fact, such as `total(#r, 10)`, if the program has several
+    /// outcomes. Can be repeated
     #[arg(long, help_heading = None, value_name = "FACT", conflicts_with = "full")]
     aim: Vec<String>,
     /// Also write the program to this file. With `--format html`, write the web page to it
@@ -69,18 +70,29 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     session.gap = Some(&unsupported::COORDINATE);
     let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
     let (read, trees) = read_trees(&arguments.program.inputs(), &resolving);
-    let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
+    let Model { sources, program, analysis } =
+        session.accept(Subject::closed(read)?)?.runnable()?;
     let wanted = aims(arguments, &program)?;
     let options = limits.instance();
     let mut watch = session.progress();
     let answered = if arguments.full {
         coordinate::as_it_is(&program, &analysis, &budget, options, &mut watch)
     } else {
-        coordinate::coordinate(&program, &analysis, &trees, (prices, &wanted), &budget, options, &mut watch)
+        coordinate::coordinate(
+            &program,
+            &analysis,
+            &trees,
+            (prices, &wanted),
+            &budget,
+            options,
+            &mut watch,
+        )
     };
     let full = match &answered {
         Ok(answered)
-            if arguments.full || (!matches!(answered.outcome, PlanResult::Unneeded) && budget.check().is_ok()) =>
+            if arguments.full
+                || (!matches!(answered.outcome, PlanResult::Unneeded)
+                    && budget.check().is_ok()) =>
         {
             coordinate::full(&program, &analysis, &trees, &budget, options, &mut watch)
         }
@@ -91,10 +103,13 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     if arguments.full && full.is_none() {
         let message = "the program has no stratified model, so there is no rewrite P(S)";
         let finding = Diagnostic::new(codes::NO_STRATIFIED_MODEL, message);
-        return Err(finding.help("without `--full`, `coordinate` also tries other coordination").into());
+        return Err(finding
+            .help("without `--full`, `coordinate` also tries other coordination")
+            .into());
     }
     let shell_words = arguments.program.shell_words();
-    let is_replaced = arguments.program.reading.nodes.is_some() || arguments.program.compare.is_some();
+    let is_replaced =
+        arguments.program.reading.nodes.is_some() || arguments.program.compare.is_some();
     let unchanged = match &sources.files().map(|(_, file)| &file.text).collect::<Vec<_>>()[..] {
         [only] if !is_replaced => (*only).clone(),
         _ => rewrite(&program, &trees, &answered.channels, &Plan::Nothing).text,
@@ -112,11 +127,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         wants_full: arguments.full,
         unchanged: &unchanged,
     };
-    case.limits =
-        case.chosen().map(|chosen| coordinate::limits(&program, &chosen.trial, &budget, options)).unwrap_or_default();
+    case.limits = case
+        .chosen()
+        .map(|chosen| coordinate::limits(&program, &chosen.trial, &budget, options))
+        .unwrap_or_default();
     if let Some(loss) = coordinate::answer::loss(&case) {
         let warning = Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss);
-        session.report_without_span(&[warning.help("`--omissions 1` looks for a plan that survives it")]);
+        session.report_without_span(&[
+            warning.help("`--omissions 1` looks for a plan that survives it")
+        ]);
     }
     let file = arguments.output_file.as_ref().filter(|_| arguments.format != Format::Html);
     if let Some((path, text)) = file.zip(case.text()) {
@@ -129,12 +148,18 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
 fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, resolve::Faults), Error> {
     let mut wrong = Vec::new();
     let limits = arguments.limits.parse(&mut wrong);
-    let prices = arguments.prices.as_ref().and_then(|path| read_prices(path).map_err(|error| wrong.push(*error)).ok());
+    let prices = arguments
+        .prices
+        .as_ref()
+        .and_then(|path| read_prices(path).map_err(|error| wrong.push(*error)).ok());
     let faults = arguments.faults.limits().map_err(|more| wrong.extend(more)).unwrap_or_default();
     let reading = &arguments.program.reading;
     if reading.instance.is_some() || reading.valuation.is_some() {
         let message = "`coordinate` does not accept `--instance` and `--valuation`, because it rewrites the files";
-        wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
+        wrong.push(
+            Diagnostic::new(codes::USAGE, message)
+                .help("write the facts into a file of the program"),
+        );
     }
     Error::if_any(wrong)?;
     Ok((limits, prices.unwrap_or_default(), faults))
@@ -142,7 +167,10 @@ fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, resolve::Faults), Er
 
 /// Returns the facts after `--aim`, as answers write them.
 fn aims(arguments: &Arguments, program: &Program) -> Result<Vec<String>, Error> {
-    let shown = |text| parse_fact(program, "--aim", text, None).map(|fact| program.show_fact(fact.node, &fact.fact));
+    let shown = |text| {
+        parse_fact(program, "--aim", text, None)
+            .map(|fact| program.show_fact(fact.node, &fact.fact))
+    };
     arguments.aim.iter().map(|text| Ok(shown(text)?)).collect()
 }
 
@@ -189,10 +217,9 @@ impl Answer for Coordinated<'_> {
 
 fn read_prices(path: &Path) -> Result<Prices, Box<Diagnostic>> {
     let wrong = |why: String| {
-        Box::new(
-            Diagnostic::new(codes::BAD_PRICES, format!("`{}`: {why}", path.display()))
-                .help("give whole numbers for any of `messages`, `rounds` and `waits`, such as `rounds = 10`"),
-        )
+        Box::new(Diagnostic::new(codes::BAD_PRICES, format!("`{}`: {why}", path.display())).help(
+            "give whole numbers for any of `messages`, `rounds` and `waits`, such as `rounds = 10`",
+        ))
     };
     let (_, text) = read_text(&Input::Path(path.to_path_buf()))?;
     toml::from_str(&text).map_err(|error| wrong(error.message().to_string()))

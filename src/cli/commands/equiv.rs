@@ -55,8 +55,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let mut sides: [Model; 2] = both(first, second)?.into();
     align(&mut sides).map_err(|why| not_comparable(&why))?;
     let compared = compare(&sides, &budget, limits.instance(), &mut session.progress());
-    let compared =
-        compared.map_err(|(side, error)| Error::failing_rule(&sides[side].sources, &sides[side].program, &error))?;
+    let compared = compared.map_err(|(side, error)| {
+        Error::failing_rule(&sides[side].sources, &sides[side].program, &error)
+    })?;
     let case = EquivCase {
         files: programs.each_ref().map(ProgramOptions::names),
         shell_words: programs.each_ref().map(ProgramOptions::shell_words),
@@ -66,14 +67,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     Ok(session.answer(&case))
 }
 
-/// Returns an error for an option after `--`, where all words are files. Returns `None` if there is a file with that
-/// name.
+/// Returns an error for an option after `--`, where all words are files. Returns `None` if there is
+/// a file with that name.
 fn misplaced_option(word: &OsStr) -> Option<Diagnostic> {
     let shown = word.to_string_lossy();
     if shown == "-" || !shown.starts_with('-') || Path::new(word).exists() {
         return None;
     }
-    let message = format!("expected a file of the second program after `--`, found the option `{shown}`");
+    let message =
+        format!("expected a file of the second program after `--`, found the option `{shown}`");
     let help = "write options before `--`: `watershed equiv --compare r old.ded -- new.ded`";
     Some(Diagnostic::new(codes::USAGE, message).help(help))
 }

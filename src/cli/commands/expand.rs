@@ -41,14 +41,23 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let (read, trees) = read_trees(&options.inputs(), &options.resolving());
     // Unknown inputs are printed as they are.
     let Subject { model: Model { sources, program, .. }, warnings, .. } = Subject::new(read)?;
-    let denied: Vec<_> = warnings.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
+    let denied: Vec<_> =
+        warnings.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
     session.report(&sources, &denied);
     let mut items = outputs(&program, &trees);
-    let is_input = |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
+    let is_input =
+        |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     items.extend(
-        promises::written_out(&trees, is_input).into_iter().filter(|item| !matches!(item.kind, ItemKind::Include(_))),
+        promises::written_out(&trees, is_input)
+            .into_iter()
+            .filter(|item| !matches!(item.kind, ItemKind::Include(_))),
     );
-    let is_deduced = |id| program.rules.iter().any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive);
+    let is_deduced = |id| {
+        program
+            .rules
+            .iter()
+            .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive)
+    };
     if program.keys.iter().any(|key| is_deduced(key.relation)) {
         watershed::rewrite::locate_heads(&program, &mut items);
     }
@@ -61,7 +70,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
 fn outputs(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let has_helpers = program.properties.iter().any(|property| property.promise.is_some())
         || trees.iter().any(|tree| !tree.helpers.is_empty());
-    if program.outputs_declared || !program.asks_for_outcome() || !has_helpers || program.outputs.is_empty() {
+    if program.outputs_declared
+        || !program.asks_for_outcome()
+        || !has_helpers
+        || program.outputs.is_empty()
+    {
         return Vec::new();
     }
     let names = program.outputs.iter().map(|&output| {

@@ -1,4 +1,5 @@
-//! `watershed explain`: the meaning of an error code, with a wrong and a right example, or the list of all codes.
+//! `watershed explain`: the meaning of an error code, with a wrong and a right example, or the list
+//! of all codes.
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -62,7 +63,8 @@ fn unknown(text: &str) -> Diagnostic {
     }
 }
 
-/// Returns up to three codes that differ from `text` in at most two characters, the most similar first.
+/// Returns up to three codes that differ from `text` in at most two characters, the most similar
+/// first.
 fn nearest(text: &str) -> Vec<String> {
     let text = text.to_ascii_uppercase();
     let differences = |code: &str| {
@@ -85,7 +87,10 @@ mod tests {
     #[test]
     fn near_codes_are_few_and_nearest_first() {
         assert_eq!(nearest("e0001").first().map(String::as_str), Some("`E0101`"));
-        assert!(nearest("E0199").len() <= 3 && nearest("E0199").iter().all(|code| code.starts_with("`E01")));
+        assert!(
+            nearest("E0199").len() <= 3
+                && nearest("E0199").iter().all(|code| code.starts_with("`E01"))
+        );
         assert_eq!(nearest("nonsense"), [""; 0]);
         assert_eq!(nearest(&"E".repeat(1 << 20)), [""; 0]);
     }

@@ -18,5 +18,6 @@ pub struct Arguments {
 
 /// Runs `watershed explore`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    Asking::new("explore", &arguments.program, &arguments.question, Plan::EXPLORE, session)?.answer(session)
+    Asking::new("explore", &arguments.program, &arguments.question, Plan::EXPLORE, session)?
+        .answer(session)
 }

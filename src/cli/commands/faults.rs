@@ -16,8 +16,8 @@ use ldfi::keywords::RoundsRun;
 use ldfi::view::FaultsCase;
 use ldfi::why::{Why, why};
 use ldfi::{
-    Answer, CrashMode, Failure, FaultSet, MAX_LINEAGE_RUNS, Question, Specification, Sweep, Verdict, VerdictRule,
-    investigate, sweep, view,
+    Answer, CrashMode, Failure, FaultSet, MAX_LINEAGE_RUNS, Question, Specification, Sweep,
+    Verdict, VerdictRule, investigate, sweep, view,
 };
 use report::document::Document;
 use report::formats::Drawable;
@@ -36,7 +36,8 @@ const SWEPT_ROUNDS: u64 = 10;
 
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Specification: rules for `pre` say what is promised, and rules for `post` what is kept. Each \
+#[command(
+    after_help = "Specification: rules for `pre` say what is promised, and rules for `post` what is kept. Each \
     fact of `pre` in the last round needs the same fact in `post`:\n  \
     pre(#client, X) :- acknowledged(#client, X);\n  \
     post(#client, X) :- stored(#a, X), stored(#b, X);\n\n\
@@ -44,16 +45,17 @@ const SWEPT_ROUNDS: u64 = 10;
     watershed faults --eot 6 --eff 4 --crashes 1 program.ded\n  \
     watershed faults --sweep program.ded\n\n\
     Rounds fix the order of messages. To combine faults with every message order, state the specification as \
-    a `finally never` property and run `watershed check --omissions 1 --crashes 1`.")]
+    a `finally never` property and run `watershed check --omissions 1 --crashes 1`."
+)]
 pub struct Arguments {
     #[command(flatten)]
     program: SourceOptions,
-    /// Number of rounds (EOT, end of time). The specification is checked in the last round [default: 3; 10 with
-    /// `--sweep`]
+    /// Number of rounds (EOT, end of time). The specification is checked in the last round
+    /// [default: 3; 10 with `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     eot: Option<String>,
-    /// Lose only messages that are sent before this round (EFF, end of finite failures) [default: 2; EOT - 1 with
-    /// `--sweep`]
+    /// Lose only messages that are sent before this round (EFF, end of finite failures) [default:
+    /// 2; EOT - 1 with `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     eff: Option<String>,
     /// Maximum number of nodes that crash [default: 0]
@@ -65,15 +67,16 @@ pub struct Arguments {
     /// Condition under which a run is a counterexample
     #[arg(long, value_enum, default_value_t = Judging::Invariant)]
     verdict: Judging,
-    /// Increase the rounds, losses and crashes until there is a counterexample: EOT from 1, for each EOT the EFF
-    /// from 0 to EOT - 1, for each EFF the crashes from 0. `--eot`, `--eff` and `--crashes` set the largest numbers
+    /// Increase the rounds, losses and crashes until there is a counterexample: EOT from 1, for
+    /// each EOT the EFF from 0 to EOT - 1, for each EFF the crashes from 0. `--eot`, `--eff` and
+    /// `--crashes` set the largest numbers
     #[arg(long)]
     sweep: bool,
     /// Find all minimal counterexamples
     #[arg(long)]
     all: bool,
-    /// Explain why this fact is in the outcome or not, in a counterexample that loses it, or else in the run without
-    /// faults
+    /// Explain why this fact is in the outcome or not, in a counterexample that loses it, or else
+    /// in the run without faults
     #[arg(long, value_name = "FACT")]
     why: Option<String>,
     #[command(flatten)]
@@ -109,7 +112,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let specification = specification.filter(|_| wrong.is_empty()).ok_or(wrong)?;
     let budget = session.budget(&limits);
     let Model { sources, program, .. } = load(arguments, session)?;
-    let asked = arguments.why.as_deref().map(|text| parse_global_fact(&program, "--why", text)).transpose()?;
+    let asked = arguments
+        .why
+        .as_deref()
+        .map(|text| parse_global_fact(&program, "--why", text))
+        .transpose()?;
     let rule = match arguments.verdict {
         Judging::Invariant => VerdictRule::Invariant,
         Judging::Baseline => VerdictRule::Baseline,
@@ -117,14 +124,17 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let most = if arguments.all { limits.instance().max_models } else { 1 };
     let question = Question { specification, rule, most, max_lineage_runs: MAX_LINEAGE_RUNS };
     let answered = if arguments.sweep {
-        sweep(&program, &question, &budget).map(|swept| (swept.question, swept.answer.clone(), Some(swept)))
+        sweep(&program, &question, &budget)
+            .map(|swept| (swept.question, swept.answer.clone(), Some(swept)))
     } else {
         investigate(&program, &question, &budget).map(|answer| (question, answer, None))
     };
-    let (question, answer, sweep) =
-        answered.map_err(|failure| Error::new(&sources, [runtime_error_diagnostic(&program, &failure)]))?;
-    let asked = asked.or_else(|| missing(&answer).filter(|_| arguments.page.format == Format::Html));
-    let why = asked.and_then(|fact| explained(&program, &question, &answer, fact, &budget, session));
+    let (question, answer, sweep) = answered
+        .map_err(|failure| Error::new(&sources, [runtime_error_diagnostic(&program, &failure)]))?;
+    let asked =
+        asked.or_else(|| missing(&answer).filter(|_| arguments.page.format == Format::Html));
+    let why =
+        asked.and_then(|fact| explained(&program, &question, &answer, fact, &budget, session));
     session.report_without_span(&findings(&program, &question, &answer));
     Ok(session.answer(&Found { files: names, sources, program, question, answer, sweep, why }))
 }
@@ -154,15 +164,16 @@ fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<S
     let misfit = if eot == 0 {
         Some("`--eot 0` allows no rounds".to_string())
     } else if eff > eot {
-        Some(format!("messages may be lost before round {eff} (`--eff`), but the last round is {eot} (`--eot`)"))
+        Some(format!(
+            "messages may be lost before round {eff} (`--eff`), but the last round is {eot} (`--eot`)"
+        ))
     } else {
         None
     };
     if let Some(message) = misfit {
-        wrong.push(
-            Diagnostic::new(codes::FAULT_PARAMETERS, message)
-                .help("use at least one round, and an EFF that is at most EOT: `--eot 6 --eff 4 --crashes 1`"),
-        );
+        wrong.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(
+            "use at least one round, and an EFF that is at most EOT: `--eot 6 --eff 4 --crashes 1`",
+        ));
         return None;
     }
     let crash_mode = match arguments.crash {
@@ -172,7 +183,8 @@ fn specification(arguments: &Arguments, wrong: &mut Vec<Diagnostic>) -> Option<S
     Some(Specification { eot, eff, crashes, crash_mode })
 }
 
-/// Returns the errors that prevent a check of the program, and warnings about what the check leaves out.
+/// Returns the errors that prevent a check of the program, and warnings about what the check leaves
+/// out.
 fn unfit(program: &Program, nodes_given: bool) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     if program.nodes.is_empty() {
@@ -191,14 +203,19 @@ fn unfit(program: &Program, nodes_given: bool) -> Vec<Diagnostic> {
     if missing.is_empty()
         && let Some(property) = program.properties.iter().find(|one| !program.is_implicit_key(one))
     {
-        let message = "`faults` checks only `pre` and `post`, and not the properties of the program";
-        let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
+        let message =
+            "`faults` checks only `pre` and `post`, and not the properties of the program";
+        let finding =
+            Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
         found.push(finding.help("`watershed check --omissions 1` checks them"));
     }
     if nodes_given && program.spelling == Spelling::FirstColumn {
         let known = mentioned(program);
         for &node in program.nodes.iter().filter(|node| !known.contains(node)) {
-            let message = format!("`--nodes` names {}, but no fact or rule mentions it", program.show_value(node));
+            let message = format!(
+                "`--nodes` names {}, but no fact or rule mentions it",
+                program.show_value(node)
+            );
             found.push(
                 Diagnostic::new(codes::UNMENTIONED_NODE, message)
                     .help("check the spelling, or give this node facts: without any, it cannot send or receive"),
@@ -217,14 +234,17 @@ fn mentioned(program: &Program) -> BTreeSet<Value> {
     }
     let constant = |term: &Term| if let Term::Constant(value) = term { Some(*value) } else { None };
     let of_expr = |expr: &Expr| if let Expr::Constant(value) = expr { Some(*value) } else { None };
-    let rules: Vec<&Rule> = program.rules.iter().chain(&program.synchronous).chain(&program.observers).collect();
+    let rules: Vec<&Rule> =
+        program.rules.iter().chain(&program.synchronous).chain(&program.observers).collect();
     for rule in rules {
         values.extend(rule.location.as_ref().and_then(constant));
         values.extend(rule.positive.iter().flat_map(|atom| &atom.terms).filter_map(constant));
-        values.extend(rule.negative.iter().flat_map(|atom| &atom.terms).filter_map(|term| match term {
-            NegatedTerm::Expr(expr) => of_expr(expr),
-            NegatedTerm::Existential(_) => None,
-        }));
+        values.extend(rule.negative.iter().flat_map(|atom| &atom.terms).filter_map(
+            |term| match term {
+                NegatedTerm::Expr(expr) => of_expr(expr),
+                NegatedTerm::Existential(_) => None,
+            },
+        ));
         values.extend(rule.head.terms.iter().filter_map(|term| match term {
             HeadTerm::Expr(expr) => of_expr(expr),
             HeadTerm::Aggregate(_) => None,
@@ -243,7 +263,11 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &Failure) -> Diagnos
     };
     let round = failure.error.round;
     let faults = view::fault_list(program, &failure.faults);
-    let how = if faults.is_empty() { "without any fault".to_string() } else { format!("after {}", faults.join(", ")) };
+    let how = if faults.is_empty() {
+        "without any fault".to_string()
+    } else {
+        format!("after {}", faults.join(", "))
+    };
     rule_failure(error, failure.error.rule, &format!("in round {round} {how}"))
 }
 
@@ -266,8 +290,8 @@ struct Explained {
     why: Why,
 }
 
-/// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns `None` if there is no
-/// run or no time.
+/// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns
+/// `None` if there is no run or no time.
 fn explained(
     program: &Program,
     question: &Question,
@@ -281,16 +305,22 @@ fn explained(
         return None;
     }
     let losing = answer.counterexamples.iter().find(|found| {
-        let is_lost = Some(fact.relation) == answer.judgement.post && found.lost.contains(&fact.values);
-        !found.faults.is_empty() && (is_lost || free.0.outcome.contains(&fact) && !found.run.outcome.contains(&fact))
+        let is_lost =
+            Some(fact.relation) == answer.judgement.post && found.lost.contains(&fact.values);
+        !found.faults.is_empty()
+            && (is_lost || free.0.outcome.contains(&fact) && !found.run.outcome.contains(&fact))
     });
     if losing.is_none() && !free.0.outcome.contains(&fact) {
-        let message = format!("{} is not in the outcome, even without faults", program.show_global_fact(&fact));
+        let message = format!(
+            "{} is not in the outcome, even without faults",
+            program.show_global_fact(&fact)
+        );
         session.report_without_span(&[Diagnostic::new(codes::WHY_NOT, message)
             .help("the answer explains why no rule derives it without faults; it may need more rounds (`--eot`)")]);
     }
-    let (run, of) =
-        losing.map_or((RoundsRun::FailureFree, free), |found| (RoundsRun::Counterexample, (&found.run, &found.faults)));
+    let (run, of) = losing.map_or((RoundsRun::FailureFree, free), |found| {
+        (RoundsRun::Counterexample, (&found.run, &found.faults))
+    });
     let why = why(program, &question.specification, of, &fact, budget).ok()?;
     Some(Explained { fact: program.show_global_fact(&fact), run, why })
 }
@@ -313,15 +343,26 @@ impl answer::Answer for Found {
 
     fn document(&self, _: &Statistics) -> Document<'_> {
         let Found { sources, program, question, answer, sweep, why, .. } = self;
-        let why = why.as_ref().map(|why| (why.fact.as_str(), why.run == RoundsRun::Counterexample, &why.why));
-        view::document(&FaultsCase { sources, program, question, answer, sweep: sweep.as_ref(), why })
+        let why = why
+            .as_ref()
+            .map(|why| (why.fact.as_str(), why.run == RoundsRun::Counterexample, &why.why));
+        view::document(&FaultsCase {
+            sources,
+            program,
+            question,
+            answer,
+            sweep: sweep.as_ref(),
+            why,
+        })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
         let Found { files, sources, program, question, answer, sweep, why } = self;
-        let object = FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
-        let why =
-            why.as_ref().map(|Explained { fact, run, why }| WhyObject::new(program, sources, fact.clone(), *run, why));
+        let object =
+            FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
+        let why = why.as_ref().map(|Explained { fact, run, why }| {
+            WhyObject::new(program, sources, fact.clone(), *run, why)
+        });
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
     }
 
@@ -347,22 +388,31 @@ fn findings(program: &Program, question: &Question, answer: &Answer) -> Vec<Diag
         };
         let eot = question.specification.eot;
         found.push(
-            Diagnostic::new(codes::VACUOUS, format!("the failure-free run has {which} in round {eot}"))
-                .help("allow more rounds (`--eot`), or check the rules for `pre` and `post`"),
+            Diagnostic::new(
+                codes::VACUOUS,
+                format!("the failure-free run has {which} in round {eot}"),
+            )
+            .help("allow more rounds (`--eot`), or check the rules for `pre` and `post`"),
         );
     } else if !judgement.promised().is_subset(judgement.fulfilled()) {
         // The first value of a tuple is its location.
         let is_elsewhere = |tuple: &Tuple| {
             let others = judgement.fulfilled().iter().filter(|other| other.len() == tuple.len());
-            others.into_iter().any(|other| other.get(1..) == tuple.get(1..) && other.first() != tuple.first())
+            others
+                .into_iter()
+                .any(|other| other.get(1..) == tuple.get(1..) && other.first() != tuple.first())
         };
         let missing = judgement.promised().difference(judgement.fulfilled());
         let consequence = match question.rule {
-            VerdictRule::Invariant if program.spelling == Spelling::Hash && missing.clone().any(is_elsewhere) => {
+            VerdictRule::Invariant
+                if program.spelling == Spelling::Hash && missing.clone().any(is_elsewhere) =>
+            {
                 "the same `pre` and `post` tuple hold at different nodes: give both rules the same location, such as \
                  `pre(#client, X)` and `post(#client, X)`"
             }
-            VerdictRule::Invariant => "every set of faults is a counterexample: allow more rounds (`--eot`)",
+            VerdictRule::Invariant => {
+                "every set of faults is a counterexample: allow more rounds (`--eot`)"
+            }
             VerdictRule::Baseline => "`--verdict baseline` ignores these tuples",
         };
         let message = "the failure-free run has `pre` tuples that are not `post` tuples";

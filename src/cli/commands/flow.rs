@@ -27,8 +27,8 @@ pub struct Arguments {
     /// YAML file that describes the components; `-` reads standard input
     #[arg(value_name = "FILE")]
     file: OsString,
-    /// Allow the program to have files below this directory, as well as below the directory of the description. Can be
-    /// repeated
+    /// Allow the program to have files below this directory, as well as below the directory of the
+    /// description. Can be repeated
     #[arg(long, value_name = "DIR")]
     include: Vec<PathBuf>,
     #[command(flatten)]
@@ -53,11 +53,16 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let examined = examine(&described, &budget, plan, &mut session.progress());
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,
-        (Err(error), Described::Derived(white)) => return Err(Error::failing_rule(&sources, &white.program, &error)),
-        (Err(_), Described::Annotated(_)) => unreachable!("internal error: a rule fails in a graph without rules"),
+        (Err(error), Described::Derived(white)) => {
+            return Err(Error::failing_rule(&sources, &white.program, &error));
+        }
+        (Err(_), Described::Annotated(_)) => {
+            unreachable!("internal error: a rule fails in a graph without rules")
+        }
     };
     session.report(&sources, &examined.warnings(described.graph()));
-    let (files, is_verbose) = (session.request.files.clone(), session.verbosity == Verbosity::Verbose);
+    let (files, is_verbose) =
+        (session.request.files.clone(), session.verbosity == Verbosity::Verbose);
     Ok(session.answer(&Labelled { files, sources, described, examined, is_verbose }))
 }
 
@@ -84,7 +89,13 @@ impl Answer for Labelled {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        FlowObject::new((&self.described, &self.examined), &self.sources, self.files.clone(), diagnostics, statistics)
+        FlowObject::new(
+            (&self.described, &self.examined),
+            &self.sources,
+            self.files.clone(),
+            diagnostics,
+            statistics,
+        )
     }
 
     fn search_statistics(&self) -> SearchStatistics {

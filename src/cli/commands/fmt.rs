@@ -1,4 +1,5 @@
-//! `watershed fmt`: formats files, each on its own. Comments are kept, and included files are not read.
+//! `watershed fmt`: formats files, each on its own. Comments are kept, and included files are not
+//! read.
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -20,14 +21,16 @@ pub struct Arguments {
     /// Write the result to the files instead of standard output
     #[arg(long, conflicts_with = "check")]
     pub write: bool,
-    /// List the files that are not formatted, without changing them. The exit code is 1 if there are any
+    /// List the files that are not formatted, without changing them. The exit code is 1 if there
+    /// are any
     #[arg(long)]
     pub check: bool,
     #[command(flatten)]
     resources: ResourceOptions,
 }
 
-/// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are still formatted.
+/// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are
+/// still formatted.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.budget(session)?;
     let mut shown = String::new();
@@ -60,7 +63,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     };
     let printed = session.print_exactly(&shown, exit);
     if arguments.check && differing {
-        session.print_aside("These files are not formatted. Run `watershed fmt --write` to format them.\n");
+        session.print_aside(
+            "These files are not formatted. Run `watershed fmt --write` to format them.\n",
+        );
     }
     Ok(printed)
 }

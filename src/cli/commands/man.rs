@@ -1,4 +1,5 @@
-//! `watershed man`: the manual page of the tool or of a command, from the same definitions as `--help`.
+//! `watershed man`: the manual page of the tool or of a command, from the same definitions as
+//! `--help`.
 
 use crate::commands::Exit;
 use crate::session::Session;

@@ -55,7 +55,8 @@ pub struct Arguments {
     /// Save the proof's queries to this file as quantifier-free SMT-LIB, for another solver
     #[arg(long, help_heading = None, value_name = "FILE")]
     certificate: Option<PathBuf>,
-    /// Check that this certificate proves the program, instead of searching for a proof. Uses cvc5 too if it is installed
+    /// Check that this certificate proves the program, instead of searching for a proof. Uses cvc5
+    /// too if it is installed
     #[arg(long, help_heading = None, value_name = "CERTIFICATE", conflicts_with_all = ["witness", "certificate"])]
     recheck: Option<PathBuf>,
 }
@@ -94,7 +95,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let valuation = checker.valuation.as_deref();
     let secure = &mut |found: &Found| {
         let shell_words = &replay_arguments(&described, found);
-        let proof = Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
+        let proof =
+            Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
             Some(bound) => session.secure_partial(&proof, bound),
             // Exit code 0 promises that the certificate was written.
@@ -105,11 +107,24 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let found = checker.find_proof(&subject, &budget, &mut session.progress(), secure)?;
 
     let shell_words = replay_arguments(&described, &found);
-    let proof =
-        Proof { files: &names, shell_words: &shell_words, valuation, sources, program, analysis, found: &found };
-    session.report(&model.sources, missing_run(&proof.case(), arguments.witness.is_some()).as_slice());
-    if let Some((path, file)) = arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?))) {
-        session.write_file(path, &WitnessFile { valuation: described.reading.valuation, ..file }.to_json());
+    let proof = Proof {
+        files: &names,
+        shell_words: &shell_words,
+        valuation,
+        sources,
+        program,
+        analysis,
+        found: &found,
+    };
+    session
+        .report(&model.sources, missing_run(&proof.case(), arguments.witness.is_some()).as_slice());
+    if let Some((path, file)) =
+        arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?)))
+    {
+        session.write_file(
+            path,
+            &WitnessFile { valuation: described.reading.valuation, ..file }.to_json(),
+        );
     }
     if let Some(path) = &arguments.certificate
         && session.write_file(path, &proof.certificate())
@@ -121,7 +136,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     Ok(session.answer(&proof))
 }
 
-/// Returns the arguments that pass the program to another command, with the instance that refutes it if there is one.
+/// Returns the arguments that pass the program to another command, with the instance that refutes
+/// it if there is one.
 fn replay_arguments(program: &ProgramOptions, found: &Found) -> Vec<String> {
     let mut program = program.clone();
     if let Some((refuting, _)) = found.refuting() {
@@ -153,7 +169,11 @@ impl Answer for Rechecked {
 impl Answer for Proof<'_> {
     fn exit(&self) -> Exit {
         let found = self.found;
-        let limits = [found.cut, found.own.known.bound(), found.others.small.as_ref().and_then(|small| small.bound)];
+        let limits = [
+            found.cut,
+            found.own.known.bound(),
+            found.others.small.as_ref().and_then(|small| small.bound),
+        ];
         match self.verdict() {
             Verdict::Confluent | Verdict::Holds => Exit::Yes,
             Verdict::Diffluent | Verdict::Violated => Exit::No,

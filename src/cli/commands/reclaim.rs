@@ -1,4 +1,5 @@
-//! `watershed reclaim`: rules by which a program that only adds facts drops those that can no longer matter.
+//! `watershed reclaim`: rules by which a program that only adds facts drops those that can no
+//! longer matter.
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -32,12 +33,12 @@ pub struct Arguments {
     format: FormatOptions,
     #[command(flatten)]
     limits: LimitOptions,
-    /// Maximum number of omissions in the check with faults. An omission loses some of the messages that one node sends another
-    /// in one step [default: 1]
+    /// Maximum number of omissions in the check with faults. An omission loses some of the messages
+    /// that one node sends another in one step [default: 1]
     #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
     omissions: Option<String>,
-    /// Maximum number of duplications in the check with faults. A duplication doubles some of the messages that one node sends
-    /// another in one step [default: 1]
+    /// Maximum number of duplications in the check with faults. A duplication doubles some of the
+    /// messages that one node sends another in one step [default: 1]
     #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
     duplications: Option<String>,
     /// Also write the new program to this file
@@ -54,23 +55,36 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let number = count(option, text, &mut wrong).unwrap_or(1);
         u32::try_from(number).unwrap_or(u32::MAX)
     };
-    let faults = [limit("--omissions", &arguments.omissions), limit("--duplications", &arguments.duplications)];
+    let faults = [
+        limit("--omissions", &arguments.omissions),
+        limit("--duplications", &arguments.duplications),
+    ];
     let reading = &arguments.program.reading;
     if reading.instance.is_some() || reading.valuation.is_some() {
         let message = "`reclaim` does not accept `--instance` and `--valuation`, because it rewrites the files";
-        wrong.push(Diagnostic::new(codes::USAGE, message).help("write the facts into a file of the program"));
+        wrong.push(
+            Diagnostic::new(codes::USAGE, message)
+                .help("write the facts into a file of the program"),
+        );
     }
     Error::if_any(wrong)?;
     let budget = session.budget(&limits);
     session.gap = Some(&unsupported::RECLAIM);
-    let (read, trees) = read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
-    let Model { sources, program, analysis } = session.accept(Subject::closed(read)?)?.runnable()?;
+    let (read, trees) =
+        read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
+    let Model { sources, program, analysis } =
+        session.accept(Subject::closed(read)?)?.runnable()?;
     let options = Options { faults, instance: limits.instance(), mutation: None };
     let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
     let shell_words = arguments.program.shell_words();
-    let case =
-        ReclaimCase { files: &names, shell_words: &shell_words, sources: &sources, program: &program, answer: &answer };
+    let case = ReclaimCase {
+        files: &names,
+        shell_words: &shell_words,
+        sources: &sources,
+        program: &program,
+        answer: &answer,
+    };
     if let Some((path, text)) = arguments.output_file.as_ref().zip(answer.text()) {
         session.write_file(path, &text);
     }

@@ -1,7 +1,8 @@
-//! `watershed replay`: a run from a witness file or a schedule, step by step, with the reference evaluator.
+//! `watershed replay`: a run from a witness file or a schedule, step by step, with the reference
+//! evaluator.
 //!
-//! A step that is impossible and a text that is not a schedule are errors (exit code 2). If the schedule is possible
-//! but does not prove what the file claims, the check fails (exit code 1).
+//! A step that is impossible and a text that is not a schedule are errors (exit code 2). If the
+//! schedule is possible but does not prove what the file claims, the check fails (exit code 1).
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -65,7 +66,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let mut model = session.load_instance(&with_instance(arguments))?;
     let given = given(arguments, &mut model.program, session)?;
     let replayed = match given {
-        Given::Schedule(schedule) => alone(&model.program, &schedule, &budget).map(|replayed| vec![replayed]),
+        Given::Schedule(schedule) => {
+            alone(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
+        }
         Given::Claims(claims) => claimed(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
@@ -73,11 +76,15 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         Err(Stop::Bound(bound)) => (Vec::new(), Some(bound)),
         Err(Stop::Wrong(finding)) => return Err(Error::new(&model.sources, [*finding])),
     };
-    session.report(&model.sources, &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>());
+    session.report(
+        &model.sources,
+        &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>(),
+    );
     Ok(session.answer(&Replay { files: names, model, runs, bound }))
 }
 
-/// Returns the program with the instance, the values and the constants from the witness file, unless options give them.
+/// Returns the program with the instance, the values and the constants from the witness file,
+/// unless options give them.
 fn with_instance(arguments: &Arguments) -> ProgramOptions {
     let mut program = arguments.program.clone();
     let path = Path::new(&arguments.schedule);
@@ -91,16 +98,23 @@ fn with_instance(arguments: &Arguments) -> ProgramOptions {
         }
         let name = |constant: &str| constant.split('=').next().map(|name| name.trim().to_string());
         let named: Vec<_> = reading.constants.iter().map(|constant| name(constant)).collect();
-        reading.constants.extend(given.constants.into_iter().filter(|constant| !named.contains(&name(constant))));
+        reading.constants.extend(
+            given.constants.into_iter().filter(|constant| !named.contains(&name(constant))),
+        );
     }
     program
 }
 
-/// Reads the argument of `--schedule`: a witness file if a file with this name exists, or else a schedule.
+/// Reads the argument of `--schedule`: a witness file if a file with this name exists, or else a
+/// schedule.
 ///
-/// Without options, the restrictions on deliveries and steps are those of the witness file. So are the
-/// limits on faults.
-fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) -> Result<Given, Error> {
+/// Without options, the restrictions on deliveries and steps are those of the witness file. So are
+/// the limits on faults.
+fn given(
+    arguments: &Arguments,
+    program: &mut Program,
+    session: &mut Session,
+) -> Result<Given, Error> {
     let (argument, reading) = (&arguments.schedule, &arguments.program.reading);
     let path = Path::new(argument);
     let name = argument.to_string_lossy();
@@ -136,13 +150,17 @@ fn given(arguments: &Arguments, program: &mut Program, session: &mut Session) ->
 fn ignored(restrictions: &Restrictions, program: &Program) -> Option<Diagnostic> {
     let declared = restrictions.ignored(program);
     let names: Vec<String> = declared.iter().map(|name| format!("`{name}`")).collect();
-    let message = format!("this file has runs without {}, which the program declares", names.join(" and "));
+    let message =
+        format!("this file has runs without {}, which the program declares", names.join(" and "));
     let options = declared.iter().map(|name| match *name {
         "serial" => "`--delivery one`",
         "drift" => "`--drift N`",
         _ => "`--network fifo`",
     });
-    let help = format!("to see whether the program allows them, replay with {}", options.collect::<Vec<_>>().join(" "));
+    let help = format!(
+        "to see whether the program allows them, replay with {}",
+        options.collect::<Vec<_>>().join(" ")
+    );
     (!names.is_empty()).then(|| Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
 }
 
@@ -158,9 +176,18 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
             let result = check_faults(program, schedule)
                 .and_then(|()| check_claim(program, schedule, &witness.fact, *holds, budget));
             let failure = failure(program, result.err())?.map(|finding| {
-                finding.about(program.relation(witness.fact.fact.relation).span, "the claim is about this")
+                finding.about(
+                    program.relation(witness.fact.fact.relation).span,
+                    "the claim is about this",
+                )
             });
-            all.push(Replayed { claim, fact: Some(witness.fact.clone()), property: None, failure, ..replayed });
+            all.push(Replayed {
+                claim,
+                fact: Some(witness.fact.clone()),
+                property: None,
+                failure,
+                ..replayed
+            });
         }
         let runs: Vec<&LassoRun> = all.iter().filter_map(|run| run.lasso.as_ref()).collect();
         let together = failure(program, witness.check_together(program, &runs).err())?;
@@ -174,8 +201,8 @@ fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Re
         let replayed = alone(program, schedule, budget)?;
         let result = check_claimed_violation(program, schedule, property, budget);
         let shown = result.as_ref().ok().map(|violation| (*property, violation.at));
-        let failure =
-            failure(program, result.err())?.map(|finding| finding.about(property.span, "the claim is about this"));
+        let failure = failure(program, result.err())?
+            .map(|finding| finding.about(property.span, "the claim is about this"));
         all.push(Replayed { claim, failure, property: shown, ..replayed });
     }
     Ok(all)
@@ -221,18 +248,29 @@ impl Answer for Replay {
         let mut rows = Vec::new();
         for run in &self.runs {
             if !run.violations.is_empty() {
-                rows.push(Row::new("violated", report::document::Text::facts(run.violations.clone())));
+                rows.push(Row::new(
+                    "violated",
+                    report::document::Text::facts(run.violations.clone()),
+                ));
             }
             if !run.reached.is_empty() {
-                rows.push(Row::new("reached", view::facts(run.reached.clone(), "shows a `reachable` property")));
+                rows.push(Row::new(
+                    "reached",
+                    view::facts(run.reached.clone(), "shows a `reachable` property"),
+                ));
             }
             if let Some(lasso) = &run.lasso {
                 let model = shown(program, &lasso.ultimate_model(program));
-                rows.push(Row::new("outcome", view::facts(model, "permanently true at the end of this run")));
+                rows.push(Row::new(
+                    "outcome",
+                    view::facts(model, "permanently true at the end of this run"),
+                ));
             }
         }
         rows.extend(
-            self.runs.iter().filter_map(|run| Some(Row::new("failed", run.failure.as_ref()?.message.as_str()))),
+            self.runs
+                .iter()
+                .filter_map(|run| Some(Row::new("failed", run.failure.as_ref()?.message.as_str()))),
         );
         rows.extend(view::network(program));
         let (headline, runs) = (self.headline(), shown_runs(&self.model, &self.runs));
@@ -245,7 +283,9 @@ impl Answer for Replay {
             program: self.files.clone(),
             class: self.model.analysis.classification.class.into(),
             verdict: self.verdict().0,
-            basis: self.bound.map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
+            basis: self
+                .bound
+                .map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
             nodes: nodes(program),
             outputs: outputs(program),
             diagnostics,
@@ -256,7 +296,9 @@ impl Answer for Replay {
     }
 
     fn headline(&self) -> Headline {
-        let result = |run: &Replayed| format!("{}{}", if run.failure.is_some() { "not " } else { "" }, run.claim);
+        let result = |run: &Replayed| {
+            format!("{}{}", if run.failure.is_some() { "not " } else { "" }, run.claim)
+        };
         let meaning = match self.bound {
             Some(bound) => format!("the replay did not finish, because {}", advice::meaning(bound)),
             None => listed(&Vec::from_iter(self.runs.iter().map(result)), 4),
@@ -280,21 +322,33 @@ fn shown_runs<'a>(model: &'a Model, replayed: &'a [Replayed]) -> Vec<Subject<'a>
         title: if replayed.len() > 1 { run.claim.clone() } else { String::new() },
         fact: run.fact.as_ref().filter(|_| replayed.iter().all(|run| run.failure.is_none())),
         property: run.property,
-        ..Recorded::new(&run.records, run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem))
+        ..Recorded::new(
+            &run.records,
+            run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem),
+        )
     };
-    let groups =
-        replayed.chunk_by(|one, other| one.fact.is_some() && one.fact == other.fact).flat_map(|runs| runs.chunks(2));
-    groups.map(|runs| Subject::new(&model.program, &model.sources, Vec::from_iter(runs.iter().map(recorded)))).collect()
+    let groups = replayed
+        .chunk_by(|one, other| one.fact.is_some() && one.fact == other.fact)
+        .flat_map(|runs| runs.chunks(2));
+    groups
+        .map(|runs| {
+            Subject::new(&model.program, &model.sources, Vec::from_iter(runs.iter().map(recorded)))
+        })
+        .collect()
 }
 
 fn object(program: &Program, run: &Replayed) -> ReplayedRun {
-    let Run { stem, cycle, .. } = Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
+    let Run { stem, cycle, .. } =
+        Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
     ReplayedRun {
         claim: run.claim.clone(),
         reproduced: run.failure.is_none(),
         stem,
         cycle,
-        ultimate_model: run.lasso.as_ref().map(|lasso| shown(program, &lasso.ultimate_model(program))),
+        ultimate_model: run
+            .lasso
+            .as_ref()
+            .map(|lasso| shown(program, &lasso.ultimate_model(program))),
         violations: run.violations.clone(),
     }
 }

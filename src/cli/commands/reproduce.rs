@@ -30,7 +30,8 @@ pub struct Arguments {
     /// Names of the artifacts to reproduce; by default, all of them
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// Directory with one folder for each artifact [default: ./paper-artifacts, or else those in this executable]
+    /// Directory with one folder for each artifact [default: ./paper-artifacts, or else those in
+    /// this executable]
     #[arg(long, value_name = "DIR")]
     artifacts: Option<PathBuf>,
     /// Run the authors' own programs, in this clone of their repository
@@ -65,32 +66,49 @@ const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/artifacts
 /// Runs `watershed reproduce`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let mut wrong = Vec::new();
-    let timeout = options::seconds("--timeout", &arguments.timeout, &mut wrong).unwrap_or(Duration::from_secs(120));
+    let timeout = options::seconds("--timeout", &arguments.timeout, &mut wrong)
+        .unwrap_or(Duration::from_secs(120));
     let at_a_time = options::count("--threads", &arguments.threads, &mut wrong).unwrap_or(2);
     Error::if_any(wrong)?;
-    let has_own =
-        arguments.artifacts.is_some() || arguments.write || Path::new(DIRECTORY).exists() || EMBEDDED.is_empty();
+    let has_own = arguments.artifacts.is_some()
+        || arguments.write
+        || Path::new(DIRECTORY).exists()
+        || EMBEDDED.is_empty();
     let unpacked = if has_own { None } else { Some(unpack()?) };
     let directory = match &unpacked {
         Some(temporary) => temporary.path().join(DIRECTORY),
         None => arguments.artifacts.clone().unwrap_or(DIRECTORY.into()),
     };
     let names = names(&directory, arguments)?;
-    let lost = |error| Diagnostic::new(codes::CANNOT_READ, format!("cannot find the file of this executable: {error}"));
+    let lost = |error| {
+        Diagnostic::new(
+            codes::CANNOT_READ,
+            format!("cannot find the file of this executable: {error}"),
+        )
+    };
     let file = std::env::current_exe().map_err(lost)?;
     let tool = super::command();
     let has_threads = |option: &clap::Arg| option.get_long() == Some("threads");
-    let threaded = tool.get_subcommands().filter(|command| command.get_arguments().any(has_threads));
+    let threaded =
+        tool.get_subcommands().filter(|command| command.get_arguments().any(has_threads));
     let threaded: Vec<&str> = threaded.map(clap::Command::get_name).collect();
     let artifacts = load(&directory, &names, arguments, &answering(&tool))?;
     if arguments.list {
         return Ok(list(&artifacts, arguments.format, session));
     }
     let interrupted = session.interrupted.clone();
-    let executable = Executable { file: &file, threaded: &threaded, timeout, at_a_time, interrupted: &interrupted };
+    let executable = Executable {
+        file: &file,
+        threaded: &threaded,
+        timeout,
+        at_a_time,
+        interrupted: &interrupted,
+    };
     let (mut all, mut is_stopped) = (Vec::new(), false);
     for artifact in artifacts {
-        let Some(judged) = run_rows(&artifact, &executable, |row| arguments.own || row.is_published()) else {
+        let Some(judged) =
+            run_rows(&artifact, &executable, |row| arguments.own || row.is_published())
+        else {
             is_stopped = true;
             break;
         };
@@ -100,7 +118,9 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         }
         if arguments.format == Format::Text && session.verbosity > Verbosity::Quiet {
             let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
-            if session.print(&terminal::parts(&[part], session.style(), false), Exit::Yes) != Exit::Yes {
+            if session.print(&terminal::parts(&[part], session.style(), false), Exit::Yes)
+                != Exit::Yes
+            {
                 return Ok(Exit::Wrong);
             }
         }
@@ -114,7 +134,8 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
             break;
         }
     }
-    let found = |code: codes::Code| session.diagnostics().iter().any(|finding| finding.code == code.0);
+    let found =
+        |code: codes::Code| session.diagnostics().iter().any(|finding| finding.code == code.0);
     let exit = match view::verdict(&all) {
         _ if is_stopped => Exit::Interrupted,
         _ if found(codes::CANNOT_WRITE) => Exit::Wrong,
@@ -154,34 +175,45 @@ fn unpack() -> Result<tempfile::TempDir, Error> {
         Ok(directory)
     });
     unpacked.map_err(|error| {
-        let finding = Diagnostic::new(codes::CANNOT_WRITE, format!("cannot unpack the artifacts: {error}"));
+        let finding =
+            Diagnostic::new(codes::CANNOT_WRITE, format!("cannot unpack the artifacts: {error}"));
         finding.help("set `TMPDIR` to a directory that you can write to").into()
     })
 }
 
 /// Returns the commands that a row may run: those that print a JSON object, except `reproduce`.
 pub fn answering(tool: &clap::Command) -> Vec<&str> {
-    let prints = |command: &&clap::Command| command.get_arguments().any(|option| option.get_long() == Some("format"));
-    tool.get_subcommands().filter(prints).map(clap::Command::get_name).filter(|&name| name != "reproduce").collect()
+    let prints = |command: &&clap::Command| {
+        command.get_arguments().any(|option| option.get_long() == Some("format"))
+    };
+    tool.get_subcommands()
+        .filter(prints)
+        .map(clap::Command::get_name)
+        .filter(|&name| name != "reproduce")
+        .collect()
 }
 
 /// Returns the names of the requested artifacts, sorted and without duplicates.
 fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Error> {
     let directory = arguments.artifacts.as_deref().unwrap_or(Path::new(DIRECTORY)).display();
     let file = file_name(arguments.programs.as_deref());
-    let known = find(artifacts, file)
-        .map_err(|error| no_artifacts(format!("cannot read the artifact directory `{directory}`: {error}")))?;
+    let known = find(artifacts, file).map_err(|error| {
+        no_artifacts(format!("cannot read the artifact directory `{directory}`: {error}"))
+    })?;
     if known.is_empty() {
-        let message = format!("`{directory}` has no artifacts: none of its folders contains `{file}`");
+        let message =
+            format!("`{directory}` has no artifacts: none of its folders contains `{file}`");
         return Err(no_artifacts(message).into());
     }
     let unknown: Vec<Diagnostic> = (arguments.names.iter())
         .filter(|name| !known.contains(name))
         .map(|name| {
-            let with = if arguments.programs.is_some() { " with programs of its authors" } else { "" };
+            let with =
+                if arguments.programs.is_some() { " with programs of its authors" } else { "" };
             let message = format!("`{directory}` has no artifact `{name}`{with}");
-            let near = nearest(name, known.iter().map(String::as_str))
-                .or_else(|| known.iter().map(String::as_str).find(|known| known.starts_with(name.as_str())));
+            let near = nearest(name, known.iter().map(String::as_str)).or_else(|| {
+                known.iter().map(String::as_str).find(|known| known.starts_with(name.as_str()))
+            });
             let help = near.map_or_else(
                 || format!("expected one of: {}", known.join(", ")),
                 |near| format!("did you mean `{near}`?"),
@@ -190,7 +222,10 @@ fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Error> 
         })
         .collect();
     Error::if_any(unknown)?;
-    Ok(known.into_iter().filter(|name| arguments.names.is_empty() || arguments.names.contains(name)).collect())
+    Ok(known
+        .into_iter()
+        .filter(|name| arguments.names.is_empty() || arguments.names.contains(name))
+        .collect())
 }
 
 fn no_artifacts(message: String) -> Diagnostic {
@@ -199,7 +234,12 @@ fn no_artifacts(message: String) -> Diagnostic {
 }
 
 /// Reads the artifacts. If one of them has errors, returns the errors of all.
-fn load(directory: &Path, names: &[String], arguments: &Arguments, commands: &[&str]) -> Result<Vec<Artifact>, Error> {
+fn load(
+    directory: &Path,
+    names: &[String],
+    arguments: &Arguments,
+    commands: &[&str],
+) -> Result<Vec<Artifact>, Error> {
     let (mut sources, mut findings, mut artifacts) = (SourceMap::new(), Vec::new(), Vec::new());
     for name in names {
         match read(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
@@ -220,14 +260,23 @@ fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     let line = |artifact: &Artifact| {
         let published = artifact.rows.iter().filter(|row| row.is_published()).count();
         let own = artifact.rows.len() - published;
-        format!("{:<width$}  {published:>3} published  {own:>3} own  {}\n", artifact.name, artifact.paper)
+        format!(
+            "{:<width$}  {published:>3} published  {own:>3} own  {}\n",
+            artifact.name, artifact.paper
+        )
     };
     let page: String = artifacts.iter().map(line).collect();
     session.print(&page, Exit::Yes)
 }
 
-/// Writes the generated files, or warns if the existing files differ from them. Does nothing after an interruption.
-fn keep(reproduced: &Reproduced, arguments: &Arguments, executable: &Executable<'_>, session: &mut Session) {
+/// Writes the generated files, or warns if the existing files differ from them. Does nothing after
+/// an interruption.
+fn keep(
+    reproduced: &Reproduced,
+    arguments: &Arguments,
+    executable: &Executable<'_>,
+    session: &mut Session,
+) {
     let folder = &reproduced.artifact.folder;
     let (mut files, mut undrawn) = (Vec::new(), Vec::new());
     let drawn = reproduced.artifact.figures.iter().map(|figure| {
@@ -257,8 +306,12 @@ fn keep(reproduced: &Reproduced, arguments: &Arguments, executable: &Executable<
         } else {
             let message = format!("`{}` is out of date", path.display());
             let own = if arguments.own { " --own" } else { "" };
-            let help = format!("run `watershed reproduce {}{own} --write` to update it", reproduced.artifact.name);
-            session.report_without_span(&[Diagnostic::new(codes::RESULTS_DIFFER, message).help(help)]);
+            let help = format!(
+                "run `watershed reproduce {}{own} --write` to update it",
+                reproduced.artifact.name
+            );
+            session
+                .report_without_span(&[Diagnostic::new(codes::RESULTS_DIFFER, message).help(help)]);
         }
     }
 }

@@ -43,10 +43,12 @@ pub struct Arguments {
     page: PageOptions,
     #[command(flatten)]
     limits: RunLimitOptions,
-    /// Take `may` inputs and deliver messages at random, with this seed, and then in rounds as with `--fifo`
+    /// Take `may` inputs and deliver messages at random, with this seed, and then in rounds as with
+    /// `--fifo`
     #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true, conflicts_with = "fifo")]
     seed: Option<String>,
-    /// Schedule round-robin: each node in turn receives all messages in flight to it. This is the default
+    /// Schedule round-robin: each node in turn receives all messages in flight to it. This is the
+    /// default
     #[arg(long, help_heading = None)]
     fifo: bool,
     /// Simulate an `asynchronous` run, or compute the `stratified` model
@@ -59,7 +61,8 @@ pub struct Arguments {
 enum Semantics {
     /// Runs of an asynchronous network
     Asynchronous,
-    /// The stratified model, which does not depend on a schedule. Only programs in DedalusS have one
+    /// The stratified model, which does not depend on a schedule. Only programs in DedalusS have
+    /// one
     Stratified,
 }
 
@@ -80,12 +83,17 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     let limits = arguments.limits.parse(&mut wrong);
     let stratified = arguments.semantics == Semantics::Stratified;
     if stratified && (arguments.fifo || arguments.seed.is_some()) {
-        let message = "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
+        let message =
+            "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
         wrong.push(Diagnostic::new(codes::USAGE, message).help("remove these options"));
     }
     if stratified && matches!(session.request.format, Format::Runs(_)) {
-        let message = "`--semantics stratified` has no schedule, so there is no run to write in this format";
-        wrong.push(Diagnostic::new(codes::USAGE, message).help("choose the format `text`, `json` or `html`"));
+        let message =
+            "`--semantics stratified` has no schedule, so there is no run to write in this format";
+        wrong.push(
+            Diagnostic::new(codes::USAGE, message)
+                .help("choose the format `text`, `json` or `html`"),
+        );
     }
     Error::if_any(wrong)?;
     let budget = session.budget(&limits);
@@ -105,10 +113,14 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
         return Err(Error::failing_rule(&model.sources, &model.program, &failure));
     }
-    // No run violates `reachable`, but we evaluate it last if its rules can fail, because `replay` would report that.
+    // No run violates `reachable`, but we evaluate it last if its rules can fail, because `replay`
+    // would report that.
     let can_fail = model.program.observers.iter().any(|rule| rule.can_err);
-    let (examples, others): (Vec<&Property>, Vec<_>) =
-        model.program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
+    let (examples, others): (Vec<&Property>, Vec<_>) = model
+        .program
+        .properties
+        .iter()
+        .partition(|property| property.kind == PropertyKind::Reachable);
     let mut violations = Vec::new();
     let mut cut = if let End::Stopped(bound) = run.end { Some(bound) } else { None };
     for &property in others.into_iter().chain(examples.into_iter().filter(|_| can_fail)) {
@@ -122,7 +134,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         }
     }
     if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-        let cause = model.analysis.warnings(&model.program).into_iter().find(|one| !model.sources.silences(one));
+        let cause = model
+            .analysis
+            .warnings(&model.program)
+            .into_iter()
+            .find(|one| !model.sources.silences(one));
         session.report(&model.sources, cause.as_slice());
     }
     Ok(session.answer(&Ran { arguments, model, run, violations, cut, max_facts: budget.max_facts }))
@@ -138,10 +154,14 @@ fn violation(
     if !may_violate(program, &run.records, &property) {
         return Ok(None);
     }
-    let part = violating_part_in(&mut FAST(program, budget), &run.schedule, &property.as_searched())?;
-    let Some(schedule) = part.filter(|_| property.kind != PropertyKind::Reachable) else { return Ok(None) };
-    let violation = check_violation(program, &schedule, &property, budget)
-        .map_err(|error| error.impossible().cloned().expect("internal error: a violation that does not replay"))?;
+    let part =
+        violating_part_in(&mut FAST(program, budget), &run.schedule, &property.as_searched())?;
+    let Some(schedule) = part.filter(|_| property.kind != PropertyKind::Reachable) else {
+        return Ok(None);
+    };
+    let violation = check_violation(program, &schedule, &property, budget).map_err(|error| {
+        error.impossible().cloned().expect("internal error: a violation that does not replay")
+    })?;
     Ok(Some(ReplayedViolation { property, violation, schedule }))
 }
 
@@ -201,7 +221,11 @@ impl Ran<'_> {
     }
 
     fn whole(&self) -> Recorded<'_> {
-        Recorded { simulator: FAST, max_facts: self.max_facts, ..Recorded::new(&self.run.records, self.stem()) }
+        Recorded {
+            simulator: FAST,
+            max_facts: self.max_facts,
+            ..Recorded::new(&self.run.records, self.stem())
+        }
     }
 
     fn outcome(&self) -> Option<Vec<String>> {
@@ -209,19 +233,26 @@ impl Ran<'_> {
         Some(shown(&self.model.program, &lasso.ultimate_model(&self.model.program)))
     }
 
-    /// Returns the part of the run that violates each property, preceded by the whole run unless one of them is all of it.
+    /// Returns the part of the run that violates each property, preceded by the whole run unless
+    /// one of them is all of it.
     fn subjects(&self) -> Vec<Subject<'_>> {
         let Model { program, sources, .. } = &self.model;
-        let violating_part = |found| Recorded { shows_idle_steps: false, ..view::runs::violation(program, found) };
+        let violating_part =
+            |found| Recorded { shows_idle_steps: false, ..view::runs::violation(program, found) };
         let violating: Vec<_> = self.violations.iter().map(violating_part).collect();
         let is_longer = violating.iter().all(|part| part.records.len() < self.run.records.len());
         let whole = is_longer.then(|| self.whole());
-        whole.into_iter().chain(violating).map(|run| Subject::new(program, sources, [run])).collect()
+        whole
+            .into_iter()
+            .chain(violating)
+            .map(|run| Subject::new(program, sources, [run]))
+            .collect()
     }
 
     /// Returns the verdict, its tone, its meaning and the exit code.
     fn verdict(&self) -> (RunVerdict, Tone, String, Exit) {
-        let (program, stem, steps) = (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
+        let (program, stem, steps) =
+            (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
         match (&self.run.end, self.cut) {
             _ if !self.violations.is_empty() => {
                 let names: Vec<String> = self
@@ -229,7 +260,12 @@ impl Ran<'_> {
                     .iter()
                     .map(|found| format!("`{}`", program.show_property(&found.property)))
                     .collect();
-                (RunVerdict::Violated, Tone::Bad, format!("this run violates {}", listed(&names, 12)), Exit::No)
+                (
+                    RunVerdict::Violated,
+                    Tone::Bad,
+                    format!("this run violates {}", listed(&names, 12)),
+                    Exit::No,
+                )
             }
             (End::Closed(_), None) => {
                 let cycle = steps(self.run.records.len() - stem);
@@ -240,7 +276,9 @@ impl Ran<'_> {
                     Exit::Yes,
                 )
             }
-            (_, None) => (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes),
+            (_, None) => {
+                (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes)
+            }
             (_, Some(bound)) => {
                 let what = if self.run.schedule.cycle.is_empty() {
                     format!("the run did not end after {}", steps(stem))
@@ -261,20 +299,35 @@ impl Answer for Ran<'_> {
 
     fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
-        let outcome = |facts| Row::new("outcome", view::facts(facts, "permanently true at the end of this run"));
+        let outcome = |facts| {
+            Row::new("outcome", view::facts(facts, "permanently true at the end of this run"))
+        };
         let cut = self.cut.filter(|_| !self.violations.is_empty());
-        let limit = cut.map(|bound| Row::new("limit", format!("bound:{bound}: other properties may be violated too")));
+        let limit = cut.map(|bound| {
+            Row::new("limit", format!("bound:{bound}: other properties may be violated too"))
+        });
         // `replay` rejects an empty schedule, unless the initial state violates a property.
         let is_replayable = !self.run.records.is_empty() || !self.violations.is_empty();
         let schedule = is_replayable.then(|| self.run.schedule.show(program));
         let skips_inputs = self.arguments.seed.is_none() && program.may_rules().next().is_some();
-        let inputs = skips_inputs
-            .then(|| Row::new("may", "this run takes no optional inputs; add `--seed 1` to take some at random"));
+        let inputs = skips_inputs.then(|| {
+            Row::new(
+                "may",
+                "this run takes no optional inputs; add `--seed 1` to take some at random",
+            )
+        });
         let requested = Requested {
             headline: self.headline(),
             runs: self.subjects(),
-            rows: [self.outcome().map(outcome), limit, inputs, view::network(program)].into_iter().flatten().collect(),
-            commands: view::replays(&self.arguments.program.shell_words(), None, schedule.as_slice()),
+            rows: [self.outcome().map(outcome), limit, inputs, view::network(program)]
+                .into_iter()
+                .flatten()
+                .collect(),
+            commands: view::replays(
+                &self.arguments.program.shell_words(),
+                None,
+                schedule.as_slice(),
+            ),
             sources,
             analysis,
         };
@@ -282,14 +335,17 @@ impl Answer for Ran<'_> {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let (Ran { arguments, model, run, violations, .. }, program, stem) = (self, &self.model.program, self.stem());
+        let (Ran { arguments, model, run, violations, .. }, program, stem) =
+            (self, &self.model.program, self.stem());
         let basis = match self.cut {
             Some(bound) if violations.is_empty() => format!("bound:{bound}"),
             _ => "explored".to_string(),
         };
-        let steps = |records: &[_]| records.iter().map(|record| StepObject::new(program, record)).collect();
-        let invariant =
-            |found: &ReplayedViolation| InvariantObject::violated(program, &found.property, &found.violation);
+        let steps =
+            |records: &[_]| records.iter().map(|record| StepObject::new(program, record)).collect();
+        let invariant = |found: &ReplayedViolation| {
+            InvariantObject::violated(program, &found.property, &found.violation)
+        };
         RunObject {
             schedule: Some(run.schedule.show(program)),
             stem: steps(&run.records[..stem]),

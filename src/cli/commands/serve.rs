@@ -1,4 +1,5 @@
-//! `watershed serve`: a local web page on which the user edits a program and steps through its runs.
+//! `watershed serve`: a local web page on which the user edits a program and steps through its
+//! runs.
 
 pub(super) mod answer;
 
@@ -34,10 +35,22 @@ pub struct Arguments {
     #[arg(long)]
     no_open: bool,
     /// Maximum memory for each request, such as `3GiB` or `500M`
-    #[arg(long, value_name = "BYTES", default_value = "1GiB", allow_hyphen_values = true, help_heading = "Limits")]
+    #[arg(
+        long,
+        value_name = "BYTES",
+        default_value = "1GiB",
+        allow_hyphen_values = true,
+        help_heading = "Limits"
+    )]
     max_memory: String,
     /// Maximum time in seconds for each request
-    #[arg(long, value_name = "SECONDS", default_value = "20", allow_hyphen_values = true, help_heading = "Limits")]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        default_value = "20",
+        allow_hyphen_values = true,
+        help_heading = "Limits"
+    )]
     timeout: String,
     /// Answer one request from standard input. The server starts such a process for each request
     #[arg(long, hide = true)]
@@ -47,7 +60,8 @@ pub struct Arguments {
 /// Runs `watershed serve` until a signal ends it.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
     let Arguments { max_memory, timeout, port, .. } = arguments;
-    let resources = ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
+    let resources =
+        ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
     let budget = resources.budget(session)?;
     let limits = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
     if arguments.answer {
@@ -55,14 +69,19 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     }
     let files = texts(arguments)?;
     serve(arguments, &files, &limits, session).map_err(|error| {
-        let finding = Diagnostic::new(codes::CANNOT_SERVE, format!("cannot serve on 127.0.0.1:{port}: {error}"));
+        let finding = Diagnostic::new(
+            codes::CANNOT_SERVE,
+            format!("cannot serve on 127.0.0.1:{port}: {error}"),
+        );
         finding.help("use another port, or `--port 0` for any free port").into()
     })
 }
 
 /// Returns the names and texts of the file and its includes. The page shows mistakes in the texts.
 fn texts(arguments: &Arguments) -> Result<Vec<(String, String)>, Error> {
-    let Some(file) = &arguments.file else { return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]) };
+    let Some(file) = &arguments.file else {
+        return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]);
+    };
     let mut inputs = vec![Input::from_argument(file)];
     inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
     let loaded = load(&inputs);
@@ -81,7 +100,8 @@ fn serve(
     limits: &[String],
     session: &mut Session,
 ) -> io::Result<Exit> {
-    let words = ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
+    let words =
+        ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
     let server = Server {
         start: serde_json::json!({ "files": files }).to_string(),
         executable: std::env::current_exe()?,

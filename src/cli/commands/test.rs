@@ -1,7 +1,7 @@
 //! `watershed test`: checks programs against the answers that they state in comments.
 //!
-//! Each file is a program of its own, together with the files that it includes. Directories are searched for `*.ded`
-//! files. The programs in a directory may include each other.
+//! Each file is a program of its own, together with the files that it includes. Directories are
+//! searched for `*.ded` files. The programs in a directory may include each other.
 
 pub mod examine;
 mod expectation;
@@ -25,7 +25,9 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 use verify::statistics::SearchStatistics;
-use watershed::json::{DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram};
+use watershed::json::{
+    DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram,
+};
 use watershed::keywords::{ProgramVerdict, TestResult, TestVerdict};
 use watershed::{Error, sarif};
 
@@ -51,7 +53,8 @@ pub struct Arguments {
 
 /// Runs `watershed test`.
 pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let names: Vec<String> = arguments.files.iter().map(|file| file.to_string_lossy().into_owned()).collect();
+    let names: Vec<String> =
+        arguments.files.iter().map(|file| file.to_string_lossy().into_owned()).collect();
     let limits = arguments.limits.limits()?;
     let files = programs(&arguments.files)?;
     let mut tested = Vec::new();
@@ -70,19 +73,30 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         let interrupted = examined.bound == Some(Bound::Interrupt);
         tested.push(object(&examined));
         if interrupted {
-            return Ok(session.answer(&Tested { names, programs: tested, search, stopped: Some(Exit::Interrupted) }));
+            return Ok(session.answer(&Tested {
+                names,
+                programs: tested,
+                search,
+                stopped: Some(Exit::Interrupted),
+            }));
         }
     }
     if !broken && tested.iter().all(|program| program.expectations == 0) {
         // The errors of a program without expectations are already reported.
         if tested.iter().all(|program| program.failures.is_empty()) {
             let message = "none of the programs states an expected answer";
-            session.report_without_span(&[Diagnostic::new(codes::NOTHING_EXPECTED, message)
-                .help("add a comment with the expected answer to the program: `// expect: confluent`")]);
+            session.report_without_span(&[Diagnostic::new(codes::NOTHING_EXPECTED, message).help(
+                "add a comment with the expected answer to the program: `// expect: confluent`",
+            )]);
         }
         broken = true;
     }
-    Ok(session.answer(&Tested { names, programs: tested, search, stopped: broken.then_some(Exit::Wrong) }))
+    Ok(session.answer(&Tested {
+        names,
+        programs: tested,
+        search,
+        stopped: broken.then_some(Exit::Wrong),
+    }))
 }
 
 /// Returns the programs to test. The programs of a directory are sorted by name.
@@ -105,7 +119,8 @@ fn programs(arguments: &[OsString]) -> Result<Vec<PathBuf>, Box<Diagnostic>> {
     Ok(files)
 }
 
-/// Adds the `*.ded` files below a directory to `files`, sorted. Symbolic links to directories are not followed.
+/// Adds the `*.ded` files below a directory to `files`, sorted. Symbolic links to directories are
+/// not followed.
 pub fn walk(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     let mut open = vec![directory.to_path_buf()];
     let mut found = Vec::new();
@@ -126,20 +141,27 @@ pub fn walk(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
 fn object(examined: &Examined) -> TestedProgram {
     TestedProgram {
         file: examined.file.clone(),
-        result: match (examined.expectations, examined.failures.is_empty() && examined.broken.is_empty()) {
+        result: match (
+            examined.expectations,
+            examined.failures.is_empty() && examined.broken.is_empty(),
+        ) {
             (_, false) => TestResult::NotMet,
             (0, true) => TestResult::None,
             (_, true) => TestResult::Met,
         },
         class: examined.class.map(|class| class.name()),
-        verdict: (!examined.rounds_only).then(|| examined.verdict.map_or(ProgramVerdict::Error, Into::into)),
+        verdict: (!examined.rounds_only)
+            .then(|| examined.verdict.map_or(ProgramVerdict::Error, Into::into)),
         states: examined.search.map(|search| search.states),
         transitions: examined.search.map(|search| search.transitions),
         expectations: examined.expectations,
         failures: (examined.failures.iter())
             .map(|failure| FailureObject {
                 message: failure.message.clone(),
-                place: failure.span.map(|span| SpanObject::new(&examined.sources, span)).unwrap_or_default(),
+                place: failure
+                    .span
+                    .map(|span| SpanObject::new(&examined.sources, span))
+                    .unwrap_or_default(),
             })
             .collect(),
     }
@@ -165,13 +187,18 @@ impl Tested {
 
 impl Answer for Tested {
     fn exit(&self) -> Exit {
-        self.stopped.unwrap_or(if self.count(TestResult::NotMet) == 0 { Exit::Yes } else { Exit::No })
+        self.stopped.unwrap_or(if self.count(TestResult::NotMet) == 0 {
+            Exit::Yes
+        } else {
+            Exit::No
+        })
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        let [met, failed, none] =
-            [TestResult::Met, TestResult::NotMet, TestResult::None].map(|result| self.count(result));
-        let rest = if none == 0 { String::new() } else { format!(" ({none} more without expectations)") };
+        let [met, failed, none] = [TestResult::Met, TestResult::NotMet, TestResult::None]
+            .map(|result| self.count(result));
+        let rest =
+            if none == 0 { String::new() } else { format!(" ({none} more without expectations)") };
         let tone = if failed == 0 { Tone::Good } else { Tone::Bad };
         let programs = report::words::counted((met + failed) as u64, "program");
         let meaning = match failed {
@@ -190,7 +217,11 @@ impl Answer for Tested {
 
     fn text(&self, session: &Session) -> Option<String> {
         let style = session.style();
-        Some(format!("{}\n{}", table(&self.programs, style), report::terminal::headline(&self.headline(), style)))
+        Some(format!(
+            "{}\n{}",
+            table(&self.programs, style),
+            report::terminal::headline(&self.headline(), style)
+        ))
     }
 
     fn search_statistics(&self) -> SearchStatistics {
@@ -204,32 +235,53 @@ impl Answer for Tested {
 
 /// Returns the results as a table, with the failures of a program below its line.
 pub fn table(tested: &[TestedProgram], style: Style) -> String {
-    let count = |count: Option<usize>| count.map_or_else(|| "-".to_string(), |count| count.to_string());
-    let header = ["program", "result", "class", "verdict", "states", "transitions"].map(str::to_string);
+    let count =
+        |count: Option<usize>| count.map_or_else(|| "-".to_string(), |count| count.to_string());
+    let header =
+        ["program", "result", "class", "verdict", "states", "transitions"].map(str::to_string);
     let rows: Vec<[String; 6]> = std::iter::once(header)
         .chain(tested.iter().map(|program| {
             let class = program.class.unwrap_or("-");
-            let result = if program.result == TestResult::None { "-" } else { program.result.name() };
-            let cells =
-                [&*escape::line(&program.file), result, class, program.verdict.map_or("-", ProgramVerdict::name)]
-                    .map(str::to_string);
+            let result =
+                if program.result == TestResult::None { "-" } else { program.result.name() };
+            let cells = [
+                &*escape::line(&program.file),
+                result,
+                class,
+                program.verdict.map_or("-", ProgramVerdict::name),
+            ]
+            .map(str::to_string);
             let [file, result, class, verdict] = cells;
             [file, result, class, verdict, count(program.states), count(program.transitions)]
         }))
         .collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..6).map(width).collect();
     let mut text = String::new();
     for (index, row) in rows.iter().enumerate() {
         let mut line = String::new();
         for (column, cell) in row.iter().enumerate() {
             let width = widths[column];
-            let _ = if column < 4 { write!(line, "{cell:<width$}  ") } else { write!(line, "{cell:>width$}  ") };
+            let _ = if column < 4 {
+                write!(line, "{cell:<width$}  ")
+            } else {
+                write!(line, "{cell:>width$}  ")
+            };
         }
         let line = line.trim_end();
-        let failures = index.checked_sub(1).map_or(&[][..], |program| &tested[program].failures[..]);
-        let tone = if index == 0 { Some(Tone::Strong) } else { (!failures.is_empty()).then_some(Tone::Bad) };
-        let _ = writeln!(text, "{}", tone.map_or_else(|| line.to_string(), |tone| style.paint(tone, line)));
+        let failures =
+            index.checked_sub(1).map_or(&[][..], |program| &tested[program].failures[..]);
+        let tone = if index == 0 {
+            Some(Tone::Strong)
+        } else {
+            (!failures.is_empty()).then_some(Tone::Bad)
+        };
+        let _ = writeln!(
+            text,
+            "{}",
+            tone.map_or_else(|| line.to_string(), |tone| style.paint(tone, line))
+        );
         for failure in failures {
             let line = failure.place.line.map(|line| format!("line {line}: ")).unwrap_or_default();
             let _ = writeln!(text, "    {line}{}", failure.message);

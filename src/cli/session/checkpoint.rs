@@ -14,10 +14,12 @@ use watershed::Error;
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Search")]
 pub struct CheckpointOptions {
-    /// Save the search to this file. The same command resumes from it. The file is deleted when the search finishes
+    /// Save the search to this file. The same command resumes from it. The file is deleted when the
+    /// search finishes
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
-    /// Seconds between checkpoints, or longer if saving takes more than a tenth of the time [default: 30]
+    /// Seconds between checkpoints, or longer if saving takes more than a tenth of the time
+    /// [default: 30]
     #[arg(long, value_name = "SECONDS", allow_hyphen_values = true, requires = "checkpoint")]
     checkpoint_every: Option<String>,
 }
@@ -31,17 +33,27 @@ impl CheckpointOptions {
         self.checkpoint.is_some()
     }
 
-    /// Opens the checkpoint file for a question, which says what is searched and how. Returns `None` without `--checkpoint`.
+    /// Opens the checkpoint file for a question, which says what is searched and how. Returns
+    /// `None` without `--checkpoint`.
     ///
     /// # Errors
-    /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is invalid.
-    pub fn open(&self, question: &str, model: &Model, is_shared: bool) -> Result<Option<Checkpoints>, Error> {
-        let every = parsed(|wrong| seconds("--checkpoint-every", &self.checkpoint_every, wrong))?.unwrap_or(EVERY);
+    /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is
+    /// invalid.
+    pub fn open(
+        &self,
+        question: &str,
+        model: &Model,
+        is_shared: bool,
+    ) -> Result<Option<Checkpoints>, Error> {
+        let every = parsed(|wrong| seconds("--checkpoint-every", &self.checkpoint_every, wrong))?
+            .unwrap_or(EVERY);
         let Some(path) = &self.checkpoint else { return Ok(None) };
         if is_shared {
             let message = "a search that is shared among workers or processes cannot be saved";
             let finding = Diagnostic::new(codes::CHECKPOINT_REFUSED, message);
-            return Err(finding.help("remove `--checkpoint`, or remove `--workers` and `--processes`").into());
+            return Err(finding
+                .help("remove `--checkpoint`, or remove `--workers` and `--processes`")
+                .into());
         }
         let opened = Checkpoints::open(path, &[question, &format!("{:?}", model.program)], every);
         opened.map(Some).map_err(|why| self.not_resumed(&why.to_string()))
@@ -49,18 +61,21 @@ impl CheckpointOptions {
 
     /// Returns the error for a checkpoint from which a search cannot resume.
     pub fn not_resumed(&self, why: &str) -> Error {
-        let name = self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+        let name =
+            self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
         let message = format!("cannot resume from checkpoint `{name}`: {why}");
         let help = "use another file, or delete this one to start over";
         Diagnostic::new(codes::CHECKPOINT_REFUSED, message).help(help).into()
     }
 
-    /// Deletes the file if the answer is complete. Returns a warning if the file could not be written.
+    /// Deletes the file if the answer is complete. Returns a warning if the file could not be
+    /// written.
     ///
     /// # Errors
     /// Returns an error if a search could not resume from the file.
     pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
-        let name = self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+        let name =
+            self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
         if let Some(why) = checkpoints.gave_up() {
             return Err(self.not_resumed(&why));
         }

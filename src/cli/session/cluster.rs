@@ -1,8 +1,9 @@
 //! Searches that several processes share, on one machine or on several (docs/machines.md).
 //!
-//! The options `--workers`, `--processes`, `--rank` and `--hostfile` correspond to the options `-w`, `-n`, `-p` and
-//! `-h` of timely. All processes are started with the same program and options. Process 0 prints the answer. The other
-//! processes work for it, print nothing on standard output, and end with its exit code.
+//! The options `--workers`, `--processes`, `--rank` and `--hostfile` correspond to the options
+//! `-w`, `-n`, `-p` and `-h` of timely. All processes are started with the same program and
+//! options. Process 0 prints the answer. The other processes work for it, print nothing on standard
+//! output, and end with its exit code.
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -25,18 +26,19 @@ pub struct ClusterOptions {
     /// Number of workers in each process [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     workers: Option<String>,
-    /// Number of processes, which add memory but no speed. Start each with the same program and options [default: 1]
+    /// Number of processes, which add memory but no speed. Start each with the same program and
+    /// options [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     processes: Option<String>,
     /// Zero-based index of this process. Process 0 prints the answer [default: 0]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     rank: Option<String>,
-    /// Read the addresses of the processes from this file, one `machine:port` on each line [default: localhost:2101,
-    /// localhost:2102, …]
+    /// Read the addresses of the processes from this file, one `machine:port` on each line
+    /// [default: localhost:2101, localhost:2102, …]
     #[arg(long, value_name = "FILE", requires = "processes")]
     hostfile: Option<PathBuf>,
-    /// Accept only processes that know the secret in this file, which has at least 16 characters. Connections are not
-    /// encrypted
+    /// Accept only processes that know the secret in this file, which has at least 16 characters.
+    /// Connections are not encrypted
     #[arg(long, value_name = "FILE", requires = "processes")]
     secret_file: Option<PathBuf>,
 }
@@ -79,22 +81,31 @@ impl ClusterOptions {
         let workers = count("--workers", &self.workers, &mut wrong).unwrap_or(1);
         let processes = count("--processes", &self.processes, &mut wrong).unwrap_or(1);
         let process = count("--rank", &self.rank, &mut wrong).unwrap_or(0);
-        let mut refuse =
-            |message: String, help| wrong.push(Diagnostic::new(codes::MALFORMED_CLUSTER, message).help(help));
+        let mut refuse = |message: String, help| {
+            wrong.push(Diagnostic::new(codes::MALFORMED_CLUSTER, message).help(help))
+        };
         if workers == 0 || processes == 0 {
-            refuse("`--workers` and `--processes` must be at least 1".to_string(), "write 1, or leave the option out");
+            refuse(
+                "`--workers` and `--processes` must be at least 1".to_string(),
+                "write 1, or leave the option out",
+            );
         } else if workers.saturating_mul(processes) > MAX_WORKERS {
-            let message =
-                format!("`--processes {processes} --workers {workers}` exceeds the limit of {MAX_WORKERS} workers");
+            let message = format!(
+                "`--processes {processes} --workers {workers}` exceeds the limit of {MAX_WORKERS} workers"
+            );
             refuse(message, "use at most one worker for each processor");
         } else if process >= processes {
             let message = format!("there is no process {process} with `--processes {processes}`");
             refuse(message, "number the processes from 0, and give their count with `--processes`");
         }
         Error::if_any(wrong)?;
-        let local = || (0..processes).map(|process| format!("localhost:{}", FIRST_PORT + process)).collect();
-        let addresses = self.hostfile.as_ref().map_or_else(|| Ok(local()), |file| hosts(file, processes))?;
-        let secret = self.secret_file.as_ref().map_or_else(|| Ok(String::new()), |file| secret(file))?;
+        let local = || {
+            (0..processes).map(|process| format!("localhost:{}", FIRST_PORT + process)).collect()
+        };
+        let addresses =
+            self.hostfile.as_ref().map_or_else(|| Ok(local()), |file| hosts(file, processes))?;
+        let secret =
+            self.secret_file.as_ref().map_or_else(|| Ok(String::new()), |file| secret(file))?;
         Ok(Some(Shape { workers, process, addresses, secret }))
     }
 }
@@ -108,14 +119,20 @@ pub fn read_option(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
     })
 }
 
-/// Reads the addresses of the processes from a hostfile. Empty lines and comments after `#` are ignored.
+/// Reads the addresses of the processes from a hostfile. Empty lines and comments after `#` are
+/// ignored.
 fn hosts(file: &Path, processes: usize) -> Result<Vec<String>, Error> {
     let (_, text) = read_option(file)?;
-    let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
+    let lines = text
+        .lines()
+        .filter_map(|line| line.split('#').next())
+        .map(str::trim)
+        .filter(|line| !line.is_empty());
     let addresses: Vec<String> = lines.take(processes).map(str::to_string).collect();
     let found = addresses.len();
     if found < processes {
-        let message = format!("`{}` has {found} addresses for {processes} processes", file.display());
+        let message =
+            format!("`{}` has {found} addresses for {processes} processes", file.display());
         let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
         return Err(finding.help("write one address on each line, such as `machine:2101`").into());
     }
@@ -128,7 +145,10 @@ fn secret(file: &Path) -> Result<String, Error> {
     let (name, text) = read_option(file)?;
     let secret = text.trim();
     if secret.len() < LEAST {
-        let message = format!("expected a secret of at least {LEAST} characters in `{name}`, found {}", secret.len());
+        let message = format!(
+            "expected a secret of at least {LEAST} characters in `{name}`, found {}",
+            secret.len()
+        );
         let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
         return Err(finding.help("create one: `head -c 32 /dev/urandom | base64`").into());
     }
@@ -140,7 +160,8 @@ fn secret(file: &Path) -> Result<String, Error> {
 pub enum Cluster {
     /// This process searches alone.
     Alone(Option<Checkpoints>),
-    /// The workers of a timely computation share the search. The list has the address of each process.
+    /// The workers of a timely computation share the search. The list has the address of each
+    /// process.
     #[cfg(feature = "timely")]
     Workers(Box<cluster::Workers>, Vec<String>),
 }
@@ -151,7 +172,10 @@ pub enum Role {
     /// The process prints the answer.
     Answers(Cluster),
     /// The process is finished: it worked for process 0.
-    #[cfg_attr(not(feature = "timely"), expect(dead_code, reason = "this build has no other processes"))]
+    #[cfg_attr(
+        not(feature = "timely"),
+        expect(dead_code, reason = "this build has no other processes")
+    )]
     Ended(Exit),
 }
 
@@ -159,7 +183,9 @@ impl Cluster {
     /// Returns where the search keeps its states.
     pub fn storage(&mut self) -> Storage<'_> {
         match self {
-            Cluster::Alone(checkpoints) => checkpoints.clone().map_or(Storage::Memory, Storage::File),
+            Cluster::Alone(checkpoints) => {
+                checkpoints.clone().map_or(Storage::Memory, Storage::File)
+            }
             #[cfg(feature = "timely")]
             Cluster::Workers(workers, _) => Storage::Cluster(&mut **workers),
         }
@@ -171,13 +197,20 @@ impl Cluster {
             Cluster::Alone(_) => Vec::new(),
             #[cfg(feature = "timely")]
             Cluster::Workers(workers, addresses) => {
-                let alone = "process 0 searched alone, because the answer needs the reference search";
+                let alone =
+                    "process 0 searched alone, because the answer needs the reference search";
                 let mut found = Vec::new();
-                found.extend(workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)));
+                found.extend(
+                    workers.searched_alone.then(|| Diagnostic::new(codes::NOT_DISTRIBUTED, alone)),
+                );
                 let Some(lost) = workers.cluster.lost() else { return found };
-                let name = |&process: &usize| format!("process {process} at {}", addresses[process]);
+                let name =
+                    |&process: &usize| format!("process {process} at {}", addresses[process]);
                 let names = lost.iter().map(name).collect::<Vec<_>>().join(" and ");
-                let message = format!("lost the connection to {}", if lost.is_empty() { "a worker" } else { &names });
+                let message = format!(
+                    "lost the connection to {}",
+                    if lost.is_empty() { "a worker" } else { &names }
+                );
                 let help = "its output may say why it ended; remove the cause, and start all processes again";
                 found.insert(0, Diagnostic::new(codes::PROCESSES_LOST, message).help(help));
                 found
@@ -196,7 +229,8 @@ impl Cluster {
     }
 }
 
-/// Connects this process to the other processes. `question` identifies what all of them must search for.
+/// Connects this process to the other processes. `question` identifies what all of them must search
+/// for.
 ///
 /// In all processes except process 0, this function returns only when process 0 is finished.
 #[cfg(feature = "timely")]
@@ -224,28 +258,34 @@ pub fn join(
             super::console::write_stderr(&format!("watershed: {}\n", escape::line(line)));
         }
     };
-    let refuse = |message: String, help: &str| Diagnostic::new(codes::NOT_CONNECTED, message).help(help);
+    let refuse =
+        |message: String, help: &str| Diagnostic::new(codes::NOT_CONNECTED, message).help(help);
     // The search reports a lack of memory, once process 0 can hear of it.
     let waiting = Budget { max_memory: usize::MAX, ..budget.clone() };
-    let connections = match connect(&shape.addresses, greeting, shape.secret.as_bytes(), &waiting, &mut tell) {
-        Ok(connections) => connections,
-        Err(Unconnected::Bound(Bound::Interrupt)) => return Ok(Role::Ended(Exit::Interrupted)),
-        Err(error) => return Err(refuse(error.to_string(), error.help()).into()),
-    };
+    let connections =
+        match connect(&shape.addresses, greeting, shape.secret.as_bytes(), &waiting, &mut tell) {
+            Ok(connections) => connections,
+            Err(Unconnected::Bound(Bound::Interrupt)) => return Ok(Role::Ended(Exit::Interrupted)),
+            Err(error) => return Err(refuse(error.to_string(), error.help()).into()),
+        };
     let layout = Layout { workers: shape.workers, process: shape.process, connections };
-    let workers = Workers::start(budget, layout)
-        .map_err(|error| refuse(format!("cannot start the workers: {error}"), "use fewer `--workers`"))?;
+    let workers = Workers::start(budget, layout).map_err(|error| {
+        refuse(format!("cannot start the workers: {error}"), "use fewer `--workers`")
+    })?;
     if shape.process == 0 {
         return Ok(Role::Answers(Cluster::Workers(Box::new(workers), shape.addresses.clone())));
     }
     // Process 0 may have started later, and must not lose this process before its own time is over.
-    session.output().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(session.started.elapsed()));
+    session.output().deadline =
+        budget.deadline.and_then(|deadline| deadline.checked_add(session.started.elapsed()));
     match workers.cluster.work(budget) {
         Ok(code) => Ok(Role::Ended(Exit::from_code(code))),
         Err(Left::Interrupted) => Ok(Role::Ended(Exit::Interrupted)),
         Err(Left::Lost) => {
             let message = "the connection to process 0 or to another process was lost";
-            Err(Diagnostic::new(codes::PROCESS_ZERO_LOST, message).help("start all processes again").into())
+            Err(Diagnostic::new(codes::PROCESS_ZERO_LOST, message)
+                .help("start all processes again")
+                .into())
         }
     }
 }
@@ -253,18 +293,25 @@ pub fn join(
 /// Returns the error that this build of watershed cannot distribute a search.
 #[cfg(not(feature = "timely"))]
 pub fn join(_: &Shape, _: &Model, _: &str, _: &Budget, _: &mut Session) -> Result<Role, Error> {
-    let message = "this build of watershed cannot distribute a search, because it lacks the feature `timely`";
+    let message =
+        "this build of watershed cannot distribute a search, because it lacks the feature `timely`";
     let finding = Diagnostic::new(codes::MALFORMED_CLUSTER, message);
     Err(finding.help("build with default features, or remove `--workers` and `--processes`").into())
 }
 
-/// Returns a hash of the program, the network, the outputs, the question and the version of watershed.
+/// Returns a hash of the program, the network, the outputs, the question and the version of
+/// watershed.
 ///
 /// Processes compare it to detect that they were started with different arguments.
 #[cfg(feature = "timely")]
 fn fingerprint(model: &Model, question: &str) -> u64 {
     let Model { sources, program, .. } = model;
-    let shown = format!("{} {question} {:?} {:?}", env!("CARGO_PKG_VERSION"), program.nodes, program.outputs);
+    let shown = format!(
+        "{} {question} {:?} {:?}",
+        env!("CARGO_PKG_VERSION"),
+        program.nodes,
+        program.outputs
+    );
     let texts = sources.files().map(|(_, file)| file.text.as_str());
     let mut fingerprint = 0xcbf2_9ce4_8422_2325_u64;
     for text in std::iter::once(shown.as_str()).chain(texts) {

@@ -56,7 +56,8 @@ const DEFAULT_WIDTH: usize = 120;
 
 /// Returns the number of columns to use for output.
 ///
-/// If standard output is not a terminal, the number is fixed, so that the same input gives the same bytes.
+/// If standard output is not a terminal, the number is fixed, so that the same input gives the same
+/// bytes.
 pub fn width() -> usize {
     if std::io::stdout().is_terminal() {
         terminal_size::terminal_size().map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0))
@@ -68,17 +69,20 @@ pub fn width() -> usize {
 /// Writes to standard output. On a terminal, hidden characters are escaped.
 ///
 /// # Errors
-/// Returns an error if writing fails, for example because the disk is full. A closed pipe is not an error.
+/// Returns an error if writing fails, for example because the disk is full. A closed pipe is not an
+/// error.
 pub fn write_stdout(text: &str) -> std::io::Result<()> {
     let mut stdout = std::io::stdout().lock();
-    let text = if stdout.is_terminal() { Cow::Owned(escape::terminal(text)) } else { Cow::Borrowed(text) };
+    let text =
+        if stdout.is_terminal() { Cow::Owned(escape::terminal(text)) } else { Cow::Borrowed(text) };
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         result => result,
     }
 }
 
-/// Writes to standard error, with hidden characters escaped. Errors are ignored, because they cannot be reported.
+/// Writes to standard error, with hidden characters escaped. Errors are ignored, because they
+/// cannot be reported.
 pub fn write_stderr(text: &str) {
     let _ = std::io::stderr().lock().write_all(escape::terminal(text).as_bytes());
 }

@@ -27,10 +27,13 @@ pub enum Format {
 
 impl Format {
     /// Returns the parser for `--format` of a command with text, JSON and these other formats.
-    pub fn among(others: impl IntoIterator<Item = Format>) -> impl TypedValueParser<Value = Format> {
+    pub fn among(
+        others: impl IntoIterator<Item = Format>,
+    ) -> impl TypedValueParser<Value = Format> {
         let all: Vec<Format> = [Format::Text, Format::Json].into_iter().chain(others).collect();
-        PossibleValuesParser::new(all.iter().map(|format| format.value()))
-            .map(move |name| all.iter().copied().find(|format| format.value().get_name() == name).unwrap_or_default())
+        PossibleValuesParser::new(all.iter().map(|format| format.value())).map(move |name| {
+            all.iter().copied().find(|format| format.value().get_name() == name).unwrap_or_default()
+        })
     }
 
     /// Returns the formats that draw or export the runs of an answer.
@@ -49,7 +52,9 @@ impl Format {
             Format::Text => ("text", "Human-readable text"),
             Format::Json => ("json", "One JSON object"),
             Format::Sarif => ("sarif", "SARIF 2.1.0, for code scanning tools"),
-            Format::Html => ("html", "A web page with the answer, its runs step by step, and the program"),
+            Format::Html => {
+                ("html", "A web page with the answer, its runs step by step, and the program")
+            }
             Format::Graph => ("dot", "The graph, for Graphviz"),
             Format::Runs(format) => (FORMATS[format].name, FORMATS[format].about),
         };
@@ -82,7 +87,8 @@ pub struct PageOptions {
     pub format: Format,
     /// Write the answer to this file, such as `page.html`
     ///
-    /// The terminal then shows only the verdict. A name such as `a.html` or `a.json` implies the format
+    /// The terminal then shows only the verdict. A name such as `a.html` or `a.json` implies the
+    /// format
     #[arg(short, long, value_name = "FILE")]
     pub output_file: Option<PathBuf>,
     /// Select the run that `--format itf` writes, counted from 1 [default: 1]
@@ -111,15 +117,19 @@ pub struct Request {
     pub denied: Vec<String>,
 }
 
-/// Returns a command line without the name of the program, and without the options that cannot change the answer.
+/// Returns a command line without the name of the program, and without the options that cannot
+/// change the answer.
 fn title(arguments: &[std::ffi::OsString]) -> String {
     const LEFT_OUT: [&str; 4] = ["--format", "-o", "--output-file", "--threads"];
     let words: Vec<_> = arguments.iter().map(|word| word.to_string_lossy()).collect();
     let is_kept = |pair: &&[std::borrow::Cow<'_, str>]| {
         !pair[1].starts_with("-o")
-            && !LEFT_OUT.iter().any(|&option| pair[0] == option || pair[1].split('=').next() == Some(option))
+            && !LEFT_OUT
+                .iter()
+                .any(|&option| pair[0] == option || pair[1].split('=').next() == Some(option))
     };
-    Vec::from_iter(words.windows(2).filter(is_kept).map(|pair| dedalus::escape::shell(&pair[1]))).join(" ")
+    Vec::from_iter(words.windows(2).filter(is_kept).map(|pair| dedalus::escape::shell(&pair[1])))
+        .join(" ")
 }
 
 impl Request {
@@ -136,9 +146,18 @@ impl Request {
         Request {
             command: command.to_string(),
             title: title(arguments),
-            files: ["files", "file", "first", "second"].into_iter().flat_map(values).map(named).collect(),
+            files: ["files", "file", "first", "second"]
+                .into_iter()
+                .flat_map(values)
+                .map(named)
+                .collect(),
             format,
-            output_file: matches.try_get_one("output_file").ok().flatten().cloned().filter(|_| !is_for_program),
+            output_file: matches
+                .try_get_one("output_file")
+                .ok()
+                .flatten()
+                .cloned()
+                .filter(|_| !is_for_program),
             run: values("run").pop(),
             is_silent: values("rank").iter().any(|rank| rank != "0"),
             denied: values("deny"),

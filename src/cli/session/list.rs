@@ -1,6 +1,8 @@
-//! Parses lists on the command line and in expectations. For example, `a, "b, c", r(#n, d)` has three items.
+//! Parses lists on the command line and in expectations. For example, `a, "b, c", r(#n, d)` has
+//! three items.
 
-/// Splits `text` at the commas outside of quotes and parentheses. The items are trimmed, and empty ones are left out.
+/// Splits `text` at the commas outside of quotes and parentheses. The items are trimmed, and empty
+/// ones are left out.
 pub fn items(text: &str) -> Vec<String> {
     let mut items = Vec::new();
     let (mut start, mut depth, mut quoted, mut escaped) = (0, 0usize, false, false);

@@ -63,15 +63,16 @@ pub struct ReadingOptions {
     /// Assign values to the program's unknown inputs, such as `?v == 1, p(#a), notin q(#a)`
     #[arg(long, value_name = "TEXT", conflicts_with = "instance")]
     pub valuation: Option<String>,
-    /// Allow the program to include files below this directory, as well as files below the directory of the first file
-    /// and `.ded` files below the current directory. Can be repeated
+    /// Allow the program to include files below this directory, as well as files below the
+    /// directory of the first file and `.ded` files below the current directory. Can be repeated
     #[arg(long, value_name = "DIR")]
     pub include: Vec<PathBuf>,
-    /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another arrive in the order in
-    /// which they were sent [default: as the program declares, or any]
+    /// Deliver messages in `any` order, or in `fifo` order: messages from one node to another
+    /// arrive in the order in which they were sent [default: as the program declares, or any]
     #[arg(long, value_name = "ORDER", value_parser = order())]
     pub network: Option<Order>,
-    /// Deliver `any` number of messages in a step, or `one` message at most [default: as the program declares]
+    /// Deliver `any` number of messages in a step, or `one` message at most [default: as the
+    /// program declares]
     #[arg(long, value_name = "MESSAGES", value_parser = ["any", "one"])]
     pub delivery: Option<String>,
     /// Maximum number of steps that one node can get ahead of another
@@ -148,7 +149,8 @@ impl FaultOptions {
 }
 
 fn order() -> impl TypedValueParser<Value = Order> {
-    PossibleValuesParser::new(Order::ALL.map(Order::name)).map(|name| Order::named(&name).unwrap_or_default())
+    PossibleValuesParser::new(Order::ALL.map(Order::name))
+        .map(|name| Order::named(&name).unwrap_or_default())
 }
 
 impl ProgramOptions {
@@ -173,21 +175,29 @@ impl ProgramOptions {
     /// Returns the arguments that pass the same program to another command, quoted for a shell.
     pub fn shell_words(&self) -> Vec<String> {
         let reading = &self.reading;
-        let mut options: Vec<_> = reading.constants.iter().map(|text| ("--const", Some(text.clone()))).collect();
+        let mut options: Vec<_> =
+            reading.constants.iter().map(|text| ("--const", Some(text.clone()))).collect();
         options.extend([
             ("--instance", reading.instance.clone()),
             ("--valuation", reading.valuation.clone()),
             ("--nodes", reading.nodes.clone()),
             ("--compare", self.compare.clone()),
         ]);
-        options.extend(reading.include.iter().map(|directory| ("--include", Some(directory.display().to_string()))));
+        options.extend(
+            reading
+                .include
+                .iter()
+                .map(|directory| ("--include", Some(directory.display().to_string()))),
+        );
         options.extend([
             ("--network", reading.network.map(|order| order.name().to_string())),
             ("--delivery", reading.delivery.clone()),
             ("--drift", reading.drift.map(|drift| drift.to_string())),
         ]);
         let files = self.files.iter().map(|file| escape::shell(&file.to_string_lossy()));
-        let given = options.into_iter().filter_map(|(name, value)| Some([name.to_string(), escape::shell(&value?)]));
+        let given = options
+            .into_iter()
+            .filter_map(|(name, value)| Some([name.to_string(), escape::shell(&value?)]));
         files.chain(given.flatten()).collect()
     }
 
@@ -213,7 +223,8 @@ impl ProgramOptions {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct ResourceOptions {
-    /// Maximum memory, such as `3GiB` or `500M` [default: three quarters of the memory of the machine or container]
+    /// Maximum memory, such as `3GiB` or `500M` [default: three quarters of the memory of the
+    /// machine or container]
     #[arg(long, value_name = "BYTES", allow_hyphen_values = true)]
     pub max_memory: Option<String>,
     /// Maximum time in seconds, such as `90` or `0.5` [default: no limit]
@@ -251,7 +262,10 @@ pub struct StepLimitOptions {
 impl StepLimitOptions {
     /// Parses the options, and adds a diagnostic to `wrong` for each invalid one.
     pub fn parse(&self, wrong: &mut Vec<Diagnostic>) -> Limits {
-        Limits { max_facts: count("--max-facts", &self.max_facts, wrong), ..self.resources.limits(wrong) }
+        Limits {
+            max_facts: count("--max-facts", &self.max_facts, wrong),
+            ..self.resources.limits(wrong)
+        }
     }
 }
 
@@ -283,8 +297,8 @@ impl RunLimitOptions {
 
 /// Options that limit a search.
 ///
-/// The values are strings here. [`LimitOptions::limits`] parses them, so that an invalid number is an ordinary
-/// diagnostic.
+/// The values are strings here. [`LimitOptions::limits`] parses them, so that an invalid number is
+/// an ordinary diagnostic.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct LimitOptions {
@@ -294,7 +308,8 @@ pub struct LimitOptions {
     /// Maximum number of outcomes or counterexamples to list [default: 1000]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub max_models: Option<String>,
-    /// Number of threads for the search. The answer does not depend on it [default: one per processor]
+    /// Number of threads for the search. The answer does not depend on it [default: one per
+    /// processor]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub threads: Option<String>,
     /// Use the reference search, which explores every choice in every state on one thread
@@ -311,11 +326,13 @@ pub struct LimitOptions {
     pub reduce: Option<String>,
 }
 
-/// Options that limit a search in synchronous rounds, which has no transitions, threads or reductions.
+/// Options that limit a search in synchronous rounds, which has no transitions, threads or
+/// reductions.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
 pub struct RoundLimitOptions {
-    /// Maximum number of runs to simulate for a program with columns that merge, tuples, sets or maps [default: no limit]
+    /// Maximum number of runs to simulate for a program with columns that merge, tuples, sets or
+    /// maps [default: no limit]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     max_states: Option<String>,
     /// Maximum number of facts in one round [default: 1000000]
@@ -363,7 +380,8 @@ impl LimitOptions {
         let Some(text) = &self.reduce else {
             return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
         };
-        let expected = format!("one of the reductions {}", Reductions::names().collect::<Vec<_>>().join(", "));
+        let expected =
+            format!("one of the reductions {}", Reductions::names().collect::<Vec<_>>().join(", "));
         list::items(text).iter().fold(Reductions::NONE, |sum, name| match Reductions::only(name) {
             Some(reduction) => sum.and(reduction),
             None => {
@@ -387,12 +405,17 @@ const TIME: &str = "a number of seconds, such as `90` or `0.5`";
 
 /// Parses the whole number after `option`. If it is invalid, adds a diagnostic to `wrong`.
 pub fn count(option: &str, text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<usize> {
-    let parse = |text: &str| quantity::number(text).map(|n| usize::try_from(n).unwrap_or(usize::MAX));
+    let parse =
+        |text: &str| quantity::number(text).map(|n| usize::try_from(n).unwrap_or(usize::MAX));
     read(option, text, NUMBER, parse, wrong)
 }
 
 /// Parses the number of seconds after `option`. If it is invalid, adds a diagnostic to `wrong`.
-pub fn seconds(option: &str, text: &Option<String>, wrong: &mut Vec<Diagnostic>) -> Option<Duration> {
+pub fn seconds(
+    option: &str,
+    text: &Option<String>,
+    wrong: &mut Vec<Diagnostic>,
+) -> Option<Duration> {
     read(option, text, TIME, quantity::seconds, wrong)
 }
 
@@ -420,7 +443,10 @@ fn read<T>(
 }
 
 fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
-    Diagnostic::new(codes::MALFORMED_LIMIT, format!("expected {expected} after `{option}`, found `{text}`"))
+    Diagnostic::new(
+        codes::MALFORMED_LIMIT,
+        format!("expected {expected} after `{option}`, found `{text}`"),
+    )
 }
 
 impl Session {
@@ -432,12 +458,16 @@ impl Session {
     /// Returns a budget whose time starts at `start`. The watchdog enforces it.
     pub fn budget_from(&self, limits: &Limits, start: Instant) -> Budget {
         let budget = limits.starting_at(start);
-        let max_memory = limits.max_memory.or_else(|| machine::memory().map(|all| all / 4 * 3)).unwrap_or(usize::MAX);
+        let max_memory = limits
+            .max_memory
+            .or_else(|| machine::memory().map(|all| all / 4 * 3))
+            .unwrap_or(usize::MAX);
         let mut output = self.output();
         output.deadline = budget.deadline;
         output.max_memory = Some(max_memory);
         Budget {
-            // `memory` does not count the executable, Z3 and the gaps between allocations. The rest is for these.
+            // `memory` does not count the executable, Z3 and the gaps between allocations. The rest
+            // is for these.
             max_memory: max_memory / 8 * 7,
             interrupted: self.interrupted.clone(),
             memory: self.meter.allocated,

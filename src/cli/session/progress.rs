@@ -24,13 +24,21 @@ pub fn latest() -> [usize; 2] {
 }
 
 impl Watch {
-    /// Creates a progress line. It shows nothing if `visible` is false, or if standard error is not a terminal.
+    /// Creates a progress line. It shows nothing if `visible` is false, or if standard error is not
+    /// a terminal.
     pub fn new(visible: bool) -> Self {
         let bar = ProgressBar::with_draw_target(
             None,
-            if visible { ProgressDrawTarget::stderr_with_hz(5) } else { ProgressDrawTarget::hidden() },
+            if visible {
+                ProgressDrawTarget::stderr_with_hz(5)
+            } else {
+                ProgressDrawTarget::hidden()
+            },
         );
-        bar.set_style(ProgressStyle::with_template("{spinner} {msg} {elapsed}").expect("a template without mistakes"));
+        bar.set_style(
+            ProgressStyle::with_template("{spinner} {msg} {elapsed}")
+                .expect("a template without mistakes"),
+        );
         Watch { bar, shown: Instant::now() }
     }
 
@@ -42,7 +50,11 @@ impl Watch {
             return;
         }
         self.shown = Instant::now();
-        let violation = if progress.violates_invariant { "; a violation was found, and Ctrl-C shows it" } else { "" };
+        let violation = if progress.violates_invariant {
+            "; a violation was found, and Ctrl-C shows it"
+        } else {
+            ""
+        };
         self.bar.set_message(format!(
             "{} states, {} not yet expanded, {} transitions{violation}",
             HumanCount(progress.states as u64),

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// Parses a whole number in decimal digits, such as `1000` or `1_000`. A number beyond 64 bits becomes [`u64::MAX`].
+/// Parses a whole number in decimal digits, such as `1000` or `1_000`. A number beyond 64 bits
+/// becomes [`u64::MAX`].
 pub fn number(text: &str) -> Option<u64> {
     let digits: String = text.trim().chars().filter(|&c| c != '_').collect();
     if digits.is_empty() || !digits.bytes().all(|b| b.is_ascii_digit()) {
@@ -12,10 +13,12 @@ pub fn number(text: &str) -> Option<u64> {
     Some(digits.parse().unwrap_or(u64::MAX))
 }
 
-/// Parses a size in bytes, such as `500`, `3GiB`, `500M` or `1.5 GB`. The case of the unit does not matter.
+/// Parses a size in bytes, such as `500`, `3GiB`, `500M` or `1.5 GB`. The case of the unit does not
+/// matter.
 pub fn bytes(text: &str) -> Option<usize> {
     let text = text.trim();
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '_').unwrap_or(text.len());
+    let end =
+        text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '_').unwrap_or(text.len());
     let (amount, unit) = (&text[..end], text[end..].trim().to_ascii_lowercase());
     let factor: u64 = match unit.as_str() {
         "" | "b" => 1,
@@ -41,13 +44,18 @@ pub fn bytes(text: &str) -> Option<usize> {
     Some(usize::try_from(total).unwrap_or(usize::MAX))
 }
 
-/// Parses a time in seconds, such as `90`, `0.5` or `90s`, or in minutes or hours, such as `5m` or `1h`.
+/// Parses a time in seconds, such as `90`, `0.5` or `90s`, or in minutes or hours, such as `5m` or
+/// `1h`.
 pub fn seconds(text: &str) -> Option<Duration> {
     let text = text.trim();
     let units = [('s', 1.0), ('m', 60.0), ('h', 3600.0)];
-    let unit = units.into_iter().find_map(|(unit, seconds)| text.strip_suffix(unit).map(|text| (text, seconds)));
+    let unit = units
+        .into_iter()
+        .find_map(|(unit, seconds)| text.strip_suffix(unit).map(|text| (text, seconds)));
     let (text, unit) = unit.unwrap_or((text, 1.0));
-    if !text.bytes().all(|b| b.is_ascii_digit() || b == b'.') || !text.bytes().any(|b| b.is_ascii_digit()) {
+    if !text.bytes().all(|b| b.is_ascii_digit() || b == b'.')
+        || !text.bytes().any(|b| b.is_ascii_digit())
+    {
         return None;
     }
     let seconds: f64 = text.parse().ok()?;
@@ -74,7 +82,10 @@ mod tests {
     fn times_are_not_negative_and_never_overflow() {
         assert_eq!(seconds("0.5"), Some(Duration::from_millis(500)));
         assert_eq!(seconds(&"9".repeat(400)), Some(Duration::MAX));
-        assert_eq!(["2s", "1.5m", "1h"].map(seconds), [2, 90, 3600].map(|n| Some(Duration::from_secs(n))));
+        assert_eq!(
+            ["2s", "1.5m", "1h"].map(seconds),
+            [2, 90, 3600].map(|n| Some(Duration::from_secs(n)))
+        );
         for wrong in ["-1", "nan", "inf", "", ".", "s", "1 day"] {
             assert_eq!(seconds(wrong), None, "{wrong}");
         }
@@ -84,6 +95,9 @@ mod tests {
     fn numbers_are_decimal() {
         assert_eq!(number("1_000"), Some(1000));
         assert_eq!(number("18446744073709551616"), Some(u64::MAX));
-        assert_eq!((number("-1"), number("1e3"), number("x"), number("_")), (None, None, None, None));
+        assert_eq!(
+            (number("-1"), number("1e3"), number("x"), number("_")),
+            (None, None, None, None)
+        );
     }
 }

@@ -1,7 +1,9 @@
-//! Ctrl-C and termination signals: the first one asks a command to stop and report. If it does not, the watchdog ends it.
+//! Ctrl-C and termination signals: the first one asks a command to stop and report. If it does not,
+//! the watchdog ends it.
 //!
-//! Programs such as `timeout` send a signal to the process and to its group, so two signals can arrive at once. The second
-//! one ends the process only if the watchdog is already waiting for a file.
+//! Programs such as `timeout` send a signal to the process and to its group, so two signals can
+//! arrive at once. The second one ends the process only if the watchdog is already waiting for a
+//! file.
 
 use crate::commands::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};

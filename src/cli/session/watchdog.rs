@@ -1,11 +1,11 @@
 //! Ends a command that exceeds its limits and does not stop by itself.
 //!
-//! Long computations check their budget, stop in time, and report what they found. Some steps cannot check: reading a
-//! pipe, a question inside Z3, drawing a large answer. The watchdog is the safety net for these steps. It is a thread
-//! that prints the answer so far and ends the process.
+//! Long computations check their budget, stop in time, and report what they found. Some steps
+//! cannot check: reading a pipe, a question inside Z3, drawing a large answer. The watchdog is the
+//! safety net for these steps. It is a thread that prints the answer so far and ends the process.
 //!
-//! The command holds the lock of [`Output`] while it writes an answer or a file, and so does the watchdog. So no output
-//! is cut or printed twice.
+//! The command holds the lock of [`Output`] while it writes an answer or a file, and so does the
+//! watchdog. So no output is cut or printed twice.
 #![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
 
 use crate::commands::{Exit, Meter};
@@ -33,7 +33,8 @@ use watershed::{machine, sarif, view};
 /// How long a command may take to stop by itself after the time limit or a signal.
 const GRACE: Duration = Duration::from_millis(700);
 
-/// How long the watchdog waits after a signal if a command cannot finish writing, because nobody reads its output.
+/// How long the watchdog waits after a signal if a command cannot finish writing, because nobody
+/// reads its output.
 const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The maximum time between two checks.
@@ -42,8 +43,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The maximum speed at which a process can allocate memory, in bytes per second.
 const FASTEST: f64 = 4e9;
 
-/// The minimum limit that the watchdog enforces, in bytes, because the process itself needs this much. Computations
-/// still respect a smaller limit.
+/// The minimum limit that the watchdog enforces, in bytes, because the process itself needs this
+/// much. Computations still respect a smaller limit.
 const LEAST_MEMORY: usize = 96 << 20;
 
 /// The limits of a command, and its output so far.
@@ -57,8 +58,8 @@ pub struct Output {
     pub checkpoints: Option<Checkpoints>,
     /// The diagnostics that are already reported.
     pub diagnostics: Vec<DiagnosticObject>,
-    /// The line with the verdict, and its exit code, as soon as the verdict is known. Writing the details may still
-    /// take a long time.
+    /// The line with the verdict, and its exit code, as soon as the verdict is known. Writing the
+    /// details may still take a long time.
     pub headline: Option<(String, Exit)>,
     /// The whole answer in the requested format, once its verdict is known and other work goes on.
     pub fallback: Option<String>,
@@ -70,7 +71,8 @@ pub struct Output {
     pub answered: Option<Exit>,
 }
 
-/// An inconclusive answer, to which the watchdog adds the statistics at the time when it ends the command.
+/// An inconclusive answer, to which the watchdog adds the statistics at the time when it ends the
+/// command.
 #[derive(Debug)]
 pub struct PartialAnswer {
     /// The text for a terminal, without its last line.
@@ -80,7 +82,8 @@ pub struct PartialAnswer {
 }
 
 impl Output {
-    /// Returns `exit`, or [`Exit::Wrong`] if a warning was denied and the command was not interrupted.
+    /// Returns `exit`, or [`Exit::Wrong`] if a warning was denied and the command was not
+    /// interrupted.
     pub fn unless_denied(&self, exit: Exit) -> Exit {
         let is_denied = self.diagnostics.iter().any(|finding| finding.code == codes::DENIED.0);
         if is_denied && exit != Exit::Interrupted { Exit::Wrong } else { exit }
@@ -127,10 +130,14 @@ impl Watchdog {
             }
             let (deadline, most) = {
                 let output = lock(&self.output);
-                (output.deadline, output.max_memory.map_or(usize::MAX, |most| most.max(LEAST_MEMORY)))
+                (
+                    output.deadline,
+                    output.max_memory.map_or(usize::MAX, |most| most.max(LEAST_MEMORY)),
+                )
             };
             let used = machine::resident().unwrap_or_else(self.meter.allocated);
-            let is_over = |since: Option<Instant>| since.is_some_and(|since| since.elapsed() >= GRACE);
+            let is_over =
+                |since: Option<Instant>| since.is_some_and(|since| since.elapsed() >= GRACE);
             if is_over(interrupted) {
                 self.end(Bound::Interrupt);
             } else if is_over(deadline) {
@@ -153,7 +160,9 @@ impl Watchdog {
             checkpoints.wait();
         }
         // The lock is held until the process ends, so the command prints nothing after this answer.
-        let answered = output.as_ref().and_then(|output| output.answered.or_else(|| self.answer(bound, output)));
+        let answered = output
+            .as_ref()
+            .and_then(|output| output.answered.or_else(|| self.answer(bound, output)));
         let exit = match bound {
             Bound::Interrupt if answered != Some(Exit::No) => Exit::Interrupted,
             _ => answered.unwrap_or(Exit::Inconclusive),
@@ -162,15 +171,17 @@ impl Watchdog {
         signal_hook::low_level::exit(i32::from(exit.code()))
     }
 
-    /// Waits until the command writes nothing. After a signal, gives up after [`WRITE_TIMEOUT`], because nobody may read the
-    /// output.
+    /// Waits until the command writes nothing. After a signal, gives up after [`WRITE_TIMEOUT`],
+    /// because nobody may read the output.
     fn lock_soon(&self, bound: Bound) -> Option<MutexGuard<'_, Output>> {
         let start = Instant::now();
         loop {
             match self.output.try_lock() {
                 Ok(output) => return Some(output),
                 Err(TryLockError::Poisoned(poisoned)) => return Some(poisoned.into_inner()),
-                Err(TryLockError::WouldBlock) if bound == Bound::Interrupt && start.elapsed() > WRITE_TIMEOUT => {
+                Err(TryLockError::WouldBlock)
+                    if bound == Bound::Interrupt && start.elapsed() > WRITE_TIMEOUT =>
+                {
                     return None;
                 }
                 Err(TryLockError::WouldBlock) => thread::sleep(Duration::from_millis(5)),
@@ -178,8 +189,8 @@ impl Watchdog {
         }
     }
 
-    /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit code of a known
-    /// verdict.
+    /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit
+    /// code of a known verdict.
     fn answer(
         &self,
         bound: Bound,
@@ -187,7 +198,8 @@ impl Watchdog {
     ) -> Option<Exit> {
         let Request { command, files, format, output_file, is_silent, .. } = &self.request;
         // Standard output is for a picture or a program then, and not for the verdict.
-        let draws = command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
+        let draws =
+            command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
         let format = if draws || output_file.is_some() { Format::Text } else { *format };
         if std::io::stderr().is_terminal() {
             // Remove the line that shows the progress of the search.
@@ -198,7 +210,12 @@ impl Watchdog {
             return Some(*exit);
         }
         let [states, transitions] = progress::latest();
-        let search = SearchStatistics { states, transitions, searches: (states > 0).into(), ..Default::default() };
+        let search = SearchStatistics {
+            states,
+            transitions,
+            searches: (states > 0).into(),
+            ..Default::default()
+        };
         let statistics = machine::statistics(&search, self.started, self.meter.peak);
         let why = advice::meaning(bound);
         let known = headline.as_ref().filter(|_| format == Format::Text);
@@ -210,17 +227,36 @@ impl Watchdog {
                     self.request.json(object)
                 }
                 None => {
-                    let refusal = Refusal::inconclusive(bound, files.clone(), diagnostics.clone(), statistics);
-                    self.request.json(Refusal { sizes: sizes.as_ref().map(SizesObject::stopped), ..refusal })
+                    let refusal = Refusal::inconclusive(
+                        bound,
+                        files.clone(),
+                        diagnostics.clone(),
+                        statistics,
+                    );
+                    self.request.json(Refusal {
+                        sizes: sizes.as_ref().map(SizesObject::stopped),
+                        ..refusal
+                    })
                 }
             },
-            Format::Sarif => json_text(&sarif::log(diagnostics, vec![sarif::of_bound(bound).at_size(sizes.as_ref())])),
+            Format::Sarif => json_text(&sarif::log(
+                diagnostics,
+                vec![sarif::of_bound(bound).at_size(sizes.as_ref())],
+            )),
             _ => {
                 let headline = match (known, partial) {
-                    (None | Some((_, Exit::Inconclusive | Exit::Interrupted)), Some(partial)) => partial.text.clone(),
-                    (Some((known, _)), _) => format!("{known}  The details are missing, because {why}.\n"),
+                    (None | Some((_, Exit::Inconclusive | Exit::Interrupted)), Some(partial)) => {
+                        partial.text.clone()
+                    }
+                    (Some((known, _)), _) => {
+                        format!("{known}  The details are missing, because {why}.\n")
+                    }
                     (None, None) => {
-                        let mut no_answer = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+                        let mut no_answer = Headline::new(
+                            "inconclusive",
+                            Tone::Open,
+                            advice::no_answer(bound, why),
+                        );
                         if let Some(sizes) = sizes {
                             no_answer.meaning = sizes.qualify(&no_answer.meaning);
                         }
@@ -234,7 +270,9 @@ impl Watchdog {
             }
         };
         if *is_silent {
-            console::write_stderr(&format!("watershed: this process leaves the search, because {why}\n"));
+            console::write_stderr(&format!(
+                "watershed: this process leaves the search, because {why}\n"
+            ));
         } else if draws && format == Format::Text {
             console::write_stderr(&text);
         } else {

@@ -1,7 +1,9 @@
 //! The facts that hold, with indexes that are built when a join first needs them.
 
 use dedalus::program::binding::{Binding, value_of};
-use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar};
+use dedalus::program::{
+    Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar,
+};
 use explorer::eval::store::{FactId, FactTable, hash_row};
 use rustc_hash::FxHashMap;
 use search::sorting::SharedSort;
@@ -76,17 +78,21 @@ impl Facts {
     ) -> impl Iterator<Item = FactId> + use<'_> {
         let Extent { all, indexes } = self.relations.entry(relation).or_default();
         let columns = || (0..known.len()).filter(|&column| known[column].is_some());
-        let at = indexes.iter().position(|index| index.columns.iter().copied().eq(columns())).unwrap_or_else(|| {
-            let columns: Vec<usize> = columns().collect();
-            let facts = all.iter().map(|&id| (hash_of(&columns, table.get(id)), id)).collect();
-            indexes.push(Index { columns, facts });
-            indexes.len() - 1
-        });
+        let at = indexes
+            .iter()
+            .position(|index| index.columns.iter().copied().eq(columns()))
+            .unwrap_or_else(|| {
+                let columns: Vec<usize> = columns().collect();
+                let facts = all.iter().map(|&id| (hash_of(&columns, table.get(id)), id)).collect();
+                indexes.push(Index { columns, facts });
+                indexes.len() - 1
+            });
         let hash = hash_row(relation, &Vec::from_iter(known.iter().flatten().copied()));
         indexes[at].facts.range((hash, FactId(0))..=(hash, FactId(u32::MAX))).map(|&(_, id)| id)
     }
 
-    /// Returns the matches of a rule's positive atoms that read a fact, or for which a negated atom may match it.
+    /// Returns the matches of a rule's positive atoms that read a fact, or for which a negated atom
+    /// may match it.
     pub fn affected(
         &mut self,
         table: &FactTable,
@@ -100,18 +106,22 @@ impl Facts {
         if rule.positive.iter().any(|atom| self.size(atom.relation) == 0) {
             return Ok(matches);
         }
-        let positive = rule.positive.iter().enumerate().filter(|(_, atom)| atom.relation == fact.relation);
-        let positive = positive.filter_map(|(at, atom)| Some((Some(at), match_atom(atom, fact, first)?)));
+        let positive =
+            rule.positive.iter().enumerate().filter(|(_, atom)| atom.relation == fact.relation);
+        let positive =
+            positive.filter_map(|(at, atom)| Some((Some(at), match_atom(atom, fact, first)?)));
         let negative = rule.negative.iter().filter(|atom| atom.relation == fact.relation);
         let negative = negative.filter_map(|atom| Some((None, narrowed(rule, atom, fact, first)?)));
         for (done, binding) in positive.chain(negative) {
             let mut found = vec![(vec![id; rule.positive.len()], binding)];
-            let mut left: Vec<usize> = (0..rule.positive.len()).filter(|&at| Some(at) != done).collect();
+            let mut left: Vec<usize> =
+                (0..rule.positive.len()).filter(|&at| Some(at) != done).collect();
             // Each known column is estimated to leave 1 of 64 facts.
             while let Some((_, binding)) = found.first()
                 && let Some(next) = (0..left.len()).min_by_key(|&next| {
                     let atom = &rule.positive[left[next]];
-                    self.size(atom.relation) >> (6 * known(atom, binding).iter().flatten().count()).min(31)
+                    self.size(atom.relation)
+                        >> (6 * known(atom, binding).iter().flatten().count()).min(31)
                 })
             {
                 found = self.extended(table, rule, left.remove(next), &found, budget)?;
@@ -162,22 +172,27 @@ impl Facts {
     ) -> Result<bool, RuntimeError> {
         for atom in &rule.negative {
             let value = |term: &NegatedTerm| match term {
-                NegatedTerm::Expr(expr) => scalar::evaluate(expr, &|variable| value_of(binding, variable)).map(Some),
+                NegatedTerm::Expr(expr) => {
+                    scalar::evaluate(expr, &|variable| value_of(binding, variable)).map(Some)
+                }
                 NegatedTerm::Existential(_) => Ok(None),
             };
-            let known: Vec<Option<Value>> = atom.terms.iter().map(value).collect::<Result<_, _>>()?;
+            let known: Vec<Option<Value>> =
+                atom.terms.iter().map(value).collect::<Result<_, _>>()?;
             let same = |column: usize| match atom.terms[column] {
-                NegatedTerm::Existential(number) => atom
-                    .terms
-                    .iter()
-                    .position(|term| matches!(term, NegatedTerm::Existential(other) if *other == number)),
+                NegatedTerm::Existential(number) => atom.terms.iter().position(
+                    |term| matches!(term, NegatedTerm::Existential(other) if *other == number),
+                ),
                 NegatedTerm::Expr(_) => None,
             };
             let fits = |values: &[Value]| {
-                (0..values.len()).all(|at| known[at].or(same(at).map(|first| values[first])) == Some(values[at]))
+                (0..values.len())
+                    .all(|at| known[at].or(same(at).map(|first| values[first])) == Some(values[at]))
             };
             let mut candidates = self.candidates(table, atom.relation, &known);
-            if atom.time.is_none() && candidates.any(|id| Some(id) != hidden && fits(&table.get(id).values)) {
+            if atom.time.is_none()
+                && candidates.any(|id| Some(id) != hidden && fits(&table.get(id).values))
+            {
                 return Ok(true);
             }
         }
@@ -202,7 +217,8 @@ fn narrowed(rule: &Rule, atom: &NegatedAtom, fact: &Fact, first: &Binding) -> Op
         NegatedTerm::Expr(Expr::Constant(constant)) => constant == value,
         NegatedTerm::Expr(Expr::Variable(variable)) => {
             let term = Term::Variable(variable);
-            !rule.positive.iter().any(|atom| atom.terms.contains(&term)) || matches_term(term, value, &mut binding)
+            !rule.positive.iter().any(|atom| atom.terms.contains(&term))
+                || matches_term(term, value, &mut binding)
         }
         _ => true,
     });

@@ -30,27 +30,36 @@ impl Group {
     /// Counts the tuples of one binding once more, or once less.
     pub fn count(&mut self, rule: &Rule, members: Members, is_added: bool) {
         self.0.resize_with(members.len(), Tuples::default);
-        for ((function, tuples), tuple) in functions(rule).zip(&mut self.0).zip(members.into_iter().flatten()) {
+        for ((function, tuples), tuple) in
+            functions(rule).zip(&mut self.0).zip(members.into_iter().flatten())
+        {
             let value = tuple[0];
             let before = tuples.counts.len();
             count(&mut tuples.counts, tuple, is_added);
             if let (Value::Int(value), true) = (value, tuples.counts.len() != before) {
-                let change = if is_added { AggregateFunction::add } else { AggregateFunction::remove };
+                let change =
+                    if is_added { AggregateFunction::add } else { AggregateFunction::remove };
                 tuples.totals = change(function, tuples.totals, value);
             }
         }
     }
 
-    /// Returns the columns of the head, or `None` if the group is empty. `plain` has the columns without an aggregate.
+    /// Returns the columns of the head, or `None` if the group is empty. `plain` has the columns
+    /// without an aggregate.
     pub fn row(&self, rule: &Rule, plain: &[Value]) -> Option<Result<Vec<Value>, RuntimeError>> {
         self.0.first()?.counts.first_key_value()?;
-        let results: Vec<_> = functions(rule).zip(&self.0).map(|(function, tuples)| tuples.result(function)).collect();
+        let results: Vec<_> = functions(rule)
+            .zip(&self.0)
+            .map(|(function, tuples)| tuples.result(function))
+            .collect();
         if let Some(error) = results.iter().filter_map(|result| result.err()).min() {
             return Some(Err(error));
         }
         let mut plain = plain.iter().copied();
         let mut results = results.into_iter().flatten().flatten();
-        let value = |term: &HeadTerm| if let HeadTerm::Expr(_) = term { plain.next() } else { results.next() };
+        let value = |term: &HeadTerm| {
+            if let HeadTerm::Expr(_) = term { plain.next() } else { results.next() }
+        };
         Some(Ok(rule.head.terms.iter().filter_map(value).collect()))
     }
 }
@@ -62,10 +71,13 @@ impl Tuples {
         let ends: Vec<Value> = ends.map(|tuple| tuple[0]).collect();
         match function.behavior() {
             Behavior::Count => Ok(Some(Value::Int(self.counts.len() as i64))),
-            Behavior::Arithmetic if matches!(ends[..], [_, Value::Int(_)]) => {
-                function.result(self.totals).map(|sum| Some(Value::Int(sum))).ok_or(RuntimeError::IntegerBeyond64Bits)
+            Behavior::Arithmetic if matches!(ends[..], [_, Value::Int(_)]) => function
+                .result(self.totals)
+                .map(|sum| Some(Value::Int(sum)))
+                .ok_or(RuntimeError::IntegerBeyond64Bits),
+            Behavior::Best(_) | Behavior::Arithmetic => {
+                scalar::aggregate(function, ends.into_iter())
             }
-            Behavior::Best(_) | Behavior::Arithmetic => scalar::aggregate(function, ends.into_iter()),
         }
     }
 }

@@ -1,23 +1,29 @@
 //! Chooses the steps of the search for a run that explains a log. They are tried in stages:
 //!
-//! 1. A message that no later line receives arrives at once, because its line is probably missing. With
-//!    [`Strategy::Late`], such messages arrive only when nothing else is possible.
+//! 1. A message that no later line receives arrives at once, because its line is probably missing.
+//!    With [`Strategy::Late`], such messages arrive only when nothing else is possible.
 //! 2. The next logged step is taken, without any other step before it.
 //! 3. All other steps are tried, with more and more messages.
 //!
-//! **Why a refusal is right.** If no run is found, all states were expanded in full, with three exceptions.
+//! **Why a refusal is right.** If no run is found, all states were expanded in full, with three
+//! exceptions.
 //!
-//! - *Copies* of a message are counted up to a cap. More copies count as any number. This only adds runs.
-//! - *Useless steps.* A step is left out if all that it does is to remove timers or unordered messages. Every run from the
-//!   state after it is also possible from the state before it, because nothing has to arrive.
-//! - *Complete logs.* If a node can take its next logged step now, without a fault or a limited input, the search only
-//!   expands the steps of this node. Let π be a run from this state that explains some lines. No step of another node
-//!   changes what this node can do first: the messages of its next logged step are in flight, only the node itself takes
-//!   them away, and its other steps receive only its own timers. So the first step of this node in π can be moved to the
-//!   front. If π has no step of this node, it is also possible after the logged step, because more messages in flight never
-//!   prevent a step. Either way, fewer steps of π or fewer logged steps are left. With `--ordered`, all logged steps that
-//!   must come before this one are already taken, so the order holds too. This is not used if steps cannot be moved, which
-//!   is with `drift` or global snapshots, or if the step receives an ordered message, which another sender might send too.
+//! - *Copies* of a message are counted up to a cap. More copies count as any number. This only adds
+//!   runs.
+//! - *Useless steps.* A step is left out if all that it does is to remove timers or unordered
+//!   messages. Every run from the state after it is also possible from the state before it, because
+//!   nothing has to arrive.
+//! - *Complete logs.* If a node can take its next logged step now, without a fault or a limited
+//!   input, the search only expands the steps of this node. Let π be a run from this state that
+//!   explains some lines. No step of another node changes what this node can do first: the messages
+//!   of its next logged step are in flight, only the node itself takes them away, and its other
+//!   steps receive only its own timers. So the first step of this node in π can be moved to the
+//!   front. If π has no step of this node, it is also possible after the logged step, because more
+//!   messages in flight never prevent a step. Either way, fewer steps of π or fewer logged steps
+//!   are left. With `--ordered`, all logged steps that must come before this one are already taken,
+//!   so the order holds too. This is not used if steps cannot be moved, which is with `drift` or
+//!   global snapshots, or if the step receives an ordered message, which another sender might send
+//!   too.
 
 use super::network::Delivery;
 use super::system::{State, Step, System};
@@ -31,11 +37,13 @@ use semantics::log::Ending;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// How much a logged step that is left counts against a state. A message that no later line receives counts as 1 when it
-/// arrives. So several of them can arrive before anything else is tried.
+/// How much a logged step that is left counts against a state. A message that no later line
+/// receives counts as 1 when it arrives. So several of them can arrive before anything else is
+/// tried.
 const LEFT: u32 = 8;
 
-/// How much a fault or any other step that the log does not have counts against a state, for each message and besides.
+/// How much a fault or any other step that the log does not have counts against a state, for each
+/// message and besides.
 const DETOUR: u32 = 24;
 
 /// The stage in which the next logged step is tried.
@@ -53,8 +61,8 @@ pub enum Strategy {
     Late,
 }
 
-/// How near a step is to the log: the number of logged steps that are explained before it, from the start of the log and in
-/// all, and whether it is logged.
+/// How near a step is to the log: the number of logged steps that are explained before it, from the
+/// start of the log and in all, and whether it is logged.
 type Nearness = (usize, u32, bool);
 
 #[derive(Debug)]
@@ -64,9 +72,11 @@ pub(super) struct LogGuide<'a> {
     budget: &'a Budget,
     /// The states of which only the steps of one node are expanded.
     focus: FxHashMap<u32, NodeId>,
-    /// The greatest number of logged steps from the start of the log that a state explains, and the states that do.
+    /// The greatest number of logged steps from the start of the log that a state explains, and the
+    /// states that do.
     pub nearest: (usize, Vec<u32>),
-    /// The nearest step in which a rule fails, and the nearest one that violates a property, each with its state.
+    /// The nearest step in which a rule fails, and the nearest one that violates a property, each
+    /// with its state.
     pub failure: Option<(Nearness, u32, Step)>,
     pub violation: Option<(Nearness, u32, Step)>,
     pub transitions: usize,
@@ -98,12 +108,19 @@ impl Guide for LogGuide<'_> {
         self.left(state) == 0
     }
 
-    fn expand(&mut self, frontier: &mut Frontier<Self>, number: u32, stage: u32) -> Result<bool, Bound> {
+    fn expand(
+        &mut self,
+        frontier: &mut Frontier<Self>,
+        number: u32,
+        stage: u32,
+    ) -> Result<bool, Bound> {
         let state = frontier.state(number).clone();
         let lines = &self.system.lines.all;
         let mut next = Vec::from_iter(self.next(&state));
         let explained = self.explained(&state);
-        next.retain(|&logged| !self.system.options.ordered || lines[logged as usize].earlier <= explained);
+        next.retain(|&logged| {
+            !self.system.options.ordered || lines[logged as usize].earlier <= explained
+        });
         next.shared_sort_by_key(|&logged| lines[logged as usize].rank);
         let visit = &mut Visit { frontier, number, state, next };
         let is_early = self.strategy == Strategy::Early && !self.system.options.complete;
@@ -115,28 +132,47 @@ impl Guide for LogGuide<'_> {
         }
         let mut is_more = false;
         let focus = self.focus.get(&number).copied();
-        for node in self.system.program.node_ids().filter(|&node| focus.is_none_or(|only| only == node)) {
-            is_more |=
-                !visit.state.at(node).has_crashed && self.try_all(visit, node, (stage - AS_LOGGED - 1) as usize)?;
+        for node in
+            self.system.program.node_ids().filter(|&node| focus.is_none_or(|only| only == node))
+        {
+            is_more |= !visit.state.at(node).has_crashed
+                && self.try_all(visit, node, (stage - AS_LOGGED - 1) as usize)?;
         }
         Ok(is_more)
     }
 }
 
 impl<'a> LogGuide<'a> {
-    pub fn new(system: System<'a>, strategy: Strategy, budget: &'a Budget) -> (Self, Frontier<Self>) {
-        let frontier = Frontier::new(system.initial(), (system.lines.all.len() as u32).saturating_mul(LEFT));
+    pub fn new(
+        system: System<'a>,
+        strategy: Strategy,
+        budget: &'a Budget,
+    ) -> (Self, Frontier<Self>) {
+        let frontier =
+            Frontier::new(system.initial(), (system.lines.all.len() as u32).saturating_mul(LEFT));
         let focus = FxHashMap::default();
         let nearest = (0, vec![0]);
         (
-            LogGuide { system, strategy, budget, focus, nearest, failure: None, violation: None, transitions: 0 },
+            LogGuide {
+                system,
+                strategy,
+                budget,
+                focus,
+                nearest,
+                failure: None,
+                violation: None,
+                transitions: 0,
+            },
             frontier,
         )
     }
 
     /// Returns the next logged step of each node.
     fn next(&self, state: &State) -> impl Iterator<Item = u32> {
-        self.system.program.node_ids().filter_map(|node| self.system.lines.of_node(node, state.at(node).done))
+        self.system
+            .program
+            .node_ids()
+            .filter_map(|node| self.system.lines.of_node(node, state.at(node).done))
     }
 
     /// Returns the number of logged steps before the first one that is not explained.
@@ -161,7 +197,8 @@ impl<'a> LogGuide<'a> {
         timers.into_iter().map(|[fact, _]| Delivery { fact: FactId(fact), packet: None }).collect()
     }
 
-    /// Returns the messages that a step with `size` of them may receive without a line, apart from timers.
+    /// Returns the messages that a step with `size` of them may receive without a line, apart from
+    /// timers.
     fn messages(&mut self, state: &State, node: NodeId, size: usize) -> Vec<Delivery> {
         if self.system.options.complete {
             return Vec::new();
@@ -171,7 +208,10 @@ impl<'a> LogGuide<'a> {
             let unordered = network.maps.entries(inbox.unordered).into_iter();
             let in_packets = network.in_packets(inbox, state.left, size).into_iter();
             let in_packets = in_packets.filter(|copy| network.in_flight(inbox, copy.fact) == 0);
-            unordered.map(|[fact, _]| Delivery { fact: FactId(fact), packet: None }).chain(in_packets).collect()
+            unordered
+                .map(|[fact, _]| Delivery { fact: FactId(fact), packet: None })
+                .chain(in_packets)
+                .collect()
         })
     }
 
@@ -182,7 +222,9 @@ impl<'a> LogGuide<'a> {
         let ending = line.ending;
         let offers = line.offers.clone();
         let received = line.received.clone().unwrap_or_default();
-        let ways = self.system.network(node, 0, |network| network.ways(&state.at(node).inbox, state.left, &received));
+        let ways = self
+            .system
+            .network(node, 0, |network| network.ways(&state.at(node).inbox, state.left, &received));
         let step = |copies: &Vec<Delivery>, offer| Step {
             node,
             copies: copies.clone(),
@@ -201,7 +243,10 @@ impl<'a> LogGuide<'a> {
                 let needs_no_fault = copy.packet.is_none_or(|(_, is_second)| !is_second);
                 if needs_no_fault && !self.is_awaited(&visit.state, node, copy.fact) {
                     let step = Step { node, copies: vec![copy], ..Step::default() };
-                    if self.try_step(visit, step, Some(1))?.is_some_and(|tried| tried.is_new && tried.is_free) {
+                    if self
+                        .try_step(visit, step, Some(1))?
+                        .is_some_and(|tried| tried.is_new && tried.is_free)
+                    {
                         return Ok(true);
                     }
                 }
@@ -210,33 +255,41 @@ impl<'a> LogGuide<'a> {
         Ok(false)
     }
 
-    /// Takes the first logged step that is possible, perhaps with a timer that the log does not have.
+    /// Takes the first logged step that is possible, perhaps with a timer that the log does not
+    /// have.
     fn follow_log(&mut self, visit: &mut Visit<'_, 'a>) -> Result<(), Bound> {
         let program = self.system.program;
         for logged in visit.next.clone() {
             for step in self.as_logged(&visit.state, logged) {
                 let is_free = |tried: Option<Tried>| tried.is_some_and(|tried| tried.is_free);
                 let mut is_taken = is_free(self.try_step(visit, step.clone(), None)?);
-                for timer in if is_taken { Vec::new() } else { self.likely_timers(&visit.state, &step) } {
+                for timer in
+                    if is_taken { Vec::new() } else { self.likely_timers(&visit.state, &step) }
+                {
                     let copies = [&step.copies[..], &[timer]].concat();
-                    is_taken = is_taken || is_free(self.try_step(visit, Step { copies, ..step.clone() }, None)?);
+                    is_taken = is_taken
+                        || is_free(self.try_step(visit, Step { copies, ..step.clone() }, None)?);
                 }
                 if !is_taken {
                     continue;
                 }
                 let node = step.node;
-                if let Some(ending) = self.logged_ending(&visit.state, &step).filter(|_| step.ending.is_none()) {
+                if let Some(ending) =
+                    self.logged_ending(&visit.state, &step).filter(|_| step.ending.is_none())
+                {
                     self.try_step(visit, Step { ending: Some(ending), ..step.clone() }, None)?;
                 }
                 let is_ordered = |copy: &Delivery| copy.packet.is_some();
-                let can_move = program.delivery.drift.is_none() && !(self.system.observes && self.system.has_observers);
+                let can_move = program.delivery.drift.is_none()
+                    && !(self.system.observes && self.system.has_observers);
                 if self.system.options.complete && can_move && !step.copies.iter().any(is_ordered) {
                     self.focus.insert(visit.number, node);
                 }
                 return Ok(());
             }
         }
-        let is_slowest = |&node: &NodeId| visit.state.at(node).lead == 0 && !visit.state.at(node).has_crashed;
+        let is_slowest =
+            |&node: &NodeId| visit.state.at(node).lead == 0 && !visit.state.at(node).has_crashed;
         let slowest: Vec<NodeId> = program.node_ids().filter(is_slowest).collect();
         for node in slowest.into_iter().filter(|_| program.delivery.drift.is_some()) {
             self.try_step(visit, Step { node, ..Step::default() }, Some(1))?;
@@ -244,17 +297,22 @@ impl<'a> LogGuide<'a> {
         Ok(())
     }
 
-    /// Returns the timers that may fire in a logged step. Those come first whose values the line has.
+    /// Returns the timers that may fire in a logged step. Those come first whose values the line
+    /// has.
     fn likely_timers(&self, state: &State, step: &Step) -> Vec<Delivery> {
         let facts = &self.system.store.facts;
         if !step.copies.is_empty() && self.system.program.is_serial(step.node) {
             return Vec::new();
         }
         let line = step.logged.map(|logged| &self.system.lines.all[logged as usize]);
-        let named = line.iter().flat_map(|line| line.sent.iter().map(|message| &message.1).chain(&line.holds));
+        let named = line
+            .iter()
+            .flat_map(|line| line.sent.iter().map(|message| &message.1).chain(&line.holds));
         let values: BTreeSet<&Value> = named.flat_map(|&fact| &facts.get(fact).values).insert_all();
         let mut timers = self.timers(state, step.node);
-        let is_named = |timer: &Delivery| facts.get(timer.fact).values.iter().all(|value| values.contains(value));
+        let is_named = |timer: &Delivery| {
+            facts.get(timer.fact).values.iter().all(|value| values.contains(value))
+        };
         timers.shared_sort_by_key(|timer| Reverse((is_named(timer), timer.fact)));
         timers
     }
@@ -262,48 +320,84 @@ impl<'a> LogGuide<'a> {
     /// Returns the ending of the line that follows a step, if the line says nothing else.
     fn logged_ending(&self, state: &State, step: &Step) -> Option<Ending> {
         let lines = &self.system.lines;
-        let next = lines.of_node(step.node, state.at(step.node).done + u32::from(step.logged.is_some()))?;
+        let next = lines
+            .of_node(step.node, state.at(step.node).done + u32::from(step.logged.is_some()))?;
         lines.all[next as usize].ending.filter(|_| lines.all[next as usize].is_only_ending)
     }
 
-    /// Tries all steps of a node that receive `size` messages that the log does not have. Returns whether there can be more.
-    fn try_all(&mut self, visit: &mut Visit<'_, 'a>, node: NodeId, size: usize) -> Result<bool, Bound> {
+    /// Tries all steps of a node that receive `size` messages that the log does not have. Returns
+    /// whether there can be more.
+    fn try_all(
+        &mut self,
+        visit: &mut Visit<'_, 'a>,
+        node: NodeId,
+        size: usize,
+    ) -> Result<bool, Bound> {
         let program = self.system.program;
         let timers = self.timers(&visit.state, node);
         let all = [self.messages(&visit.state, node, size + 1), timers.clone()].concat();
         let mut starts = vec![(Step { node, ..Step::default() }, &all)];
-        if let Some(&logged) = visit.next.iter().find(|&&logged| self.system.lines.all[logged as usize].node == node) {
-            let others = if self.system.lines.all[logged as usize].received.is_some() { &timers } else { &all };
-            starts.extend(self.as_logged(&visit.state, logged).into_iter().map(|step| (step, others)));
+        if let Some(&logged) =
+            visit.next.iter().find(|&&logged| self.system.lines.all[logged as usize].node == node)
+        {
+            let others = if self.system.lines.all[logged as usize].received.is_some() {
+                &timers
+            } else {
+                &all
+            };
+            starts.extend(
+                self.as_logged(&visit.state, logged).into_iter().map(|step| (step, others)),
+            );
         }
-        // A log with inputs has all steps of `may` rules, but need not mention those of `must` rules.
+        // A log with inputs has all steps of `may` rules, but need not mention those of `must`
+        // rules.
         let has_inputs = self.system.options.has_inputs;
         if size == 0 && program.environment.inputs.iter().any(|rule| rule.is_fair || !has_inputs) {
-            for (step, others) in starts.clone().into_iter().filter(|(step, _)| step.offer.is_none()) {
+            for (step, others) in
+                starts.clone().into_iter().filter(|(step, _)| step.offer.is_none())
+            {
                 // If the idle step fails, this is noticed when it is tried.
                 let mut offers = self.system.offers(&visit.state, &step).unwrap_or_default();
-                offers
-                    .retain(|&offer| !has_inputs || program.is_obligation(self.system.store.facts.get(offer).relation));
-                starts.extend(offers.into_iter().map(|offer| (Step { offer: Some(offer), ..step.clone() }, others)));
+                offers.retain(|&offer| {
+                    !has_inputs
+                        || program.is_obligation(self.system.store.facts.get(offer).relation)
+                });
+                starts.extend(
+                    offers
+                        .into_iter()
+                        .map(|offer| (Step { offer: Some(offer), ..step.clone() }, others)),
+                );
             }
         }
         let left = visit.state.left;
-        let crash_matters = program.delivery.drift.is_some() || self.system.observes && program.watches_crashes();
+        let crash_matters =
+            program.delivery.drift.is_some() || self.system.observes && program.watches_crashes();
         for (start, others) in starts {
             let logged = self.logged_ending(&visit.state, &start);
             let mut endings = vec![start.ending];
-            for (ending, is_allowed) in
-                [(Ending::Restart, left.restarts > 0), (Ending::Crash, left.crashes > 0 && crash_matters)]
-            {
-                endings
-                    .extend((start.ending.is_none() && (is_allowed || logged == Some(ending))).then_some(Some(ending)));
+            for (ending, is_allowed) in [
+                (Ending::Restart, left.restarts > 0),
+                (Ending::Crash, left.crashes > 0 && crash_matters),
+            ] {
+                endings.extend(
+                    (start.ending.is_none() && (is_allowed || logged == Some(ending)))
+                        .then_some(Some(ending)),
+                );
             }
             let mut choice = (size <= others.len()).then(|| Vec::from_iter(0..size));
             while let Some(chosen) = choice {
-                let copies: Vec<Delivery> =
-                    start.copies.iter().copied().chain(chosen.iter().map(|&at| others[at])).collect();
+                let copies: Vec<Delivery> = start
+                    .copies
+                    .iter()
+                    .copied()
+                    .chain(chosen.iter().map(|&at| others[at]))
+                    .collect();
                 for &ending in &endings {
-                    self.try_step(visit, Step { copies: copies.clone(), ending, ..start.clone() }, None)?;
+                    self.try_step(
+                        visit,
+                        Step { copies: copies.clone(), ending, ..start.clone() },
+                        None,
+                    )?;
                 }
                 choice = following(chosen, others.len());
             }
@@ -311,8 +405,9 @@ impl<'a> LogGuide<'a> {
         Ok(size < if program.is_serial(node) { all.len().min(1) } else { all.len() })
     }
 
-    /// Takes a step, and adds the state after it. `cost` is that of a step that is not logged but likely. Returns `None` if the
-    /// step is impossible, not as logged, fails, or violates a property.
+    /// Takes a step, and adds the state after it. `cost` is that of a step that is not logged but
+    /// likely. Returns `None` if the step is impossible, not as logged, fails, or violates a
+    /// property.
     fn try_step(
         &mut self,
         visit: &mut Visit<'_, 'a>,
@@ -328,16 +423,24 @@ impl<'a> LogGuide<'a> {
         }
         let Some(after) = self.after(visit, &step)? else { return Ok(None) };
         let is_free = (after.left, &after.inputs) == (visit.state.left, &visit.state.inputs);
-        if step.logged.is_none() && cost.is_none() && self.is_useless(&visit.state, &after, step.node) {
+        if step.logged.is_none()
+            && cost.is_none()
+            && self.is_useless(&visit.state, &after, step.node)
+        {
             return Ok(Some(Tried { is_new: false, is_free }));
         }
         let before = visit.frontier.steps_back(visit.number).next().map_or(0, |step| step.detours);
         let detours = match step.logged {
-            Some(logged) if visit.next.first() == Some(&logged) || self.strategy == Strategy::Late => 0,
+            Some(logged)
+                if visit.next.first() == Some(&logged) || self.strategy == Strategy::Late =>
+            {
+                0
+            }
             Some(_) => before.saturating_add(DETOUR),
             None => before.saturating_add(cost.unwrap_or(DETOUR * (1 + step.copies.len() as u32))),
         };
-        step.detours = detours.saturating_add(if after.left == visit.state.left { 0 } else { DETOUR });
+        step.detours =
+            detours.saturating_add(if after.left == visit.state.left { 0 } else { DETOUR });
         let explained = self.explained(&after);
         let cost = self.left(&after).saturating_mul(LEFT).saturating_add(step.detours);
         let new = visit.frontier.add(visit.number, step, after, cost);
@@ -355,13 +458,22 @@ impl<'a> LogGuide<'a> {
         let system = &mut self.system;
         let taken = system.take(&visit.state, step).and_then(|taken| {
             let Some((mut state, local)) = taken else { return Ok(None) };
-            let violates = system.observes && system.observe(&visit.state, step, &local, &mut state)?;
+            let violates =
+                system.observes && system.observe(&visit.state, step, &local, &mut state)?;
             Ok(Some((state, violates)))
         });
-        let nearness = || (self.explained(&visit.state), u32::MAX - self.left(&visit.state), step.logged.is_some());
+        let nearness = || {
+            (
+                self.explained(&visit.state),
+                u32::MAX - self.left(&visit.state),
+                step.logged.is_some(),
+            )
+        };
         match taken {
             Ok(Some((state, false))) => return Ok(Some(state)),
-            Ok(Some(_)) if self.violation.as_ref().is_none_or(|(known, ..)| *known < nearness()) => {
+            Ok(Some(_))
+                if self.violation.as_ref().is_none_or(|(known, ..)| *known < nearness()) =>
+            {
                 self.violation = Some((nearness(), visit.number, step.clone()));
             }
             Ok(_) => {}
@@ -389,8 +501,13 @@ impl<'a> LogGuide<'a> {
         restored == *before && differences.iter().all(|[_, was, is]| is < was)
     }
 
-    /// Returns up to three different attempts to take the first unexplained step, each with its state.
-    pub fn attempts(&mut self, frontier: &Frontier<Self>, max_states: usize) -> Result<Vec<(u32, Step)>, Bound> {
+    /// Returns up to three different attempts to take the first unexplained step, each with its
+    /// state.
+    pub fn attempts(
+        &mut self,
+        frontier: &Frontier<Self>,
+        max_states: usize,
+    ) -> Result<Vec<(u32, Step)>, Bound> {
         let logged = self.nearest.0 as u32;
         let mut attempts = Vec::new();
         let max_states = if self.nearest.0 < self.system.lines.all.len() { max_states } else { 0 };
@@ -413,23 +530,34 @@ impl<'a> LogGuide<'a> {
             let possible = self.as_logged(state, logged).into_iter().next();
             let inbox = &state.at(node).inbox;
             let unsent = self.system.network(node, 0, |network| {
-                let is_unsent = |&&fact: &&FactId| network.ways(inbox, state.left, &[fact]).is_empty();
+                let is_unsent =
+                    |&&fact: &&FactId| network.ways(inbox, state.left, &[fact]).is_empty();
                 received.iter().flatten().filter(is_unsent).count()
             });
             let absent = unsent + usize::from(possible.is_none());
             let step = possible.unwrap_or(plain);
-            let mut others = if received.is_some() { Vec::new() } else { self.messages(state, node, 1) };
+            let mut others =
+                if received.is_some() { Vec::new() } else { self.messages(state, node, 1) };
             others.extend(self.likely_timers(state, &step).into_iter().take(8));
-            let with = |copy: &Delivery| Step { copies: [&step.copies[..], &[*copy]].concat(), ..step.clone() };
+            let with = |copy: &Delivery| Step {
+                copies: [&step.copies[..], &[*copy]].concat(),
+                ..step.clone()
+            };
             for step in std::iter::once(step.clone()).chain(others.iter().map(with)) {
                 let (kept, differences) = match self.system.local(state, &step) {
-                    Ok(local) => {
-                        (local.derived.kept, self.system.differences(&step, &local, state.at(node).inbox.timers))
-                    }
+                    Ok(local) => (
+                        local.derived.kept,
+                        self.system.differences(&step, &local, state.at(node).inbox.timers),
+                    ),
                     // The attempt may be impossible, so its error says nothing about the program.
                     Err(error) => error.bound().map_or(Ok((state.at(node).kept, 0)), Err)?,
                 };
-                attempts.push((absent + differences, number, step, (state.at(node).kept, kept, absent)));
+                attempts.push((
+                    absent + differences,
+                    number,
+                    step,
+                    (state.at(node).kept, kept, absent),
+                ));
             }
         }
         attempts.shared_sort_by_key(|&(differences, number, ..)| (differences, number));

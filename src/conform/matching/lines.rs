@@ -14,7 +14,8 @@ pub(super) struct Line {
     /// Its place in the order in which the search tries to take the logged steps.
     pub rank: u32,
     pub events: Vec<FactId>,
-    /// The offers of `may` rules of which the step must take one. `None` stands for a step that takes no offer.
+    /// The offers of `may` rules of which the step must take one. `None` stands for a step that
+    /// takes no offer.
     pub offers: Vec<Option<FactId>>,
     pub received: Option<Vec<FactId>>,
     pub sent: Vec<(NodeId, FactId)>,
@@ -34,8 +35,11 @@ pub(super) struct Lines {
 
 impl Lines {
     pub fn new(program: &Program, log: &[LoggedStep], facts: &mut FactTable) -> Lines {
-        let mut lines =
-            Lines { all: Vec::new(), by_node: vec![Vec::new(); program.nodes.len()], receipts: FxHashMap::default() };
+        let mut lines = Lines {
+            all: Vec::new(),
+            by_node: vec![Vec::new(); program.nodes.len()],
+            receipts: FxHashMap::default(),
+        };
         for (index, step) in (0..).zip(log) {
             let rules = |fact: &Fact| {
                 let relation = fact.relation;
@@ -51,11 +55,20 @@ impl Lines {
                 events: events.into_iter().map(|fact| facts.intern(fact)).collect(),
                 offers: match offered[..] {
                     [] => vec![None],
-                    [fact] => rules(fact).map(|rule| Some(facts.intern_row(rule.offer, &fact.values))).collect(),
+                    [fact] => rules(fact)
+                        .map(|rule| Some(facts.intern_row(rule.offer, &fact.values)))
+                        .collect(),
                     _ => Vec::new(),
                 },
-                received: step.received.as_ref().map(|all| all.iter().map(|fact| facts.intern(fact)).collect()),
-                sent: step.sent.iter().map(|message| (message.node, facts.intern(&message.fact))).collect(),
+                received: step
+                    .received
+                    .as_ref()
+                    .map(|all| all.iter().map(|fact| facts.intern(fact)).collect()),
+                sent: step
+                    .sent
+                    .iter()
+                    .map(|message| (message.node, facts.intern(&message.fact)))
+                    .collect(),
                 holds: step.holds.iter().map(|fact| facts.intern(fact)).collect(),
                 ending: step.ending,
                 is_only_ending: step.is_only_ending(),
@@ -82,8 +95,9 @@ impl Lines {
         (positions.len() - positions.partition_point(|&position| position < done)) as u32
     }
 
-    /// Puts the logged steps into an order that is likely for a run. It keeps the order of each node, and each message is
-    /// sent before it arrives, as far as the log says both. Otherwise, it is the order of the log.
+    /// Puts the logged steps into an order that is likely for a run. It keeps the order of each
+    /// node, and each message is sent before it arrives, as far as the log says both. Otherwise, it
+    /// is the order of the log.
     fn rank(&mut self) {
         // For each message, the copies in flight and those that are not sent yet.
         let mut copies: FxHashMap<(NodeId, FactId), [usize; 2]> = FxHashMap::default();
@@ -92,7 +106,8 @@ impl Lines {
         }
         let mut done = vec![0; self.by_node.len()];
         for rank in 0..self.all.len() as u32 {
-            let next = || self.by_node.iter().zip(&done).filter_map(|(own, &done)| own.get(done).copied());
+            let next =
+                || self.by_node.iter().zip(&done).filter_map(|(own, &done)| own.get(done).copied());
             let is_ready = |&index: &u32| {
                 let line = &self.all[index as usize];
                 line.received
@@ -105,7 +120,9 @@ impl Lines {
             line.rank = rank;
             done[line.node] += 1;
             for &fact in line.received.iter().flatten() {
-                copies.entry((line.node, fact)).and_modify(|[in_flight, _]| *in_flight = in_flight.saturating_sub(1));
+                copies
+                    .entry((line.node, fact))
+                    .and_modify(|[in_flight, _]| *in_flight = in_flight.saturating_sub(1));
             }
             for &message in &line.sent {
                 copies.entry(message).and_modify(|counts| *counts = [counts[0] + 1, counts[1] - 1]);

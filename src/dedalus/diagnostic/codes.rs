@@ -2,11 +2,14 @@
 //!
 //! `E…` codes are errors, and `W…` codes are warnings. The first two digits name the subject:
 //!
-//! - `01` text and syntax, `02` names, columns and types, `03` locations, `04` safety, time and stratification
-//! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime errors
+//! - `01` text and syntax, `02` names, columns and types, `03` locations, `04` safety, time and
+//!   stratification
+//! - `05` facts and network, `06` usage and files, `07` schedules and witnesses, `08` runtime
+//!   errors
 //! - `09` fault injection, `10` component graphs, `12` unknown inputs
 //! - `14` coordination, `15` artifacts, `16` pictures, `17` lattices, `18` shorthands
-//! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles, `22` assumptions and lemmas
+//! - `19` logs, `20` the page in the browser, `21` timers, inputs, history and roles, `22`
+//!   assumptions and lemmas
 
 use super::Severity;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -17,7 +20,8 @@ pub struct Code(pub &'static str);
 
 impl<'de> Deserialize<'de> for Code {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        lookup(&String::deserialize(deserializer)?).ok_or_else(|| serde::de::Error::custom("no such code"))
+        lookup(&String::deserialize(deserializer)?)
+            .ok_or_else(|| serde::de::Error::custom("no such code"))
     }
 }
 
@@ -27,10 +31,11 @@ impl Code {
         if self.0.starts_with('E') { Severity::Error } else { Severity::Warning }
     }
 
-    /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict only.
+    /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict
+    /// only.
     ///
-    /// This is so for errors, and for diagnostics which suggest that the program is not the one that the author
-    /// intended, or that work is lost.
+    /// This is so for errors, and for diagnostics which suggest that the program is not the one
+    /// that the author intended, or that work is lost.
     pub fn questions_answer(self) -> bool {
         let questioning = [
             NEVER_DERIVED,
@@ -591,7 +596,8 @@ table! {
          right:  nodes a, b;   limit(#a, 1);";
 }
 
-/// Finds the code with this name. The case of the letter does not matter: `E0203` and `e0203` are the same.
+/// Finds the code with this name. The case of the letter does not matter: `E0203` and `e0203` are
+/// the same.
 pub fn lookup(text: &str) -> Option<Code> {
     TABLE.iter().find(|entry| entry.0.eq_ignore_ascii_case(text)).map(|entry| Code(entry.0))
 }

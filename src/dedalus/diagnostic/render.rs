@@ -1,27 +1,31 @@
 //! Formats diagnostics for a terminal, in the style of rustc.
 //!
-//! Only the lines around the labels are passed to `annotate_snippets`, so the cost does not depend on the size of the
-//! file.
+//! Only the lines around the labels are passed to `annotate_snippets`, so the cost does not depend
+//! on the size of the file.
 
 use super::{Diagnostic, Label, Severity};
 use crate::escape;
 use crate::source::{FileId, SourceFile, SourceMap, Span};
-use annotate_snippets::{Annotation, AnnotationKind, Element, Group, Level, Origin, Renderer, Snippet};
+use annotate_snippets::{
+    Annotation, AnnotationKind, Element, Group, Level, Origin, Renderer, Snippet,
+};
 use std::ops::Range;
 
-/// Maximum length in bytes of a line that is drawn. For longer lines, only file, line and column are printed.
+/// Maximum length in bytes of a line that is drawn. For longer lines, only file, line and column
+/// are printed.
 const LONGEST_LINE: usize = 2000;
 
 /// Maximum number of lines for a label. A longer label is drawn at its first line only.
 const MAX_LINES: usize = 12;
 
-/// Maximum distance in lines between labels of one window. Labels further apart are drawn in separate windows.
+/// Maximum distance in lines between labels of one window. Labels further apart are drawn in
+/// separate windows.
 const WINDOW_GAP: usize = 10;
 
 /// Formats diagnostics as text, with an empty line between two of them.
 ///
-/// Diagnostics are sorted by file, position and code. Those without a position come first. With `color`, the text
-/// contains ANSI color sequences. The text is empty if there are no diagnostics.
+/// Diagnostics are sorted by file, position and code. Those without a position come first. With
+/// `color`, the text contains ANSI color sequences. The text is empty if there are no diagnostics.
 pub fn render(sources: &SourceMap, diagnostics: &[Diagnostic], color: bool) -> String {
     let mut sorted: Vec<&Diagnostic> = diagnostics.iter().collect();
     sorted.sort_by_key(|d| {
@@ -45,7 +49,9 @@ fn group<'a>(sources: &'a SourceMap, diagnostic: &'a Diagnostic) -> Group<'a> {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
-    let mut group = Group::with_title(level.primary_title(escape::line(&diagnostic.message)).id(diagnostic.code.0));
+    let mut group = Group::with_title(
+        level.primary_title(escape::line(&diagnostic.message)).id(diagnostic.code.0),
+    );
     for window in windows(sources, diagnostic) {
         group = group.element(window.draw(sources));
     }
@@ -64,8 +70,8 @@ struct Window<'a> {
     labels: Vec<(Range<usize>, &'a Label, bool)>,
 }
 
-/// Groups the labels of a diagnostic into windows. The window of the primary label comes first, then the others by
-/// position.
+/// Groups the labels of a diagnostic into windows. The window of the primary label comes first,
+/// then the others by position.
 fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a>> {
     let primary = diagnostic.primary.iter().map(|label| (label, true));
     let secondary = diagnostic.secondary.iter().map(|label| (label, false));
@@ -75,13 +81,18 @@ fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a
     for (label, primary) in labels {
         let file = sources.file(label.span.file);
         let bytes = clip(&file.text, label.span);
-        let lines = file.line(file.line_of(bytes.start)).start..file.line(file.line_of(bytes.end)).end;
+        let lines =
+            file.line(file.line_of(bytes.start)).start..file.line(file.line_of(bytes.end)).end;
         match windows.last_mut() {
             Some(last) if last.file == label.span.file && near(file, &last.lines, &lines) => {
                 last.lines.end = last.lines.end.max(lines.end);
                 last.labels.push((bytes, label, primary));
             }
-            _ => windows.push(Window { file: label.span.file, lines, labels: vec![(bytes, label, primary)] }),
+            _ => windows.push(Window {
+                file: label.span.file,
+                lines,
+                labels: vec![(bytes, label, primary)],
+            }),
         }
     }
     windows.sort_by_key(|window| !window.labels.iter().any(|(_, _, primary)| *primary));
@@ -93,11 +104,12 @@ fn near(file: &SourceFile, first: &Range<usize>, second: &Range<usize>) -> bool 
     file.line_of(second.start).saturating_sub(file.line_of(first.end)) <= WINDOW_GAP
 }
 
-/// The byte range of a span, limited to the text and to character boundaries. If the span has more than [`MAX_LINES`]
-/// lines, only its part on the first line counts.
+/// The byte range of a span, limited to the text and to character boundaries. If the span has more
+/// than [`MAX_LINES`] lines, only its part on the first line counts.
 fn clip(text: &str, span: Span) -> Range<usize> {
-    let boundary =
-        |offset: usize| (0..=offset.min(text.len())).rev().find(|&at| text.is_char_boundary(at)).unwrap_or(0);
+    let boundary = |offset: usize| {
+        (0..=offset.min(text.len())).rev().find(|&at| text.is_char_boundary(at)).unwrap_or(0)
+    };
     let start = boundary(span.start as usize);
     let end = boundary(span.end as usize).max(start);
     let lines = text[start..end].match_indices('\n').nth(MAX_LINES - 1);

@@ -11,18 +11,24 @@ pub type Binding = Vec<Option<Value>>;
 /// # Panics
 /// Panics if the variable is not bound. Checked rules read only bound variables.
 pub fn value_of(binding: &Binding, variable: VariableId) -> Value {
-    binding[variable.0 as usize].expect("internal error: a checked rule reads a variable that nothing binds")
+    binding[variable.0 as usize]
+        .expect("internal error: a checked rule reads a variable that nothing binds")
 }
 
-/// Returns the bindings with which all conditions of a rule hold. Binds the variables that the conditions define. If an
-/// expression fails, the binding is skipped and `fail` is called.
-pub fn satisfying(rule: &Rule, mut bindings: Vec<Binding>, fail: &mut impl FnMut(RuntimeError)) -> Vec<Binding> {
+/// Returns the bindings with which all conditions of a rule hold. Binds the variables that the
+/// conditions define. If an expression fails, the binding is skipped and `fail` is called.
+pub fn satisfying(
+    rule: &Rule,
+    mut bindings: Vec<Binding>,
+    fail: &mut impl FnMut(RuntimeError),
+) -> Vec<Binding> {
     for condition in &rule.conditions {
         if let Condition::Member { pattern, value, each, .. } = condition {
             let mut matching = Vec::new();
             for binding in bindings {
                 let of = |variable| value_of(&binding, variable);
-                let all = scalar::evaluate(value, &of).and_then(|all| scalar::candidates(all, *each));
+                let all =
+                    scalar::evaluate(value, &of).and_then(|all| scalar::candidates(all, *each));
                 let all = all.unwrap_or_else(|error| {
                     fail(error);
                     Vec::new()
@@ -32,7 +38,9 @@ pub fn satisfying(rule: &Rule, mut bindings: Vec<Binding>, fail: &mut impl FnMut
                     match scalar::matches(pattern, candidate, &of, &mut bound) {
                         Ok(true) => {
                             let mut binding = binding.clone();
-                            bound.into_iter().for_each(|(variable, value)| binding[variable.0 as usize] = Some(value));
+                            bound.into_iter().for_each(|(variable, value)| {
+                                binding[variable.0 as usize] = Some(value)
+                            });
                             matching.push(binding);
                         }
                         Ok(false) => {}
@@ -65,6 +73,8 @@ fn holds(condition: &Condition, binding: &mut Binding) -> Result<bool, RuntimeEr
             binding[variable.0 as usize] = Some(value);
             Ok(true)
         }
-        Condition::Member { .. } => unreachable!("internal error: this condition can have several bindings"),
+        Condition::Member { .. } => {
+            unreachable!("internal error: this condition can have several bindings")
+        }
     }
 }

@@ -1,6 +1,8 @@
-//! Joins and functions that a program declares. They consist of clauses, and the first one that applies counts.
+//! Joins and functions that a program declares. They consist of clauses, and the first one that
+//! applies counts.
 //!
-//! A clause is a rule without a network: a positive atom has the arguments, and the head has the result.
+//! A clause is a rule without a network: a positive atom has the arguments, and the head has the
+//! result.
 
 use super::binding::{satisfying, value_of};
 use super::rule::HeadTerm;
@@ -8,7 +10,8 @@ use super::{Rule, Term, Value, scalar};
 use crate::function::{Call, RuntimeError};
 use std::sync::OnceLock;
 
-/// The clauses of a declared join or function. They are set after all types and functions have their names.
+/// The clauses of a declared join or function. They are set after all types and functions have
+/// their names.
 #[derive(Debug, Default)]
 pub struct Clauses(pub OnceLock<Vec<Rule>>);
 
@@ -29,7 +32,9 @@ fn apply(clause: &Rule, arguments: &[Value]) -> Result<Option<Value>, RuntimeErr
     for (term, &argument) in clause.positive.iter().flat_map(|atom| &atom.terms).zip(arguments) {
         let matches = match *term {
             Term::Constant(value) => value == argument,
-            Term::Variable(variable) => *binding[variable.0 as usize].get_or_insert(argument) == argument,
+            Term::Variable(variable) => {
+                *binding[variable.0 as usize].get_or_insert(argument) == argument
+            }
             Term::Anonymous => true,
         };
         if !matches {
@@ -40,7 +45,8 @@ fn apply(clause: &Rule, arguments: &[Value]) -> Result<Option<Value>, RuntimeErr
     let mut bindings = satisfying(clause, vec![binding], &mut |error| {
         failure.get_or_insert(error);
     });
-    let (Some(binding), Some(HeadTerm::Expr(result))) = (bindings.pop(), clause.head.terms.first()) else {
+    let (Some(binding), Some(HeadTerm::Expr(result))) = (bindings.pop(), clause.head.terms.first())
+    else {
         return failure.map_or(Ok(None), Err);
     };
     scalar::evaluate(result, &|variable| value_of(&binding, variable)).map(Some)

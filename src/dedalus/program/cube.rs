@@ -1,4 +1,5 @@
-//! Bodies that a proof forbids: what the prover guesses, and what a lemma about states says (semantics §1, *Lemmas*).
+//! Bodies that a proof forbids: what the prover guesses, and what a lemma about states says
+//! (semantics §1, *Lemmas*).
 
 use super::{Comparator, Value};
 pub use crate::syntax::aspect::Aspect;
@@ -37,8 +38,9 @@ pub type Table = (Aspect, usize);
 
 /// A conjunction of literals, which IC3 calls a cube (Bradley 2011, §2).
 ///
-/// The row of an atom starts with its location. That of a message which is [`Aspect::Flying`] or [`Aspect::Sent`] ends with
-/// its *stamp*: the sender, and the position of the sending step in the run.
+/// The row of an atom starts with its location. That of a message which is [`Aspect::Flying`] or
+/// [`Aspect::Sent`] ends with its *stamp*: the sender, and the position of the sending step in the
+/// run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cube {
     /// The positive atoms, which bind all variables of the comparisons.

@@ -1,4 +1,5 @@
-//! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the nodes.
+//! Restrictions on deliveries and steps (semantics §2). They are part of the instance, like the
+//! nodes.
 
 use super::{NodeId, Order, Program, RelationId};
 use serde::{Deserialize, Serialize};
@@ -8,8 +9,8 @@ use serde::{Deserialize, Serialize};
 pub struct Delivery {
     /// For each node, whether it receives at most one message in each step. Empty if no node does.
     pub serial: Vec<bool>,
-    /// The relations of each ordered connection. With [`Order::Fifo`] and without connections, all messages from one
-    /// node to another are one connection.
+    /// The relations of each ordered connection. With [`Order::Fifo`] and without connections, all
+    /// messages from one node to another are one connection.
     pub connections: Vec<Vec<RelationId>>,
     /// The maximum number of steps that a node can take more than another node.
     pub drift: Option<u32>,
@@ -21,21 +22,23 @@ impl Program {
         self.delivery.serial.get(node.0 as usize) == Some(&true)
     }
 
-    /// Returns the number of the connection on which messages of a relation travel. Messages on one connection from one
-    /// node to another arrive in the order in which they were sent. Returns `None` if the messages have no order.
+    /// Returns the number of the connection on which messages of a relation travel. Messages on one
+    /// connection from one node to another arrive in the order in which they were sent. Returns
+    /// `None` if the messages have no order.
     pub fn connection(&self, relation: RelationId) -> Option<u32> {
         match (self.order, &self.delivery.connections[..]) {
             (Order::Any, _) => None,
             _ if !self.is_message(relation) => None,
             (Order::Fifo, []) => Some(0),
-            (Order::Fifo, all) => {
-                all.iter().position(|connection| connection.contains(&relation)).map(|index| index as u32)
-            }
+            (Order::Fifo, all) => all
+                .iter()
+                .position(|connection| connection.contains(&relation))
+                .map(|index| index as u32),
         }
     }
 
-    /// Returns the program without restrictions on deliveries and steps. Each of its runs with the restrictions is also
-    /// a run without them.
+    /// Returns the program without restrictions on deliveries and steps. Each of its runs with the
+    /// restrictions is also a run without them.
     pub fn unrestricted(&self) -> Program {
         Program { order: Order::Any, delivery: Delivery::default(), ..self.clone() }
     }

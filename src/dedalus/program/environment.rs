@@ -1,9 +1,9 @@
-//! What surrounds the rules of a protocol: timers, inputs that may come, restarts, crashes and history (semantics §2,
-//! §3 and §5).
+//! What surrounds the rules of a protocol: timers, inputs that may come, restarts, crashes and
+//! history (semantics §2, §3 and §5).
 //!
-//! Evaluators know none of this. A `delete` rule of a timer, and a `may` rule, are `@async` rules to the node itself,
-//! for a helper relation. Whoever takes a step interprets these messages instead of sending them. History rules are the
-//! inductive rules among [`Program::observers`].
+//! Evaluators know none of this. A `delete` rule of a timer, and a `may` rule, are `@async` rules
+//! to the node itself, for a helper relation. Whoever takes a step interprets these messages
+//! instead of sending them. History rules are the inductive rules among [`Program::observers`].
 
 use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
@@ -26,13 +26,15 @@ pub struct Environment {
     pub inputs: Vec<InputRule>,
     /// The relations declared with `history`.
     pub history: Vec<RelationId>,
-    /// The event relations, of which a snapshot shows the facts in the latest step of each node (semantics §3).
+    /// The event relations, of which a snapshot shows the facts in the latest step of each node
+    /// (semantics §3).
     pub events: BTreeSet<RelationId>,
     /// The [hidden relations](Program::is_hidden), each with its [original](Program::original).
     pub hidden: BTreeMap<RelationId, RelationId>,
     /// The observer relations without a location. The first value of their facts is [`NOWHERE`].
     pub unlocated: Vec<RelationId>,
-    /// The atoms of observer rules that do not say at which node they are. Their relations are the same at all nodes.
+    /// The atoms of observer rules that do not say at which node they are. Their relations are the
+    /// same at all nodes.
     pub anywhere: Vec<(RelationId, Span)>,
     /// The built-in `restarted()`, if the program reads it.
     pub restarted: Option<RelationId>,
@@ -63,8 +65,15 @@ pub enum Word {
 
 impl Word {
     /// All words.
-    pub const ALL: &[Word] =
-        &[Word::Timer, Word::May, Word::Must, Word::History, Word::Reachable, Word::Restarted, Word::Crashed];
+    pub const ALL: &[Word] = &[
+        Word::Timer,
+        Word::May,
+        Word::Must,
+        Word::History,
+        Word::Reachable,
+        Word::Restarted,
+        Word::Crashed,
+    ];
 
     /// The word as a program writes it.
     pub fn name(self) -> &'static str {
@@ -87,19 +96,21 @@ pub struct Cancellation {
     pub helper: RelationId,
     /// The timer.
     pub timer: RelationId,
-    /// For each column of the helper, the column of the timer. The rule has `_` in the other columns.
+    /// For each column of the helper, the column of the timer. The rule has `_` in the other
+    /// columns.
     pub columns: Vec<usize>,
 }
 
 /// A rule `may 2 r(X) :- …` or `must r(X) :- …`. Both allow the same finite runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InputRule {
-    /// The helper relation that the rule derives. Its facts are the inputs that may come. A step that takes one has this
-    /// fact, and a generated rule copies it to `relation`.
+    /// The helper relation that the rule derives. Its facts are the inputs that may come. A step
+    /// that takes one has this fact, and a generated rule copies it to `relation`.
     pub offer: RelationId,
     /// The relation in the head of the rule.
     pub relation: RelationId,
-    /// How often the rule can be applied in a run, at all nodes together. `None` if there is no limit.
+    /// How often the rule can be applied in a run, at all nodes together. `None` if there is no
+    /// limit.
     pub limit: Option<u32>,
     /// Whether this is a `must` rule: a fair run does not ignore an offer that stays open forever.
     pub is_fair: bool,
@@ -115,11 +126,13 @@ impl Program {
 
     /// Returns whether the facts that `@async` rules derive for a relation travel on the network.
     pub fn is_message(&self, relation: RelationId) -> bool {
-        !self.is_timer(relation) && self.cancellation(relation).is_none() && self.input_rule(relation).is_none()
+        !self.is_timer(relation)
+            && self.cancellation(relation).is_none()
+            && self.input_rule(relation).is_none()
     }
 
-    /// Returns whether each fact that a rule derives for a relation holds in a fair run without faults. An input need not
-    /// come, and a timer can be cancelled.
+    /// Returns whether each fact that a rule derives for a relation holds in a fair run without
+    /// faults. An input need not come, and a timer can be cancelled.
     pub fn always_arrives(&self, relation: RelationId) -> bool {
         let is_about = |rule: &Cancellation| rule.timer == relation || rule.helper == relation;
         self.input_rule(relation).is_none() && !self.environment.cancellations.iter().any(is_about)
@@ -138,12 +151,14 @@ impl Program {
         })
     }
 
-    /// Iterates over the `may` rules, which describe the environment. A `must` rule is part of the protocol.
+    /// Iterates over the `may` rules, which describe the environment. A `must` rule is part of the
+    /// protocol.
     pub fn may_rules(&self) -> impl Iterator<Item = &InputRule> {
         self.environment.inputs.iter().filter(|rule| !rule.is_fair)
     }
 
-    /// Returns whether a relation is the helper of a `must` rule, whose offers are called *obligations*.
+    /// Returns whether a relation is the helper of a `must` rule, whose offers are called
+    /// *obligations*.
     pub fn is_obligation(&self, offer: RelationId) -> bool {
         self.environment.inputs.iter().any(|rule| rule.is_fair && rule.offer == offer)
     }
@@ -158,17 +173,21 @@ impl Program {
     /// # Panics
     /// Panics if the fact is no offer.
     pub fn input_of(&self, offer: &Fact) -> Fact {
-        let rule = self.input_rule(offer.relation).expect("internal error: an input that no rule offers");
+        let rule =
+            self.input_rule(offer.relation).expect("internal error: an input that no rule offers");
         Fact { relation: self.environment.inputs[rule].relation, values: offer.values.clone() }
     }
 
-    /// Returns whether outcomes are compared only between runs with the same inputs from `may` rules.
+    /// Returns whether outcomes are compared only between runs with the same inputs from `may`
+    /// rules.
     pub fn compares_inputs(&self) -> bool {
-        let are_limited = self.may_rules().next().is_some() && self.may_rules().all(|rule| rule.limit.is_some());
+        let are_limited =
+            self.may_rules().next().is_some() && self.may_rules().all(|rule| rule.limit.is_some());
         are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
     }
 
-    /// Returns whether a relation is `node`, `restarted` or `crashed`, whose facts no instance gives.
+    /// Returns whether a relation is `node`, `restarted` or `crashed`, whose facts no instance
+    /// gives.
     pub fn is_built_in(&self, relation: RelationId) -> bool {
         self.relation(relation).builtin
             || [self.environment.restarted, self.environment.crashed].contains(&Some(relation))
@@ -179,8 +198,9 @@ impl Program {
         self.environment.history.contains(&relation)
     }
 
-    /// Returns whether nodes derive a relation only so that an observer rule reads them at one moment (semantics §3). Its
-    /// rule is a part of that observer rule, so it does not belong to the protocol, and users never see its facts.
+    /// Returns whether nodes derive a relation only so that an observer rule reads them at one
+    /// moment (semantics §3). Its rule is a part of that observer rule, so it does not belong to
+    /// the protocol, and users never see its facts.
     pub fn is_hidden(&self, relation: RelationId) -> bool {
         self.environment.hidden.contains_key(&relation)
     }
@@ -190,7 +210,8 @@ impl Program {
         self.environment.hidden.get(&relation).copied().unwrap_or(relation)
     }
 
-    /// Iterates over the operational rules, without those of hidden relations. These come last, so each rule keeps its number.
+    /// Iterates over the operational rules, without those of hidden relations. These come last, so
+    /// each rule keeps its number.
     pub fn visible_rules(&self) -> impl Iterator<Item = &Rule> {
         self.rules.iter().filter(|rule| !self.is_hidden(rule.head.relation))
     }
@@ -206,16 +227,22 @@ impl Program {
         self.environment.timely && (is_eventual || !self.outputs.is_empty())
     }
 
-    /// Returns whether a global `never` or `reachable` property, or history, may depend on which nodes have crashed.
+    /// Returns whether a global `never` or `reachable` property, or history, may depend on which
+    /// nodes have crashed.
     pub fn watches_crashes(&self) -> bool {
         let at_any_time = |kind| matches!(kind, PropertyKind::Never | PropertyKind::Reachable);
-        let is_watched = self.properties.iter().any(|property| at_any_time(property.kind) && self.is_global(property));
+        let is_watched = self
+            .properties
+            .iter()
+            .any(|property| at_any_time(property.kind) && self.is_global(property));
         self.environment.crashed.is_some() && (is_watched || !self.environment.history.is_empty())
     }
 
-    /// Returns whether the `@1` facts of a relation hold again in the first step after a restart. Inputs do not.
+    /// Returns whether the `@1` facts of a relation hold again in the first step after a restart.
+    /// Inputs do not.
     pub fn boots(&self, relation: RelationId) -> bool {
-        let copies_input = |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());
+        let copies_input =
+            |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());
         let is_input = || {
             self.environment.inputs.iter().any(|rule| rule.relation == relation)
                 && self.rules.iter().filter(|rule| rule.head.relation == relation).all(copies_input)
@@ -223,19 +250,27 @@ impl Program {
         self.relation(relation).kind == Kind::Idb && !self.is_durable(relation) && !is_input()
     }
 
-    /// Returns the facts that hold in the first step of a node after a restart, besides the durable ones.
+    /// Returns the facts that hold in the first step of a node after a restart, besides the durable
+    /// ones.
     pub fn boot_facts(&self, node: NodeId) -> Vec<Fact> {
-        let first = self.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
-        let again = first.map(|given| &given.fact).filter(|fact| self.boots(fact.relation)).cloned();
-        again.chain(self.environment.restarted.map(|relation| Fact { relation, values: [].into() })).collect()
+        let first =
+            self.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
+        let again =
+            first.map(|given| &given.fact).filter(|fact| self.boots(fact.relation)).cloned();
+        again
+            .chain(self.environment.restarted.map(|relation| Fact { relation, values: [].into() }))
+            .collect()
     }
 
     /// Returns the static facts of a node, including those of the built-in `node`.
     pub fn static_facts(&self, node: NodeId) -> Vec<Fact> {
-        let given = self.facts.iter().filter(|given| given.node == node && given.when == When::Always);
-        let builtin = (0..).map(RelationId).zip(&self.relations).filter(|(_, relation)| relation.builtin);
-        let nodes = builtin
-            .flat_map(|(relation, _)| self.nodes.iter().map(move |&node| Fact { relation, values: [node].into() }));
+        let given =
+            self.facts.iter().filter(|given| given.node == node && given.when == When::Always);
+        let builtin =
+            (0..).map(RelationId).zip(&self.relations).filter(|(_, relation)| relation.builtin);
+        let nodes = builtin.flat_map(|(relation, _)| {
+            self.nodes.iter().map(move |&node| Fact { relation, values: [node].into() })
+        });
         self.joined(given.map(|given| &given.fact)).into_iter().chain(nodes).collect()
     }
 }

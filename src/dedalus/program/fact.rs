@@ -45,6 +45,7 @@ pub struct InitialFact {
     pub when: When,
     /// The relation and the columns.
     pub fact: Fact,
-    /// The position of the atom, including its suffix. If the fact is given several times, this is the first position.
+    /// The position of the atom, including its suffix. If the fact is given several times, this is
+    /// the first position.
     pub span: Span,
 }

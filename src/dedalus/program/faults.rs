@@ -31,7 +31,8 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All kinds.
-    pub const ALL: [FaultKind; 4] = [FaultKind::Omission, FaultKind::Crash, FaultKind::Restart, FaultKind::Duplication];
+    pub const ALL: [FaultKind; 4] =
+        [FaultKind::Omission, FaultKind::Crash, FaultKind::Restart, FaultKind::Duplication];
 
     /// Returns its name in schedules and answers.
     pub fn name(self) -> &'static str {

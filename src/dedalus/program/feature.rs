@@ -1,8 +1,9 @@
 //! The features of a program that a shortcut may or may not support.
 //!
-//! Each theorem, method, simplification and reduction has a function `supports`, next to its argument. The function
-//! answers for each [`Feature`] in a `match` without a wildcard. So a new feature does not compile until all of them have
-//! answered, and a shortcut is off for a program that has a feature which it does not support.
+//! Each theorem, method, simplification and reduction has a function `supports`, next to its
+//! argument. The function answers for each [`Feature`] in a `match` without a wildcard. So a new
+//! feature does not compile until all of them have answered, and a shortcut is off for a program
+//! that has a feature which it does not support.
 
 use super::{Order, Program, PropertyKind};
 
@@ -47,7 +48,8 @@ pub enum Feature {
     History,
     /// Nodes can crash, and history or a property about single snapshots can see it (`crashed`).
     SeenCrashes,
-    /// There is a `reachable` property. It also counts as [`Feature::LocalNever`] or [`Feature::GlobalNever`].
+    /// There is a `reachable` property. It also counts as [`Feature::LocalNever`] or
+    /// [`Feature::GlobalNever`].
     Reachable,
 }
 
@@ -112,7 +114,9 @@ impl Program {
             Feature::Must => self.environment.inputs.iter().any(|rule| rule.is_fair),
             Feature::History => !self.environment.history.is_empty(),
             Feature::SeenCrashes => can_fail(self.faults.crashes) && self.watches_crashes(),
-            Feature::Reachable => self.properties.iter().any(|property| property.kind == PropertyKind::Reachable),
+            Feature::Reachable => {
+                self.properties.iter().any(|property| property.kind == PropertyKind::Reachable)
+            }
         }
     }
 

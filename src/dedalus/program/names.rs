@@ -10,7 +10,8 @@ impl Program {
         self.symbols.constant(value)
     }
 
-    /// Returns the value of a constant term, or `None` for other terms and symbols that the program does not have.
+    /// Returns the value of a constant term, or `None` for other terms and symbols that the program
+    /// does not have.
     pub fn value(&self, term: &TermKind) -> Option<Value> {
         term.constant().and_then(|constant| self.symbols.value(constant))
     }
@@ -25,22 +26,28 @@ impl Program {
         self.show_value(self.node_value(node))
     }
 
-    /// Formats a fact with its location: `r(#n1, a, 2)` in the hash spelling, `r(n1, a, 2)` in the first-column
-    /// spelling.
+    /// Formats a fact with its location: `r(#n1, a, 2)` in the hash spelling, `r(n1, a, 2)` in the
+    /// first-column spelling.
     pub fn show_fact(&self, node: NodeId, fact: &Fact) -> String {
         self.show_at(fact.relation, self.node_value(node), &fact.values)
     }
 
     /// Formats a fact of a global snapshot. Its first value is its location.
     pub fn show_global_fact(&self, fact: &Fact) -> String {
-        if let Some(about) = self.convergence(fact.relation).and_then(|one| self.relation_named(&one.relation))
+        if let Some(about) =
+            self.convergence(fact.relation).and_then(|one| self.relation_named(&one.relation))
             && let [has, lacks, row @ ..] = &fact.values[..]
         {
-            return format!("{} without {}", self.show_at(about, *has, row), self.show_at(about, *lacks, row));
+            return format!(
+                "{} without {}",
+                self.show_at(about, *has, row),
+                self.show_at(about, *lacks, row)
+            );
         }
         match fact.values.split_first() {
             Some((_, rest)) if self.environment.unlocated.contains(&fact.relation) => {
-                let values: Vec<String> = rest.iter().map(|&value| self.show_value(value)).collect();
+                let values: Vec<String> =
+                    rest.iter().map(|&value| self.show_value(value)).collect();
                 format!("{}({})", self.relation(fact.relation).name, values.join(", "))
             }
             Some((&location, rest)) => self.show_at(fact.relation, location, rest),
@@ -48,12 +55,18 @@ impl Program {
         }
     }
 
-    pub(super) fn show_at(&self, relation: RelationId, location: Value, values: &[Value]) -> String {
+    pub(super) fn show_at(
+        &self,
+        relation: RelationId,
+        location: Value,
+        values: &[Value],
+    ) -> String {
         let mark = match self.spelling {
             Spelling::Hash => "#",
             Spelling::FirstColumn => "",
         };
-        let mut text = format!("{}({mark}{}", self.relation(relation).name, self.show_value(location));
+        let mut text =
+            format!("{}({mark}{}", self.relation(relation).name, self.show_value(location));
         for &value in values {
             let _ = write!(text, ", {}", self.show_value(value));
         }

@@ -3,13 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 /// What the network guarantees about the order of deliveries (interface, *FIFO channels*).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
+)]
 pub enum Order {
     /// No guarantee: any messages in flight may be delivered (semantics §2).
     #[default]
     Any,
-    /// Messages from one node to another arrive in the order in which they were sent. Messages of the same step have no
-    /// order.
+    /// Messages from one node to another arrive in the order in which they were sent. Messages of
+    /// the same step have no order.
     Fifo,
 }
 

@@ -1,4 +1,5 @@
-//! What a program says about all its instances: assumptions, roles, and the facts that each instance has (semantics §1).
+//! What a program says about all its instances: assumptions, roles, and the facts that each
+//! instance has (semantics §1).
 
 use super::{Fact, Kind, Program, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
@@ -7,7 +8,8 @@ use serde::{Deserialize, Serialize};
 /// A condition on instances. Those that break it do not count.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Premise {
-    /// The body of this observer rule has no match among the inputs. An atom of an event relation means "in some step".
+    /// The body of this observer rule has no match among the inputs. An atom of an event relation
+    /// means "in some step".
     Never(Box<Rule>),
     /// All nodes have the same facts of this static input.
     Shared(RelationId),
@@ -24,7 +26,9 @@ impl Premise {
     pub fn reads(&self) -> Vec<RelationId> {
         match self {
             Premise::Never(rule) => rule.reads().collect(),
-            Premise::Shared(relation) | Premise::Once(relation) | Premise::Ring(relation) => vec![*relation],
+            Premise::Shared(relation) | Premise::Once(relation) | Premise::Ring(relation) => {
+                vec![*relation]
+            }
             Premise::Node(_) => Vec::new(),
         }
     }
@@ -46,7 +50,8 @@ pub struct WrittenFact {
 /// What proofs and generated instances need beside the rules.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Premises {
-    /// The `assume` declarations, in source order. A declaration with several names has an entry for each.
+    /// The `assume` declarations, in source order. A declaration with several names has an entry
+    /// for each.
     pub assumptions: Vec<(Premise, Span)>,
     /// The relations of the roles.
     pub roles: Vec<RelationId>,
@@ -54,15 +59,19 @@ pub struct Premises {
     pub initial: Vec<Rule>,
     /// The other facts of derived relations.
     pub facts: Vec<WrittenFact>,
-    /// The event relations to which the program also gives a static fact. Their instances may have facts of both kinds.
+    /// The event relations to which the program also gives a static fact. Their instances may have
+    /// facts of both kinds.
     pub lasting: Vec<RelationId>,
-    /// The helper relations through which lemmas read others: each with the relation whose facts it remembers.
+    /// The helper relations through which lemmas read others: each with the relation whose facts it
+    /// remembers.
     pub seen: Vec<(RelationId, RelationId)>,
     /// The observer relation `between` of the first ring, if a lemma reads it.
     pub between: Option<RelationId>,
-    /// The lemmas with a word such as `kept` or `earlier`. They are no properties, and only proofs read them.
+    /// The lemmas with a word such as `kept` or `earlier`. They are no properties, and only proofs
+    /// read them.
     pub hints: Vec<(super::cube::Cube, Span)>,
-    /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary with the instance.
+    /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary
+    /// with the instance.
     pub constants: Vec<String>,
     /// The values that the unknown inputs were given, if the text of the program has any.
     pub valuation: Option<AppliedValuation>,
@@ -73,7 +82,8 @@ pub struct Premises {
 pub struct AppliedValuation {
     /// Its text, as `--valuation` reads it.
     pub text: String,
-    /// Whether it decides facts of a derived relation. Unlike inputs, these then stay the same in all instances.
+    /// Whether it decides facts of a derived relation. Unlike inputs, these then stay the same in
+    /// all instances.
     pub fixes_derived_facts: bool,
 }
 
@@ -84,18 +94,23 @@ impl Premises {
             Premise::Never(rule) => Some(&**rule),
             _ => None,
         });
-        let hinted =
-            self.hints.iter().flat_map(|(cube, _)| cube.atoms()).map(|((_, index), _)| RelationId(*index as u32));
+        let hinted = self
+            .hints
+            .iter()
+            .flat_map(|(cube, _)| cube.atoms())
+            .map(|((_, index), _)| RelationId(*index as u32));
         assumed.chain(&self.initial).flat_map(Rule::reads).chain(hinted).collect()
     }
 }
 
 impl Program {
-    /// Iterates over the facts that do not depend on the choice of an instance, each as its relation and its steps. These are
-    /// the facts of derived relations, and one static fact for each relation in [`Premises::lasting`].
+    /// Iterates over the facts that do not depend on the choice of an instance, each as its
+    /// relation and its steps. These are the facts of derived relations, and one static fact for
+    /// each relation in [`Premises::lasting`].
     ///
-    /// An argument about every network must read this instead of [`Program::facts`], which lists the facts of one network. For
-    /// example, a fact without a location is not in that list if the file declares no nodes.
+    /// An argument about every network must read this instead of [`Program::facts`], which lists
+    /// the facts of one network. For example, a fact without a location is not in that list if the
+    /// file declares no nodes.
     pub fn given_in_any_instance(&self) -> impl Iterator<Item = (RelationId, When)> {
         let written = self.premises.facts.iter().map(|given| (given.fact.relation, given.when));
         let computed = self.premises.initial.iter().map(|rule| (rule.head.relation, When::Step(1)));
@@ -103,12 +118,13 @@ impl Program {
         written.chain(computed).chain(lasting)
     }
 
-    /// Returns for each relation whether it has the same facts in all steps, because it is a static input, or because
-    /// deductive rules derive it from such relations.
+    /// Returns for each relation whether it has the same facts in all steps, because it is a static
+    /// input, or because deductive rules derive it from such relations.
     pub fn static_relations(&self) -> Vec<bool> {
         let mut is_static: Vec<bool> =
             self.relations.iter().map(|one| one.kind != Kind::Event && !one.observer).collect();
-        for (relation, _) in self.given_in_any_instance().filter(|(_, when)| *when != When::Always) {
+        for (relation, _) in self.given_in_any_instance().filter(|(_, when)| *when != When::Always)
+        {
             is_static[relation.0 as usize] = false;
         }
         loop {
@@ -119,7 +135,9 @@ impl Program {
                     .iter()
                     .map(|atom| atom.relation)
                     .chain(rule.negative.iter().map(|atom| atom.relation));
-                if rule.kind != RuleKind::Deductive || read.any(|relation| !is_static[relation.0 as usize]) {
+                if rule.kind != RuleKind::Deductive
+                    || read.any(|relation| !is_static[relation.0 as usize])
+                {
                     is_changed |= std::mem::take(&mut is_static[rule.head.relation.0 as usize]);
                 }
             }

@@ -11,8 +11,8 @@ pub struct RelationId(pub u32);
 /// Where the facts of a relation come from (semantics §1, *EDB*).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Kind {
-    /// An EDB relation whose facts hold at every step. This includes relations whose facts are given `@1` and persisted
-    /// exactly.
+    /// An EDB relation whose facts hold at every step. This includes relations whose facts are
+    /// given `@1` and persisted exactly.
     Static,
     /// An EDB relation that has a fact with `@k` or is declared with `event`.
     Event,
@@ -29,30 +29,45 @@ pub struct Relation {
     pub arity: usize,
     /// Where its facts come from.
     pub kind: Kind,
-    /// How the last column merges, if the relation has at most one fact for the values of the other columns.
+    /// How the last column merges, if the relation has at most one fact for the values of the other
+    /// columns.
     pub lattice: Option<Lattice>,
-    /// Whether this is an observer relation: only observer rules derive it, or it is Molly's `crash`, which the fault
-    /// injector provides. It holds in global snapshots, where the location is its first column.
+    /// Whether this is an observer relation: only observer rules derive it, or it is Molly's
+    /// `crash`, which the fault injector provides. It holds in global snapshots, where the location
+    /// is its first column.
     pub observer: bool,
-    /// Whether this is the built-in relation `node/1` of the hash spelling. It holds for every node, at every node. Its
-    /// kind is `Static`.
+    /// Whether this is the built-in relation `node/1` of the hash spelling. It holds for every
+    /// node, at every node. Its kind is `Static`.
     pub builtin: bool,
-    /// Whether normalization turned its `@1` facts and its persistence rule into static facts (semantics §1).
+    /// Whether normalization turned its `@1` facts and its persistence rule into static facts
+    /// (semantics §1).
     pub normalised: bool,
     /// The position where it first appears.
     pub span: Span,
 }
 
 impl Relation {
-    /// Returns a plain relation of each node for generated rules to derive. `arity` does not count the location.
+    /// Returns a plain relation of each node for generated rules to derive. `arity` does not count
+    /// the location.
     pub fn derived(name: String, arity: usize, span: Span) -> Self {
         let kind = Kind::Idb;
-        Relation { name, arity, kind, lattice: None, observer: false, builtin: false, normalised: false, span }
+        Relation {
+            name,
+            arity,
+            kind,
+            lattice: None,
+            observer: false,
+            builtin: false,
+            normalised: false,
+            span,
+        }
     }
 
-    /// Returns the lattice in which the ultimate value of a cell is the greatest lower bound of its late values (lattices §3).
+    /// Returns the lattice in which the ultimate value of a cell is the greatest lower bound of its
+    /// late values (lattices §3).
     ///
-    /// Returns `None` if outcomes treat the facts as plain ones, because no column merges, or because its type has no such bounds.
+    /// Returns `None` if outcomes treat the facts as plain ones, because no column merges, or
+    /// because its type has no such bounds.
     pub fn outcome_lattice(&self) -> Option<&Lattice> {
         self.lattice.as_ref().filter(|lattice| lattice.has_meets())
     }

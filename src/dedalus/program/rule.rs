@@ -1,7 +1,8 @@
 //! Checked rules.
 //!
-//! Semantics §1 fixes the order in which a body is evaluated: positive atoms, conditions, negated atoms, and then the
-//! expressions of the head. Within each group, the order of the vectors applies.
+//! Semantics §1 fixes the order in which a body is evaluated: positive atoms, conditions, negated
+//! atoms, and then the expressions of the head. Within each group, the order of the vectors
+//! applies.
 
 use super::{RelationId, Value};
 pub use crate::aggregate::{AggregateFunction, Behavior};
@@ -37,23 +38,24 @@ pub struct Rule {
     pub kind: RuleKind,
     /// The fact that the rule derives.
     pub head: Head,
-    /// The location that the body names. A variable is bound to the node that evaluates the rule. With a constant, the
-    /// rule fires at that node only. With `None`, it fires at every node.
+    /// The location that the body names. A variable is bound to the node that evaluates the rule.
+    /// With a constant, the rule fires at that node only. With `None`, it fires at every node.
     ///
-    /// Always `None` for deductive observer rules and synchronous rules, whose atoms have their location as first
-    /// argument. In a history rule, it is the node that has taken the step.
+    /// Always `None` for deductive observer rules and synchronous rules, whose atoms have their
+    /// location as first argument. In a history rule, it is the node that has taken the step.
     pub location: Option<Term>,
     /// The positive atoms, in source order.
     pub positive: Vec<Atom>,
-    /// Comparisons and equations, sorted so that each can be evaluated after those before it. They keep their source
-    /// order where possible.
+    /// Comparisons and equations, sorted so that each can be evaluated after those before it. They
+    /// keep their source order where possible.
     pub conditions: Vec<Condition>,
     /// The negated atoms, in source order.
     pub negative: Vec<NegatedAtom>,
     /// The names of the variables, for messages. Names of generated variables start with `_`.
     pub variables: Vec<String>,
-    /// Whether evaluation can fail, because of arithmetic, `sum` or a checked comparison. Literal constants in the head
-    /// cannot fail. Such a rule must be evaluated strictly in the order of the fields above.
+    /// Whether evaluation can fail, because of arithmetic, `sum` or a checked comparison. Literal
+    /// constants in the head cannot fail. Such a rule must be evaluated strictly in the order of
+    /// the fields above.
     pub can_err: bool,
     /// The position of the whole rule.
     pub span: Span,
@@ -75,7 +77,8 @@ pub struct Head {
 /// The node at which a derived fact holds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Destination {
-    /// The node that evaluates the body. Deductive and inductive rules of one node always have this destination.
+    /// The node that evaluates the body. Deductive and inductive rules of one node always have this
+    /// destination.
     Here,
     /// The node that this expression names. If it is not in the network, the message is dropped.
     At(Expr),
@@ -117,8 +120,8 @@ pub struct Atom {
     pub relation: RelationId,
     /// The columns. In an observer rule or synchronous rule, the location comes first.
     pub terms: Vec<Term>,
-    /// The round `k` if the atom is written `r(X)@k`: it matches only the facts of that round. Only observer rules
-    /// (semantics §1) and programs with synchronous rounds may have it.
+    /// The round `k` if the atom is written `r(X)@k`: it matches only the facts of that round. Only
+    /// observer rules (semantics §1) and programs with synchronous rounds may have it.
     pub time: Option<u64>,
     /// Whether the atom reads the final value of a column that merges (`exact`).
     pub exact: bool,
@@ -179,7 +182,9 @@ pub enum Expr {
 /// # Panics
 /// Always.
 pub fn refused_before() -> ! {
-    unreachable!("internal error: a command that supports only plain values met a tuple, a set or a map")
+    unreachable!(
+        "internal error: a command that supports only plain values met a tuple, a set or a map"
+    )
 }
 
 impl Expr {
@@ -200,16 +205,20 @@ impl Expr {
 
     /// Returns the variables of the expression, perhaps with repetitions.
     pub fn variables(&self) -> impl Iterator<Item = VariableId> {
-        self.parts().filter_map(|part| if let Expr::Variable(variable) = part { Some(*variable) } else { None })
+        self.parts().filter_map(|part| {
+            if let Expr::Variable(variable) = part { Some(*variable) } else { None }
+        })
     }
 
-    /// Returns the lattice of the result if the expression keeps joins of `value`, which occurs in it once. `lattice` is that
-    /// of `value`.
+    /// Returns the lattice of the result if the expression keeps joins of `value`, which occurs in
+    /// it once. `lattice` is that of `value`.
     pub fn keeps_joins(&self, value: VariableId, lattice: &Lattice) -> Option<Lattice> {
         match self {
             Expr::Variable(variable) if *variable == value => Some(lattice.clone()),
             Expr::Apply(function, parts) => {
-                let number = parts.iter().position(|part| part.variables().any(|variable| variable == value))?;
+                let number = parts
+                    .iter()
+                    .position(|part| part.variables().any(|variable| variable == value))?;
                 let inner = parts[number].keeps_joins(value, lattice)?;
                 let (lattice, role) = function.of_lattice(number, &inner)?;
                 (role == Role::Morphism).then_some(lattice)
@@ -232,10 +241,14 @@ impl Expr {
 impl Rule {
     /// Iterates over the relations of the positive atoms, and then over those of the negated atoms.
     pub fn reads(&self) -> impl Iterator<Item = RelationId> + '_ {
-        self.positive.iter().map(|atom| atom.relation).chain(self.negative.iter().map(|atom| atom.relation))
+        self.positive
+            .iter()
+            .map(|atom| atom.relation)
+            .chain(self.negative.iter().map(|atom| atom.relation))
     }
 
-    /// If this is an inductive rule whose head repeats a positive atom of its body, returns the position of this atom.
+    /// If this is an inductive rule whose head repeats a positive atom of its body, returns the
+    /// position of this atom.
     pub fn repeated_atom(&self) -> Option<usize> {
         let same = |(head, term): (&HeadTerm, &Term)| match (head, term) {
             (HeadTerm::Expr(Expr::Variable(a)), Term::Variable(b)) => a == b,
@@ -248,19 +261,28 @@ impl Rule {
                 && atom.terms.len() == self.head.terms.len()
                 && self.head.terms.iter().zip(&atom.terms).all(same)
         };
-        if self.kind == RuleKind::Inductive { self.positive.iter().position(is_repeated) } else { None }
+        if self.kind == RuleKind::Inductive {
+            self.positive.iter().position(is_repeated)
+        } else {
+            None
+        }
     }
 
-    /// Returns whether this is the exact persistence rule of its head: `p(X̄)@next :- p(X̄)` with distinct variables. The
-    /// variable of the location must be distinct, too.
+    /// Returns whether this is the exact persistence rule of its head: `p(X̄)@next :- p(X̄)` with
+    /// distinct variables. The variable of the location must be distinct, too.
     pub fn is_exact_persistence(&self) -> bool {
         let [atom] = self.positive.as_slice() else { return false };
-        if self.repeated_atom() != Some(0) || !self.conditions.is_empty() || !self.negative.is_empty() {
+        if self.repeated_atom() != Some(0)
+            || !self.conditions.is_empty()
+            || !self.negative.is_empty()
+        {
             return false;
         }
         let mut seen = vec![false; self.variables.len()];
         let mut fresh = |term: &Term| match term {
-            Term::Variable(variable) => seen.get_mut(variable.0 as usize).is_some_and(|s| !std::mem::replace(s, true)),
+            Term::Variable(variable) => {
+                seen.get_mut(variable.0 as usize).is_some_and(|s| !std::mem::replace(s, true))
+            }
             Term::Constant(_) | Term::Anonymous => false,
         };
         let located = match &self.location {
@@ -270,7 +292,8 @@ impl Rule {
         located && atom.terms.iter().all(fresh)
     }
 
-    /// Returns all expressions of the rule: those of the conditions, the negated atoms, and the head.
+    /// Returns all expressions of the rule: those of the conditions, the negated atoms, and the
+    /// head.
     pub fn exprs(&self) -> impl Iterator<Item = &Expr> {
         let conditions = self.conditions.iter().flat_map(|condition| match condition {
             Condition::Compare { left, right, .. } => [Some(left), Some(right)],
@@ -284,7 +307,8 @@ impl Rule {
             HeadTerm::Expr(expr) => Some(expr),
             HeadTerm::Aggregate(_) => None,
         });
-        let destination = if let Destination::At(expr) = &self.head.destination { Some(expr) } else { None };
+        let destination =
+            if let Destination::At(expr) = &self.head.destination { Some(expr) } else { None };
         let patterns = self.conditions.iter().flat_map(|condition| match condition {
             Condition::Member { pattern, .. } => pattern.exprs(),
             _ => Vec::new(),
@@ -337,8 +361,8 @@ pub enum Condition {
         left: Expr,
         /// The right side.
         right: Expr,
-        /// Whether it is an error if one side is an integer and the other a symbol. This is so for `<`, `<=`, `>` and
-        /// `>=` if one side is a column that must hold integers.
+        /// Whether it is an error if one side is an integer and the other a symbol. This is so for
+        /// `<`, `<=`, `>` and `>=` if one side is a column that must hold integers.
         checked: bool,
         /// The position in the source.
         span: Span,
@@ -358,8 +382,8 @@ pub enum Condition {
         pattern: Pattern,
         /// The expression that is evaluated.
         value: Expr,
-        /// Whether each element of a set, or each key of a map, is compared with the pattern. Otherwise, the value
-        /// itself is.
+        /// Whether each element of a set, or each key of a map, is compared with the pattern.
+        /// Otherwise, the value itself is.
         each: bool,
         /// The position in the source.
         span: Span,

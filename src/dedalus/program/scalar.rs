@@ -1,5 +1,5 @@
-//! Evaluates expressions, comparisons and aggregates (semantics §1). Integers have 64 bits, and one total order
-//! contains integers and symbols.
+//! Evaluates expressions, comparisons and aggregates (semantics §1). Integers have 64 bits, and one
+//! total order contains integers and symbols.
 //!
 //! All evaluators use these functions, so they always agree on values and errors.
 
@@ -9,12 +9,15 @@ use crate::aggregate::Totals;
 pub use crate::function::RuntimeError;
 use crate::function::members;
 
-/// Evaluates an expression. `binding` gives the value of each variable. Operands are evaluated from left to right, and
-/// the first error ends the evaluation.
+/// Evaluates an expression. `binding` gives the value of each variable. Operands are evaluated from
+/// left to right, and the first error ends the evaluation.
 ///
 /// # Errors
 /// Fails on arithmetic with a symbol, division or remainder by zero, and results beyond 64 bits.
-pub fn evaluate(expr: &Expr, binding: &impl Fn(VariableId) -> Value) -> Result<Value, RuntimeError> {
+pub fn evaluate(
+    expr: &Expr,
+    binding: &impl Fn(VariableId) -> Value,
+) -> Result<Value, RuntimeError> {
     match expr {
         Expr::Constant(value) => Ok(*value),
         Expr::Variable(variable) => Ok(binding(*variable)),
@@ -28,7 +31,8 @@ pub fn evaluate(expr: &Expr, binding: &impl Fn(VariableId) -> Value) -> Result<V
             operate(*operator, integer(left)?, integer(right)?).map(Value::Int)
         }
         Expr::Apply(function, parts) => {
-            let parts: Result<Vec<Value>, RuntimeError> = parts.iter().map(|part| evaluate(part, binding)).collect();
+            let parts: Result<Vec<Value>, RuntimeError> =
+                parts.iter().map(|part| evaluate(part, binding)).collect();
             function.apply(&parts?)
         }
     }
@@ -42,7 +46,8 @@ pub fn candidates(value: Value, each: bool) -> Result<Vec<Value>, RuntimeError> 
     if each { Ok(members(value)?.collect()) } else { Ok(vec![value]) }
 }
 
-/// Returns whether a value matches a pattern. Adds the variables that the pattern binds to `bound`, with their values.
+/// Returns whether a value matches a pattern. Adds the variables that the pattern binds to `bound`,
+/// with their values.
 ///
 /// # Errors
 /// Fails if an expression in the pattern fails.
@@ -66,7 +71,9 @@ pub fn matches(
             Ok(evaluate(expr, &of)? == value)
         }
         Pattern::Tuple(parts) => {
-            let Some(fields) = value.fields().filter(|fields| fields.len() == parts.len()) else { return Ok(false) };
+            let Some(fields) = value.fields().filter(|fields| fields.len() == parts.len()) else {
+                return Ok(false);
+            };
             for (part, &field) in parts.iter().zip(fields) {
                 if !matches(part, field, binding, bound)? {
                     return Ok(false);
@@ -82,9 +89,12 @@ fn operate(operator: BinaryOperator, left: i64, right: i64) -> Result<i64, Runti
         BinaryOperator::Add => left.checked_add(right),
         BinaryOperator::Subtract => left.checked_sub(right),
         BinaryOperator::Multiply => left.checked_mul(right),
-        BinaryOperator::Divide | BinaryOperator::Remainder if right == 0 => return Err(RuntimeError::DivisionByZero),
+        BinaryOperator::Divide | BinaryOperator::Remainder if right == 0 => {
+            return Err(RuntimeError::DivisionByZero);
+        }
         BinaryOperator::Divide => left.checked_div(right),
-        // The remainder of the smallest integer by -1 is 0, although the quotient does not fit in 64 bits.
+        // The remainder of the smallest integer by -1 is 0, although the quotient does not fit in
+        // 64 bits.
         BinaryOperator::Remainder => Some(left.wrapping_rem(right)),
     };
     exact.ok_or(RuntimeError::IntegerBeyond64Bits)
@@ -98,7 +108,12 @@ fn integer(value: Value) -> Result<i64, RuntimeError> {
 ///
 /// # Errors
 /// Fails if `checked` is set and `<`, `<=`, `>` or `>=` compares an integer with a symbol.
-pub fn compare(comparator: Comparator, left: Value, right: Value, checked: bool) -> Result<bool, RuntimeError> {
+pub fn compare(
+    comparator: Comparator,
+    left: Value,
+    right: Value,
+    checked: bool,
+) -> Result<bool, RuntimeError> {
     let mixed = left.integer().is_some() != right.integer().is_some();
     match comparator {
         Comparator::Eq => return Ok(left == right),
@@ -116,8 +131,8 @@ pub fn compare(comparator: Comparator, left: Value, right: Value, checked: bool)
     })
 }
 
-/// Computes an aggregate of one group. `distinct` has the first component of each distinct tuple. Returns `None` for an
-/// empty group.
+/// Computes an aggregate of one group. `distinct` has the first component of each distinct tuple.
+/// Returns `None` for an empty group.
 ///
 /// Only the final result of a sum must fit in 64 bits, so the order of the values does not matter.
 ///
@@ -131,16 +146,19 @@ pub fn aggregate(
         return Ok(None);
     }
     match function.behavior() {
-        Behavior::Count => {
-            i64::try_from(distinct.len()).map(|n| Some(Value::Int(n))).map_err(|_| RuntimeError::IntegerBeyond64Bits)
-        }
+        Behavior::Count => i64::try_from(distinct.len())
+            .map(|n| Some(Value::Int(n)))
+            .map_err(|_| RuntimeError::IntegerBeyond64Bits),
         Behavior::Best(best) => Ok(distinct.reduce(|a, b| if b.cmp(&a) == best { b } else { a })),
         Behavior::Arithmetic => {
             let mut totals = Totals::default();
             for value in distinct {
                 totals = function.add(totals, integer(value)?);
             }
-            function.result(totals).map(|n| Some(Value::Int(n))).ok_or(RuntimeError::IntegerBeyond64Bits)
+            function
+                .result(totals)
+                .map(|n| Some(Value::Int(n)))
+                .ok_or(RuntimeError::IntegerBeyond64Bits)
         }
     }
 }
@@ -158,7 +176,11 @@ mod tests {
     }
 
     fn of(operator: BinaryOperator, left: Value, right: Value) -> Result<Value, RuntimeError> {
-        let expr = Expr::Binary(operator, Box::new(Expr::Variable(VariableId(0))), Box::new(Expr::Constant(right)));
+        let expr = Expr::Binary(
+            operator,
+            Box::new(Expr::Variable(VariableId(0))),
+            Box::new(Expr::Constant(right)),
+        );
         evaluate(&expr, &|_| left)
     }
 
@@ -179,13 +201,23 @@ mod tests {
                     };
                     let expected = match exact {
                         None => Err(RuntimeError::DivisionByZero),
-                        Some(exact) => i64::try_from(exact).map(int).map_err(|_| RuntimeError::IntegerBeyond64Bits),
+                        Some(exact) => i64::try_from(exact)
+                            .map(int)
+                            .map_err(|_| RuntimeError::IntegerBeyond64Bits),
                     };
-                    assert_eq!(of(operator, int(left), int(right)), expected, "{left} {operator:?} {right}");
+                    assert_eq!(
+                        of(operator, int(left), int(right)),
+                        expected,
+                        "{left} {operator:?} {right}"
+                    );
                 }
             }
             let negated = evaluate(&Expr::Negate(Box::new(Expr::Constant(int(left)))), &|_| A);
-            let expected = if left == i64::MIN { Err(RuntimeError::IntegerBeyond64Bits) } else { Ok(int(-left)) };
+            let expected = if left == i64::MIN {
+                Err(RuntimeError::IntegerBeyond64Bits)
+            } else {
+                Ok(int(-left))
+            };
             assert_eq!(negated, expected);
         }
     }
@@ -196,7 +228,10 @@ mod tests {
         assert_eq!(of(BinaryOperator::Divide, int(7), int(-2)), Ok(int(-3)));
         assert_eq!(of(BinaryOperator::Remainder, int(-7), int(2)), Ok(int(-1)));
         assert_eq!(of(BinaryOperator::Remainder, int(7), int(-2)), Ok(int(1)));
-        assert_eq!(of(BinaryOperator::Divide, int(i64::MIN), int(-1)), Err(RuntimeError::IntegerBeyond64Bits));
+        assert_eq!(
+            of(BinaryOperator::Divide, int(i64::MIN), int(-1)),
+            Err(RuntimeError::IntegerBeyond64Bits)
+        );
         assert_eq!(of(BinaryOperator::Remainder, int(i64::MIN), int(-1)), Ok(int(0)));
     }
 
@@ -204,13 +239,24 @@ mod tests {
     fn symbols_have_no_arithmetic_and_the_left_operand_errs_first() {
         assert_eq!(of(BinaryOperator::Add, A, int(1)), Err(RuntimeError::ArithmeticOnSymbol));
         assert_eq!(of(BinaryOperator::Divide, A, int(0)), Err(RuntimeError::ArithmeticOnSymbol));
-        assert_eq!(evaluate(&Expr::Negate(Box::new(Expr::Constant(A))), &|_| A), Err(RuntimeError::ArithmeticOnSymbol));
-        let by_zero =
-            Expr::Binary(BinaryOperator::Divide, Box::new(Expr::Constant(int(1))), Box::new(Expr::Constant(int(0))));
+        assert_eq!(
+            evaluate(&Expr::Negate(Box::new(Expr::Constant(A))), &|_| A),
+            Err(RuntimeError::ArithmeticOnSymbol)
+        );
+        let by_zero = Expr::Binary(
+            BinaryOperator::Divide,
+            Box::new(Expr::Constant(int(1))),
+            Box::new(Expr::Constant(int(0))),
+        );
         let symbol = Expr::Negate(Box::new(Expr::Constant(A)));
-        let sum = |l: &Expr, r: &Expr| Expr::Binary(BinaryOperator::Add, Box::new(l.clone()), Box::new(r.clone()));
+        let sum = |l: &Expr, r: &Expr| {
+            Expr::Binary(BinaryOperator::Add, Box::new(l.clone()), Box::new(r.clone()))
+        };
         assert_eq!(evaluate(&sum(&by_zero, &symbol), &|_| A), Err(RuntimeError::DivisionByZero));
-        assert_eq!(evaluate(&sum(&symbol, &by_zero), &|_| A), Err(RuntimeError::ArithmeticOnSymbol));
+        assert_eq!(
+            evaluate(&sum(&symbol, &by_zero), &|_| A),
+            Err(RuntimeError::ArithmeticOnSymbol)
+        );
     }
 
     #[test]
@@ -219,12 +265,21 @@ mod tests {
         let ascending = [int(i64::MIN), int(-1), int(0), int(i64::MAX), A, B];
         for (i, &left) in ascending.iter().enumerate() {
             for (j, &right) in ascending.iter().enumerate() {
-                for (comparator, expected) in
-                    [(Eq, i == j), (Ne, i != j), (Lt, i < j), (Le, i <= j), (Gt, i > j), (Ge, i >= j)]
-                {
+                for (comparator, expected) in [
+                    (Eq, i == j),
+                    (Ne, i != j),
+                    (Lt, i < j),
+                    (Le, i <= j),
+                    (Gt, i > j),
+                    (Ge, i >= j),
+                ] {
                     assert_eq!(compare(comparator, left, right, false), Ok(expected));
                     let mixed = (i < 4) != (j < 4) && !matches!(comparator, Eq | Ne);
-                    let checked = if mixed { Err(RuntimeError::OrdersIntegerAndSymbol) } else { Ok(expected) };
+                    let checked = if mixed {
+                        Err(RuntimeError::OrdersIntegerAndSymbol)
+                    } else {
+                        Ok(expected)
+                    };
                     assert_eq!(compare(comparator, left, right, true), checked);
                 }
             }

@@ -1,7 +1,8 @@
 //! What each command does not support, and why.
 //!
-//! A command refuses a program that uses something in its [`Gap`]. It never ignores it. The table in `docs/interface.md` is
-//! written from [`ALL`], and a test runs each command with each [`Construct`].
+//! A command refuses a program that uses something in its [`Gap`]. It never ignores it. The table
+//! in `docs/interface.md` is written from [`ALL`], and a test runs each command with each
+//! [`Construct`].
 
 use super::Program;
 use super::environment::Word;
@@ -52,11 +53,16 @@ pub struct Gap {
 impl Gap {
     /// Returns the error for the first construct of the program that is in this gap.
     pub fn refusal(&self, program: &Program) -> Option<Diagnostic> {
-        let words = program.environment.words.iter().map(|&(word, span)| (Construct::Word(word), Some(span)));
+        let words = program
+            .environment
+            .words
+            .iter()
+            .map(|&(word, span)| (Construct::Word(word), Some(span)));
         let compound = program.first_compound().map(|span| (Construct::Compounds, Some(span)));
         let serial = (!program.delivery.serial.is_empty()).then_some((Construct::Serial, None));
         compound.into_iter().chain(words).chain(serial).find_map(|(construct, span)| {
-            let (_, reason) = self.lacks.iter().find(|(lacking, _)| lacking.contains(&construct))?;
+            let (_, reason) =
+                self.lacks.iter().find(|(lacking, _)| lacking.contains(&construct))?;
             let message = format!("{} does not support {}", self.subject, construct.name());
             let finding = match span {
                 Some(span) => Diagnostic::at(construct.code(), span, message, "not supported here"),
@@ -81,8 +87,14 @@ pub const ROUNDS: Gap = Gap {
     subject: "`faults`",
     lacks: &[
         (&[Construct::Serial], "each round delivers all of the previous round's messages at once"),
-        (&[TIMER, MAY, MUST, RESTARTED], "synchronous runs differ only in message loss and crashes"),
-        (&[HISTORY, REACHABLE, CRASHED], "a specification for rounds reads `r(X)@k` and `crash` instead"),
+        (
+            &[TIMER, MAY, MUST, RESTARTED],
+            "synchronous runs differ only in message loss and crashes",
+        ),
+        (
+            &[HISTORY, REACHABLE, CRASHED],
+            "a specification for rounds reads `r(X)@k` and `crash` instead",
+        ),
     ],
     instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
 };
@@ -100,7 +112,10 @@ pub const COORDINATE: Gap = Gap {
 /// `reclaim`.
 pub const RECLAIM: Gap = Gap {
     subject: "`reclaim`",
-    lacks: &[(WORDS, "its result is checked with `equiv`, which compares outcomes for fixed inputs")],
+    lacks: &[(
+        WORDS,
+        "its result is checked with `equiv`, which compares outcomes for fixed inputs",
+    )],
     instead: "reclaim the rules of the store in a file of their own, and include the result",
 };
 
@@ -108,8 +123,14 @@ pub const RECLAIM: Gap = Gap {
 pub const EQUIV: Gap = Gap {
     subject: "`equiv`",
     lacks: &[
-        (&[TIMER, MAY, MUST], "the timers and inputs of one program have no counterpart in the runs of the other"),
-        (&[HISTORY, REACHABLE, RESTARTED, CRASHED], "it compares the outcomes of runs without faults, not properties"),
+        (
+            &[TIMER, MAY, MUST],
+            "the timers and inputs of one program have no counterpart in the runs of the other",
+        ),
+        (
+            &[HISTORY, REACHABLE, RESTARTED, CRASHED],
+            "it compares the outcomes of runs without faults, not properties",
+        ),
     ],
     instead: "`explore` lists the outcomes of each program",
 };
@@ -117,7 +138,10 @@ pub const EQUIV: Gap = Gap {
 /// `flow`, for a graph that is derived from a program.
 pub const FLOW: Gap = Gap {
     subject: "`flow`",
-    lacks: &[(WORDS, "the labels of Blazes describe streams of messages, without timers, faults or properties")],
+    lacks: &[(
+        WORDS,
+        "the labels of Blazes describe streams of messages, without timers, faults or properties",
+    )],
     instead: "annotate the components in the YAML file, or use `check`",
 };
 
@@ -149,5 +173,13 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
 };
 
 /// All gaps. The other commands support every construct.
-pub const ALL: &[&Gap] =
-    &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED, &UNKNOWN_INPUTS, &UNKNOWN_CONSTANTS];
+pub const ALL: &[&Gap] = &[
+    &ROUNDS,
+    &COORDINATE,
+    &RECLAIM,
+    &EQUIV,
+    &FLOW,
+    &STRATIFIED,
+    &UNKNOWN_INPUTS,
+    &UNKNOWN_CONSTANTS,
+];

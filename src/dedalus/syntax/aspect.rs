@@ -2,14 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Which facts of a relation an atom reads. All but [`Aspect::Plain`] are written as a word before the atom.
+/// Which facts of a relation an atom reads. All but [`Aspect::Plain`] are written as a word before
+/// the atom.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Aspect {
     /// The facts of any step. In a lemma about states, the relation must be static or history.
     Plain,
     /// The facts that the node of the first atom has in the same step or before it.
     Earlier,
-    /// The facts that a node carries into its next step. For a view, those that it has in that step if nothing arrives.
+    /// The facts that a node carries into its next step. For a view, those that it has in that step
+    /// if nothing arrives.
     Kept,
     /// The facts of the latest step of each node.
     Latest,
@@ -23,8 +25,14 @@ pub enum Aspect {
 
 impl Aspect {
     /// The aspects that have a word.
-    pub const WRITTEN: [Aspect; 6] =
-        [Aspect::Earlier, Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Sent, Aspect::Happened];
+    pub const WRITTEN: [Aspect; 6] = [
+        Aspect::Earlier,
+        Aspect::Kept,
+        Aspect::Latest,
+        Aspect::Flying,
+        Aspect::Sent,
+        Aspect::Happened,
+    ];
 
     /// Returns what is written before the atom, including the space.
     pub fn prefix(self) -> &'static str {

@@ -1,7 +1,8 @@
-//! The syntax tree of a program. It contains every word, suffix and comment as written; no names are resolved.
+//! The syntax tree of a program. It contains every word, suffix and comment as written; no names
+//! are resolved.
 //!
-//! Semantics §1 defines the grammar. A comment belongs to the item or literal that follows it, or to the item on whose
-//! last line it stands. So the printer can write all comments back.
+//! Semantics §1 defines the grammar. A comment belongs to the item or literal that follows it, or
+//! to the item on whose last line it stands. So the printer can write all comments back.
 
 use super::expand::{Convergence, Definitions};
 use crate::aggregate::AggregateFunction;
@@ -47,15 +48,18 @@ pub struct Ast {
     pub closing_comments: Vec<Comment>,
     /// The relations that shorthands added to the program. Only its first tree has them.
     pub helpers: Vec<String>,
-    /// The `const` declarations of the program, after they were written out. Only its first tree has them.
+    /// The `const` declarations of the program, after they were written out. Only its first tree
+    /// has them.
     pub definitions: Definitions,
     /// The facts with a body, after they were replaced by plain facts.
     pub computed: Vec<Rule>,
     /// The `maybe` facts that a valuation has removed.
     pub absent: Vec<Atom>,
-    /// The `converge` declarations of the program, after they were written out. Only its first tree has them.
+    /// The `converge` declarations of the program, after they were written out. Only its first tree
+    /// has them.
     pub convergences: Vec<Convergence>,
-    /// The tables that this file declared, after they were written out, each with the helpers that its rules derive.
+    /// The tables that this file declared, after they were written out, each with the helpers that
+    /// its rules derive.
     pub tables: Vec<(Table, Vec<(String, super::expand::Change)>)>,
 }
 
@@ -66,7 +70,8 @@ pub struct Item {
     pub kind: ItemKind,
     /// The range from the first token to the end mark.
     pub span: Span,
-    /// Comments before the item. For items other than rules, this includes the comments inside the item.
+    /// Comments before the item. For items other than rules, this includes the comments inside the
+    /// item.
     pub leading: Vec<Comment>,
     /// Comments after the item, on its last line.
     pub trailing: Vec<Comment>,
@@ -78,8 +83,11 @@ impl Item {
     /// Returns the item as a rule, if it is a fact with a body. Such a fact has `@1` or `maybe`.
     pub fn fact_with_body(&self) -> Option<&Rule> {
         let ItemKind::Rule(rule) = &self.kind else { return None };
-        matches!((&rule.shorthand, &rule.head.time), (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _))
-            .then_some(rule)
+        matches!(
+            (&rule.shorthand, &rule.head.time),
+            (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _)
+        )
+        .then_some(rule)
     }
 }
 
@@ -131,13 +139,16 @@ pub enum Declaration {
     Choice(Vec<Name>),
     /// `never r, s;`, `finally r;` or `finally never r;`: properties of all runs.
     Property(PropertyKind, Vec<Name>),
-    /// `converge r, s among replica;`: the nodes of the role, or all nodes, end up with the same facts.
+    /// `converge r, s among replica;`: the nodes of the role, or all nodes, end up with the same
+    /// facts.
     Converge(Vec<Name>, Option<Name>),
     /// `durable r, s;`: relations whose facts survive a restart.
     Durable(Vec<Name>),
-    /// `serial;` or `serial n1, n2;`: all nodes, or these nodes, receive at most one message in each step.
+    /// `serial;` or `serial n1, n2;`: all nodes, or these nodes, receive at most one message in
+    /// each step.
     Serial(Vec<Term>),
-    /// `fifo;` or `fifo r, s;`: all messages, or those of these relations, travel on an ordered connection.
+    /// `fifo;` or `fifo r, s;`: all messages, or those of these relations, travel on an ordered
+    /// connection.
     Fifo(Vec<Name>),
     /// `drift 2;`: no node takes more than this number of steps more than another.
     Drift(Term),
@@ -153,11 +164,13 @@ pub enum Declaration {
     Premise(Premise),
     /// `lemma never p(#A, X), q(#B, X);`: no run has a match, where each atom means "in some step".
     Lemma(Vec<Literal>),
-    /// `lemma never kept p(#A), flying m(#A) from S at T;`: each literal has its word, and the terms after `from` and `at`.
+    /// `lemma never kept p(#A), flying m(#A) from S at T;`: each literal has its word, and the
+    /// terms after `from` and `at`.
     Hint(Vec<(super::aspect::Aspect, Literal, [Option<Term>; 2])>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
     Key(Vec<Atom>),
-    /// `seal r(E, _) :- closed(E);`: while the right side holds, no new facts of the left side come.
+    /// `seal r(E, _) :- closed(E);`: while the right side holds, no new facts of the left side
+    /// come.
     Seal(Box<Atom>, Box<Atom>),
     /// `const quorum = 2;`: names for values.
     Const(Vec<(Name, Term)>),
@@ -171,7 +184,8 @@ pub enum Declaration {
     Lattice(Lattice),
     /// `lattice rights = read < all, write < all;`: a type by its order.
     Order(Name, Vec<Vec<Term>>),
-    /// `lattice sample = (Speed: max, Load: max);`: a type of tuples, with the types of the fields that have one.
+    /// `lattice sample = (Speed: max, Load: max);`: a type of tuples, with the types of the fields
+    /// that have one.
     Record(Name, Vec<(Name, Option<MergeType>)>),
     /// `join newest((T, V), (U, W)) = (T, V) :- T > U;`, or a clause of a function.
     Clause(Box<Clause>),
@@ -284,8 +298,9 @@ pub struct Table {
 
 /// What a property says about its relation r (semantics §3).
 ///
-/// `Never` and `Reachable` are about reachable steps. If r is an observer relation, they are about global snapshots.
-/// The other properties are about all global snapshots from some point on, in every fair run.
+/// `Never` and `Reachable` are about reachable steps. If r is an observer relation, they are about
+/// global snapshots. The other properties are about all global snapshots from some point on, in
+/// every fair run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PropertyKind {
     /// `never r;`: r has no fact.
@@ -300,8 +315,12 @@ pub enum PropertyKind {
 
 impl PropertyKind {
     /// All kinds.
-    pub const ALL: [PropertyKind; 4] =
-        [PropertyKind::Never, PropertyKind::Finally, PropertyKind::FinallyNever, PropertyKind::Reachable];
+    pub const ALL: [PropertyKind; 4] = [
+        PropertyKind::Never,
+        PropertyKind::Finally,
+        PropertyKind::FinallyNever,
+        PropertyKind::Reachable,
+    ];
 
     /// The words of the declaration.
     pub fn name(self) -> &'static str {
@@ -313,7 +332,8 @@ impl PropertyKind {
         }
     }
 
-    /// Returns whether the property is about what holds from some point on. Only an infinite run can contradict it.
+    /// Returns whether the property is about what holds from some point on. Only an infinite run
+    /// can contradict it.
     pub fn is_eventual(self) -> bool {
         matches!(self, PropertyKind::Finally | PropertyKind::FinallyNever)
     }
@@ -342,7 +362,8 @@ pub struct Fact {
 /// A rule that stands for several rules. [`super::expand`] writes them out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Shorthand {
-    /// `once m(X)@async :- …`: sends a fact when the body derives it and did not in the step before.
+    /// `once m(X)@async :- …`: sends a fact when the body derives it and did not in the step
+    /// before.
     Once,
     /// `delete r(K)@next :- …`: removes a row of a table, or cancels a timer.
     Delete,
@@ -386,7 +407,9 @@ impl Literal {
         match &self.kind {
             LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
             LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
-            LiteralKind::Forall(left, right) => left.iter().chain(right).flat_map(Literal::atoms).collect(),
+            LiteralKind::Forall(left, right) => {
+                left.iter().chain(right).flat_map(Literal::atoms).collect()
+            }
         }
     }
 
@@ -395,7 +418,9 @@ impl Literal {
         match &mut self.kind {
             LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => vec![atom],
             LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
-            LiteralKind::Forall(left, right) => left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect(),
+            LiteralKind::Forall(left, right) => {
+                left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect()
+            }
         }
     }
 }
@@ -409,9 +434,11 @@ pub enum LiteralKind {
     Negative(Atom),
     /// A comparison of two expressions, such as `X < Y + 1`.
     Comparison(Expr, Comparator, Expr),
-    /// `X in S`: binds the variables of the pattern to each element of a set, or to each key of a map.
+    /// `X in S`: binds the variables of the pattern to each element of a set, or to each key of a
+    /// map.
     Member(Expr, Expr),
-    /// `forall (peer(M) => acked(M))`: every match of the left side extends to a match of the right side.
+    /// `forall (peer(M) => acked(M))`: every match of the left side extends to a match of the right
+    /// side.
     Forall(Vec<Literal>, Vec<Literal>),
 }
 
@@ -441,7 +468,8 @@ pub enum Time {
     Async,
     /// `@k`: the fact holds at local step `k`.
     At(u64),
-    /// `@first`: the step has a name. `const` replaces it by the number, and the resolver rejects other names.
+    /// `@first`: the step has a name. `const` replaces it by the number, and the resolver rejects
+    /// other names.
     Named(String),
     /// `@N` with a variable (entanglement). The resolver rejects it with a code of its own.
     Variable(String),
@@ -469,8 +497,8 @@ pub struct Atom {
 pub enum Argument {
     /// An expression.
     Expr(Expr),
-    /// An aggregate. The resolver checks that it is in a head. Boxed to keep atoms small, because a program may have
-    /// millions of facts.
+    /// An aggregate. The resolver checks that it is in a head. Boxed to keep atoms small, because a
+    /// program may have millions of facts.
     Aggregate(Box<Aggregate>),
 }
 
@@ -505,7 +533,8 @@ pub enum TermKind {
     Anonymous,
     /// A value. A minus sign directly before digits is part of the number.
     Constant(Constant),
-    /// An unknown constant `?v`, without its question mark. The resolver checks that it is in a fact or an assumption.
+    /// An unknown constant `?v`, without its question mark. The resolver checks that it is in a
+    /// fact or an assumption.
     Unknown(String),
 }
 
@@ -542,8 +571,8 @@ pub struct Expr {
 }
 
 impl Expr {
-    /// Returns the position of the first part that is not a constant. Constants are integers, symbols, and the tuples,
-    /// sets and maps of them.
+    /// Returns the position of the first part that is not a constant. Constants are integers,
+    /// symbols, and the tuples, sets and maps of them.
     pub fn not_constant(&self) -> Option<Span> {
         match &self.kind {
             ExprKind::Term(term) if term.is_constant() => None,
@@ -564,7 +593,8 @@ pub enum ExprKind {
     Negate(Box<Expr>),
     /// A binary operation.
     Binary(BinaryOperator, Box<Expr>, Box<Expr>),
-    /// A function call, a tuple, a set or a map. The parts of a map are alternating keys and values.
+    /// A function call, a tuple, a set or a map. The parts of a map are alternating keys and
+    /// values.
     Apply(Function, Vec<Expr>),
 }
 
@@ -583,7 +613,8 @@ pub enum Function {
     Join,
 }
 
-/// Binary operators. `*`, `/` and `%` bind tighter than `+` and `-`. All of them associate to the left.
+/// Binary operators. `*`, `/` and `%` bind tighter than `+` and `-`. All of them associate to the
+/// left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum BinaryOperator {
     /// `+`

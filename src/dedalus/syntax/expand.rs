@@ -1,10 +1,12 @@
-//! Writes out the shorthands `const`, `keep`, `once`, `table`, `converge` and roles (semantics §1, *Shorthands*).
+//! Writes out the shorthands `const`, `keep`, `once`, `table`, `converge` and roles (semantics §1,
+//! *Shorthands*).
 //!
-//! The loader does this before anything else reads a program. So the rest of the tool knows only plain rules, and its
-//! theorems, proofs and searches apply to them. Generated rules have the position of the shorthand.
+//! The loader does this before anything else reads a program. So the rest of the tool knows only
+//! plain rules, and its theorems, proofs and searches apply to them. Generated rules have the
+//! position of the shorthand.
 //!
-//! All names are collected first ([`Relations`], [`Variables`]). A generated name is one that the program does not
-//! write anywhere, so nothing in the program can capture it or refer to it.
+//! All names are collected first ([`Relations`], [`Variables`]). A generated name is one that the
+//! program does not write anywhere, so nothing in the program can capture it or refer to it.
 
 mod constants;
 mod converge;
@@ -16,7 +18,8 @@ mod roles;
 mod table;
 
 use super::ast::{
-    Argument, Ast, Declaration, ExprKind, Item, ItemKind, Literal, Name, Rule, Shorthand, TermKind, Time,
+    Argument, Ast, Declaration, ExprKind, Item, ItemKind, Literal, Name, Rule, Shorthand, TermKind,
+    Time,
 };
 use super::parser;
 use super::visit::read::{Part, parts};
@@ -30,12 +33,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use table::Change;
 use table::Tables;
 
-/// How much the `const` declarations of a file count: the number of the input, and how many includes lead to the file
-/// from there. The greatest rank wins.
+/// How much the `const` declarations of a file count: the number of the input, and how many
+/// includes lead to the file from there. The greatest rank wins.
 pub type Rank = (usize, Reverse<usize>);
 
-/// Writes out all shorthands in the trees of a program. `ranks` has the rank of each tree, and `given` the texts after
-/// `--const`.
+/// Writes out all shorthands in the trees of a program. `ranks` has the rank of each tree, and
+/// `given` the texts after `--const`.
 pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     if given.is_empty() && !trees.iter().flat_map(|tree| &tree.items).any(is_shorthand) {
@@ -48,35 +51,48 @@ pub fn expand(trees: &mut [Ast], ranks: &[Rank], given: &[&str]) -> Vec<Diagnost
     let mut tables = Tables::declared(trees, &mut relations, &mut diagnostics);
     let timers = timers(trees);
     let mut convergences = Vec::new();
-    // Rules are read before tables are written, because a table's rules depend on how it is changed.
+    // Rules are read before tables are written, because a table's rules depend on how it is
+    // changed.
     for tree in trees.iter_mut() {
         let items = std::mem::take(&mut tree.items);
         tree.items.reserve(items.len());
         for item in items {
             let generated = match &item.kind {
                 ItemKind::Rule(rule)
-                    if rule.shorthand == Some(Shorthand::Delete) && timers.contains(&rule.head.name.text) =>
+                    if rule.shorthand == Some(Shorthand::Delete)
+                        && timers.contains(&rule.head.name.text) =>
                 {
                     diagnostics.extend(misplaced_cancellation(rule));
                     tree.items.push(item);
                     continue;
                 }
                 ItemKind::Rule(rule)
-                    if tables.has(&rule.head.name.text) && item.fact_with_body().is_none() || is_change(rule) =>
+                    if tables.has(&rule.head.name.text) && item.fact_with_body().is_none()
+                        || is_change(rule) =>
                 {
                     tables.rules(rule, &mut diagnostics)
                 }
                 ItemKind::Rule(rule) if rule.shorthand == Some(Shorthand::Once) => {
                     reported(once::rules(rule, item.span, &mut relations), &mut diagnostics)
                 }
-                ItemKind::Declaration(Declaration::Keep(names)) => {
-                    names.iter().flat_map(|name| reported(keep(name, &relations, &tables), &mut diagnostics)).collect()
-                }
+                ItemKind::Declaration(Declaration::Keep(names)) => names
+                    .iter()
+                    .flat_map(|name| reported(keep(name, &relations, &tables), &mut diagnostics))
+                    .collect(),
                 ItemKind::Declaration(Declaration::Converge(names, role)) => {
                     let items = |name| {
-                        converge::items((name, role.as_ref()), &definitions.roles, &mut relations, &mut convergences)
+                        converge::items(
+                            (name, role.as_ref()),
+                            &definitions.roles,
+                            &mut relations,
+                            &mut convergences,
+                        )
                     };
-                    names.iter().map(items).flat_map(|items| reported(items, &mut diagnostics)).collect()
+                    names
+                        .iter()
+                        .map(items)
+                        .flat_map(|items| reported(items, &mut diagnostics))
+                        .collect()
                 }
                 ItemKind::Declaration(Declaration::Const(_)) => Vec::new(),
                 _ => {
@@ -122,13 +138,17 @@ fn timers(trees: &[Ast]) -> BTreeSet<String> {
 /// Returns an error if a `delete` rule of a timer has no `@next`.
 fn misplaced_cancellation(rule: &Rule) -> Option<Diagnostic> {
     (!matches!(rule.head.time, Some((Time::Next, _)))).then(|| {
-        let message = format!("this rule cancels the timer `{}`, but has no `@next`", rule.head.name);
+        let message =
+            format!("this rule cancels the timer `{}`, but has no `@next`", rule.head.name);
         Diagnostic::at(codes::WRONG_TIMER, rule.head.span, message, "expected `@next`")
             .help("write `@next` after the head")
     })
 }
 
-fn reported(items: Result<Vec<Item>, Box<Diagnostic>>, diagnostics: &mut Vec<Diagnostic>) -> Vec<Item> {
+fn reported(
+    items: Result<Vec<Item>, Box<Diagnostic>>,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<Item> {
     items.map_err(|finding| diagnostics.push(*finding)).unwrap_or_default()
 }
 
@@ -185,13 +205,15 @@ pub(crate) fn plain_at(text: &str, span: Span) -> Vec<Item> {
 /// What shorthands need to know about the relations of a program.
 #[derive(Default)]
 pub struct Relations {
-    /// The number of arguments of each relation. A location that is written with `#` does not count.
+    /// The number of arguments of each relation. A location that is written with `#` does not
+    /// count.
     arguments: BTreeMap<String, usize>,
     /// The relations whose last column merges.
     merging: BTreeSet<String>,
     /// Whether the first column of each relation is its location.
     pub(crate) first_column: bool,
-    /// All names of relations that the program writes, also in declarations, and those that were added.
+    /// All names of relations that the program writes, also in declarations, and those that were
+    /// added.
     taken: BTreeSet<String>,
     /// The names that [`Relations::fresh`] returned.
     pub(crate) added: Vec<String>,
@@ -202,9 +224,12 @@ pub struct Relations {
 impl Relations {
     /// Collects the relations of a program.
     pub fn of(trees: &[Ast]) -> Self {
-        let mut relations = Relations { first_column: !trees.iter().any(Ast::marks_locations), ..Self::default() };
+        let mut relations =
+            Relations { first_column: !trees.iter().any(Ast::marks_locations), ..Self::default() };
         parts(trees.iter().flat_map(|tree| &tree.items), |part| match part {
-            Part::Relation(name) if !relations.taken.contains(name) => drop(relations.taken.insert(name.clone())),
+            Part::Relation(name) if !relations.taken.contains(name) => {
+                drop(relations.taken.insert(name.clone()))
+            }
             _ => {}
         });
         for item in trees.iter().flat_map(|tree| &tree.items) {
@@ -250,7 +275,8 @@ impl Relations {
         self.merging.contains(name)
     }
 
-    /// Returns the text before a positive atom of a relation that reads its facts at the end of the step.
+    /// Returns the text before a positive atom of a relation that reads its facts at the end of the
+    /// step.
     pub fn final_value(&self, name: &str) -> &'static str {
         if self.merges(name) { "exact " } else { "" }
     }
@@ -260,7 +286,8 @@ impl Relations {
         if self.first_column { "" } else { "#" }
     }
 
-    /// Returns a relation without columns that is true at every node. The first call adds its rule to `items`.
+    /// Returns a relation without columns that is true at every node. The first call adds its rule
+    /// to `items`.
     pub(crate) fn running(&mut self, span: Span, items: &mut Vec<Item>) -> String {
         let name = self.running.take().unwrap_or_else(|| {
             let name = self.fresh("running");
@@ -303,14 +330,23 @@ fn fresh(wanted: &str, separator: &str, taken: &mut BTreeSet<String>) -> String 
 /// The error for a relation that the program does not have.
 pub fn not_declared(word: &str, name: &Name) -> Diagnostic {
     let message = format!("`{word}` names `{}`, but the program has no such relation", name.text);
-    Diagnostic::at(codes::NOT_DECLARED, name.span, message, "unknown").help("check the spelling of the name")
+    Diagnostic::at(codes::NOT_DECLARED, name.span, message, "unknown")
+        .help("check the spelling of the name")
 }
 
 /// `keep r;` stands for `r(X̄)@next :- r(X̄);`.
 fn keep(name: &Name, relations: &Relations, tables: &Tables) -> Result<Vec<Item>, Box<Diagnostic>> {
     if tables.has(&name.text) {
-        let message = format!("`keep` names the table `{}`, whose rows persist until a rule changes them", name.text);
-        let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, name.span, message, "expected a plain relation");
+        let message = format!(
+            "`keep` names the table `{}`, whose rows persist until a rule changes them",
+            name.text
+        );
+        let finding = Diagnostic::at(
+            codes::MISPLACED_SHORTHAND,
+            name.span,
+            message,
+            "expected a plain relation",
+        );
         return Err(Box::new(finding.help(format!("remove `{}` from `keep`", name.text))));
     }
     let count = relations.arguments(&name.text).ok_or_else(|| not_declared("keep", name))?;
@@ -320,7 +356,11 @@ fn keep(name: &Name, relations: &Relations, tables: &Tables) -> Result<Vec<Item>
 
 /// Returns `X1, X2, …`, or `X` if there is only one.
 pub fn numbered(letter: &str, count: usize) -> Vec<String> {
-    if count == 1 { vec![letter.to_string()] } else { (1..=count).map(|i| format!("{letter}{i}")).collect() }
+    if count == 1 {
+        vec![letter.to_string()]
+    } else {
+        (1..=count).map(|i| format!("{letter}{i}")).collect()
+    }
 }
 
 pub(crate) fn item(kind: ItemKind, span: Span) -> Item {

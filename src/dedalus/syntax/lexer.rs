@@ -1,8 +1,9 @@
 //! The lexer. It converts text to tokens and comments, in one pass and in linear time.
 //!
-//! A `.` or `@` is part of an identifier if there is an identifier character on both sides. Programs for Molly use such
-//! names, for example `a.b`. Everywhere else, `.` ends an item and `@` starts a suffix. Invalid text becomes a
-//! [`TokenKind::Reported`] token, so that the parser continues without a second error.
+//! A `.` or `@` is part of an identifier if there is an identifier character on both sides.
+//! Programs for Molly use such names, for example `a.b`. Everywhere else, `.` ends an item and `@`
+//! starts a suffix. Invalid text becomes a [`TokenKind::Reported`] token, so that the parser
+//! continues without a second error.
 
 use super::ast::{Comment, Spacing};
 use super::token::{Token, TokenKind};
@@ -41,7 +42,8 @@ pub fn is_identifier_byte(c: u8) -> bool {
     c.is_ascii_alphanumeric() || c == b'_' || c == b'?'
 }
 
-/// Returns the value of a string token: the text between the quotes, with escapes replaced by their characters.
+/// Returns the value of a string token: the text between the quotes, with escapes replaced by their
+/// characters.
 ///
 /// Invalid escapes stay as they are; the lexer has reported them.
 pub fn unescape(token: &str) -> String {
@@ -67,7 +69,8 @@ pub fn unescape(token: &str) -> String {
     value
 }
 
-/// Reads the escape at the start of `text`. Returns its character, or `None` if it is invalid, and its length in bytes.
+/// Reads the escape at the start of `text`. Returns its character, or `None` if it is invalid, and
+/// its length in bytes.
 fn escape(text: &str) -> (Option<char>, usize) {
     let mut chars = text.chars();
     chars.next();
@@ -202,7 +205,10 @@ impl Lexer<'_> {
     /// Reads an unknown constant `?v`. Its name contains no `.` or `@`.
     fn unknown_constant(&mut self) {
         let name = &self.text.as_bytes()[self.at + 1..];
-        self.token(TokenKind::Unknown, 1 + name.iter().take_while(|&&c| is_identifier_byte(c)).count());
+        self.token(
+            TokenKind::Unknown,
+            1 + name.iter().take_while(|&&c| is_identifier_byte(c)).count(),
+        );
     }
 
     fn integer(&mut self) {
@@ -260,7 +266,9 @@ impl Lexer<'_> {
                 "expected `\"` at the end of this string, found the end of the line",
                 "unterminated string",
             )
-            .help("close it with `\"` on the same line; write a line break inside a string as `\\n`"),
+            .help(
+                "close it with `\"` on the same line; write a line break inside a string as `\\n`",
+            ),
         );
         self.token(TokenKind::Reported, length);
     }
@@ -319,7 +327,8 @@ impl Lexer<'_> {
     /// Reports a sequence of characters that start no token as one error.
     fn stray(&mut self) {
         let rest = &self.text[self.at..];
-        let starts_token = |c: char| c.is_ascii_alphanumeric() || " \t\r\n\"_:<=!>(){}[],;.@#+-*/%|¬←".contains(c);
+        let starts_token =
+            |c: char| c.is_ascii_alphanumeric() || " \t\r\n\"_:<=!>(){}[],;.@#+-*/%|¬←".contains(c);
         let of_tla = ["/\\", "\\/"].into_iter().find(|operator| rest.starts_with(operator));
         let length = of_tla.map_or_else(|| rest.find(starts_token).unwrap_or(rest.len()), str::len);
         let run = &rest[..length];
@@ -329,7 +338,9 @@ impl Lexer<'_> {
             '\\' if rest.starts_with("\\E") => {
                 "leave out the quantifier, since a body already asks whether some match exists"
             }
-            '\\' if rest.starts_with("\\in") => "write an atom such as `replica(X)`, or `X in S` for a set",
+            '\\' if rest.starts_with("\\in") => {
+                "write an atom such as `replica(X)`, or `X in S` for a set"
+            }
             '\'' if rest[1..].trim_start().starts_with('=') => {
                 "write the next state with a rule: `state(done)@next :- …;`"
             }
@@ -341,13 +352,18 @@ impl Lexer<'_> {
             '≤' => "write `<=`",
             '≥' => "write `>=`",
             '≠' => "write `!=`",
-            c if c.is_whitespace() || c.is_control() => "this character is invisible; replace it with a space",
+            c if c.is_whitespace() || c.is_control() => {
+                "this character is invisible; replace it with a space"
+            }
             _ => "write a symbol with such characters in quotes: `\"…\"`",
         };
         let shown = clip(run).escape_debug().to_string().replace(r"\\", r"\");
         let message = format!("expected a token, found `{shown}`");
         let span = Span::new(self.file, self.at, self.at + length);
-        self.report(Diagnostic::at(codes::UNEXPECTED_CHARACTER, span, message, "not part of the language").help(help));
+        self.report(
+            Diagnostic::at(codes::UNEXPECTED_CHARACTER, span, message, "not part of the language")
+                .help(help),
+        );
         self.token(TokenKind::Reported, length);
     }
 }

@@ -1,11 +1,13 @@
 //! Loads a program: reads and parses its files and the files that they include, each file once.
 //!
-//! Files are identified by their canonical paths. So cycles of includes end, and a file that is named twice is read
-//! once. An include is looked up in the directory of the file that names it, then in the directory of the first file
-//! (semantics §1, §5). The names of [`ready_made`] files are not looked up.
+//! Files are identified by their canonical paths. So cycles of includes end, and a file that is
+//! named twice is read once. An include is looked up in the directory of the file that names it,
+//! then in the directory of the first file (semantics §1, §5). The names of [`ready_made`] files
+//! are not looked up.
 //!
-//! An included file must be a regular file below the directory of the first file or below an [`Input::Includes`], or
-//! a `.ded` file below the current directory. So a program from someone else cannot read other files of the user.
+//! An included file must be a regular file below the directory of the first file or below an
+//! [`Input::Includes`], or a `.ded` file below the current directory. So a program from someone
+//! else cannot read other files of the user.
 
 use super::ast::{Ast, ItemKind, StringLiteral};
 use super::expand::{self, Rank};
@@ -32,8 +34,8 @@ pub enum Input {
     Stdin,
     /// A text that is already in memory.
     ///
-    /// If `name` is the path of a file, the text replaces that file. Includes are looked up in its directory, and an
-    /// include of the file itself is not read from disk.
+    /// If `name` is the path of a file, the text replaces that file. Includes are looked up in its
+    /// directory, and an include of the file itself is not read from disk.
     Text {
         /// The name to use in messages.
         name: String,
@@ -44,7 +46,8 @@ pub enum Input {
     Includes(PathBuf),
     /// Another value for a `const` of the program, such as `n=5`.
     Constant(String),
-    /// The text of a file that is open in an editor. It replaces the file on disk if the program contains that file.
+    /// The text of a file that is open in an editor. It replaces the file on disk if the program
+    /// contains that file.
     Edited {
         /// The path of the file.
         path: PathBuf,
@@ -73,8 +76,8 @@ impl Input {
 /// The result of loading a program: its files, syntax trees and diagnostics.
 #[derive(Debug, Clone, Default)]
 pub struct Loaded {
-    /// The texts of all files. Each input is followed by the files that it includes, directly or indirectly.
-    /// Ready-made files come last.
+    /// The texts of all files. Each input is followed by the files that it includes, directly or
+    /// indirectly. Ready-made files come last.
     pub sources: SourceMap,
     /// The syntax tree of each file, indexed by [`FileId`]. [`load`] writes out the shorthands.
     pub trees: Vec<Ast>,
@@ -83,31 +86,47 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// Returns whether a file of the program could not be read. Then what that file declares seems to be missing.
+    /// Returns whether a file of the program could not be read. Then what that file declares seems
+    /// to be missing.
     pub fn lacks_file(&self) -> bool {
-        use codes::{CANNOT_READ, FILE_TOO_LARGE, INCLUDE_NOT_FOUND, INCLUDE_REFUSED, IS_DIRECTORY, NOT_UTF8};
-        let unread = [INCLUDE_NOT_FOUND, INCLUDE_REFUSED, CANNOT_READ, IS_DIRECTORY, NOT_UTF8, FILE_TOO_LARGE];
+        use codes::{
+            CANNOT_READ, FILE_TOO_LARGE, INCLUDE_NOT_FOUND, INCLUDE_REFUSED, IS_DIRECTORY, NOT_UTF8,
+        };
+        let unread = [
+            INCLUDE_NOT_FOUND,
+            INCLUDE_REFUSED,
+            CANNOT_READ,
+            IS_DIRECTORY,
+            NOT_UTF8,
+            FILE_TOO_LARGE,
+        ];
         self.diagnostics.iter().any(|finding| unread.contains(&finding.code))
     }
 
     /// Returns the formatted text of the first file, or `None` if there are errors.
     ///
     /// # Panics
-    /// Panics if the formatted text has another meaning. This is an internal error, which is better than a damaged
-    /// file.
+    /// Panics if the formatted text has another meaning. This is an internal error, which is better
+    /// than a damaged file.
     pub fn formatted(&self) -> Option<String> {
         let tree = self.trees.first().filter(|_| !any_error(&self.diagnostics))?;
         let text = print(tree);
         let mut sources = SourceMap::new();
         let id = sources.add("", text.as_str());
         let (again, diagnostics) = parser::parse(&sources, id);
-        let is_same = !any_error(&diagnostics) && again.without_spans() == tree.clone().without_spans();
-        assert!(is_same, "internal error: formatting changes the meaning of {}", self.sources.file(FileId(0)).name);
+        let is_same =
+            !any_error(&diagnostics) && again.without_spans() == tree.clone().without_spans();
+        assert!(
+            is_same,
+            "internal error: formatting changes the meaning of {}",
+            self.sources.file(FileId(0)).name
+        );
         Some(text)
     }
 }
 
-/// Reads and parses `inputs` and the files that they include. Files that cannot be read are reported and left out.
+/// Reads and parses `inputs` and the files that they include. Files that cannot be read are
+/// reported and left out.
 pub fn load(inputs: &[Input]) -> Loaded {
     let mut loader = Loader::default();
     for input in inputs {
@@ -188,7 +207,9 @@ pub fn load_alone(input: &Input) -> Loaded {
 pub fn read_text(input: &Input) -> Result<(String, String), Box<Diagnostic>> {
     let (name, text) = match input {
         Input::Stdin => ("<stdin>".to_string(), read_all(io::stdin().lock())),
-        Input::Text { name, text } | Input::Isolated { name, text, .. } => (name.clone(), check_size(text)),
+        Input::Text { name, text } | Input::Isolated { name, text, .. } => {
+            (name.clone(), check_size(text))
+        }
         Input::Constant(text) => ("<const>".to_string(), check_size(text)),
         Input::Edited { path, text } => (path.display().to_string(), check_size(text)),
         Input::Path(path) | Input::Includes(path) => (path.display().to_string(), read_path(path)),
@@ -215,27 +236,33 @@ struct Loader<'a> {
     ready_made: Vec<(StringLiteral, &'static str)>,
 }
 
-/// The directories whose files a program may name. It may also name `.ded` files below the current directory. Only
-/// regular files are allowed, because opening a pipe could block forever.
+/// The directories whose files a program may name. It may also name `.ded` files below the current
+/// directory. Only regular files are allowed, because opening a pipe could block forever.
 #[derive(Debug, Clone, Default)]
 pub struct Readable(Vec<PathBuf>);
 
 impl Readable {
     /// Allows all files below `directory`.
     pub fn allow(&mut self, directory: &Path) {
-        self.0.push(if directory.as_os_str().is_empty() { PathBuf::from(".") } else { directory.to_path_buf() });
+        self.0.push(if directory.as_os_str().is_empty() {
+            PathBuf::from(".")
+        } else {
+            directory.to_path_buf()
+        });
     }
 
     /// Checks whether the program may read the file `path`, which it names at `at`.
     ///
     /// # Errors
-    /// Returns a diagnostic if the program may not read the file, or if the file system reports an error.
+    /// Returns a diagnostic if the program may not read the file, or if the file system reports an
+    /// error.
     pub fn check(&self, path: &Path, at: Span) -> Result<(), Box<Diagnostic>> {
         let refusal = || {
             let real = files::canonicalize(path)?;
             let mut is_allowed = false;
             for directory in &self.0 {
-                let unreadable = |error| Problem::Unreadable(format!("`{}`: {error}", directory.display()));
+                let unreadable =
+                    |error| Problem::Unreadable(format!("`{}`: {error}", directory.display()));
                 is_allowed |= real.starts_with(files::canonicalize(directory).map_err(unreadable)?);
             }
             if !is_allowed && real.extension().is_some_and(|extension| extension == "ded") {
@@ -247,7 +274,8 @@ impl Readable {
             let metadata = files::metadata(&real)?;
             if metadata.is_file() || metadata.is_dir() { Ok(()) } else { Err(Problem::NotRegular) }
         };
-        refusal().map_err(|problem| Box::new(problem.diagnostic(&path.display().to_string(), Some(at))))
+        refusal()
+            .map_err(|problem| Box::new(problem.diagnostic(&path.display().to_string(), Some(at))))
     }
 }
 
@@ -265,14 +293,16 @@ impl Loader<'_> {
         match files::canonicalize(path) {
             Ok(canonical) => {
                 let edited = self.edited.get(&canonical);
-                self.seen.insert(canonical).then(|| edited.map_or_else(|| read_path(path), |text| check_size(text)))
+                self.seen
+                    .insert(canonical)
+                    .then(|| edited.map_or_else(|| read_path(path), |text| check_size(text)))
             }
             Err(error) => Some(Err(Problem::Unreadable(error.to_string()))),
         }
     }
 
-    /// Parses a text and then its includes, depth first. An explicit stack avoids stack overflow on long chains of
-    /// includes. `input` is the number of the input.
+    /// Parses a text and then its includes, depth first. An explicit stack avoids stack overflow on
+    /// long chains of includes. `input` is the number of the input.
     fn add_with_includes(&mut self, name: String, directory: PathBuf, text: String, input: usize) {
         let mut pending = self.add(name, &directory, text, (input, Reverse(0)));
         pending.reverse();
@@ -288,7 +318,9 @@ impl Loader<'_> {
             let name = path.display().to_string();
             match self.read_once(&path) {
                 None => {}
-                Some(Err(problem)) => self.loaded.diagnostics.push(problem.diagnostic(&name, Some(include.span))),
+                Some(Err(problem)) => {
+                    self.loaded.diagnostics.push(problem.diagnostic(&name, Some(include.span)))
+                }
                 Some(Ok(text)) => {
                     let inner = self.add(name, &parent(&path), text, rank);
                     pending.extend(inner.into_iter().rev());
@@ -297,7 +329,8 @@ impl Loader<'_> {
         }
     }
 
-    /// Like [`Loader::add_with_includes`], but finds includes among `others`, and never uses the file system.
+    /// Like [`Loader::add_with_includes`], but finds includes among `others`, and never uses the
+    /// file system.
     fn add_isolated(&mut self, name: &str, text: &str, others: &[(String, String)], input: usize) {
         let mut unread: BTreeMap<PathBuf, Option<&(String, String)>> =
             others.iter().map(|file| (without_dots(Path::new(&file.0)), Some(file))).collect();
@@ -306,27 +339,34 @@ impl Loader<'_> {
         let mut pending = self.add(name.to_string(), &first, text.to_string(), (input, Reverse(0)));
         pending.reverse();
         while let Some(Pending { include, directory, rank }) = pending.pop() {
-            let paths = [&directory, &first].map(|directory| without_dots(&directory.join(&include.value)));
+            let paths =
+                [&directory, &first].map(|directory| without_dots(&directory.join(&include.value)));
             match paths.iter().find_map(|path| unread.get_mut(path).map(Option::take)) {
                 Some(Some((name, text))) => {
-                    let inner = self.add(name.clone(), &parent(Path::new(name)), text.clone(), rank);
+                    let inner =
+                        self.add(name.clone(), &parent(Path::new(name)), text.clone(), rank);
                     pending.extend(inner.into_iter().rev());
                 }
                 Some(None) => {}
                 None => {
                     let name = super::lexer::clip(&include.value);
-                    self.loaded.diagnostics.push(Problem::Isolated.diagnostic(&name, Some(include.span)));
+                    self.loaded
+                        .diagnostics
+                        .push(Problem::Isolated.diagnostic(&name, Some(include.span)));
                 }
             }
         }
     }
 
-    /// Parses the ready-made files that the program includes. Returns the names of their private relations.
+    /// Parses the ready-made files that the program includes. Returns the names of their private
+    /// relations.
     fn add_ready_made(&mut self) -> Vec<String> {
         let Some((first, _)) = self.ready_made.first() else { return Vec::new() };
         // Their `#` would silently change what the first columns of the program mean.
         if !self.loaded.trees.iter().any(Ast::marks_locations) {
-            self.loaded.diagnostics.push(Problem::Unmarked.diagnostic(&first.value, Some(first.span)));
+            self.loaded
+                .diagnostics
+                .push(Problem::Unmarked.diagnostic(&first.value, Some(first.span)));
             return Vec::new();
         }
         let own = self.loaded.trees.len();
@@ -339,7 +379,8 @@ impl Loader<'_> {
         ready_made::hide(program, added)
     }
 
-    /// Parses a text and returns its includes in source order, apart from those of ready-made files.
+    /// Parses a text and returns its includes in source order, apart from those of ready-made
+    /// files.
     fn add(&mut self, name: String, directory: &Path, text: String, rank: Rank) -> Vec<Pending> {
         let file: FileId = self.loaded.sources.add(name, text);
         let (tree, mut diagnostics) = parser::parse(&self.loaded.sources, file);
@@ -352,11 +393,14 @@ impl Loader<'_> {
         let mut pending = Vec::new();
         for include in includes {
             match ready_made::text(&include.value) {
-                Some(_) if self.ready_made.iter().any(|(known, _)| known.value == include.value) => {}
+                Some(_)
+                    if self.ready_made.iter().any(|(known, _)| known.value == include.value) => {}
                 Some(text) => self.ready_made.push((include, text)),
-                None => {
-                    pending.push(Pending { include, directory: directory.into(), rank: (input, Reverse(depth + 1)) })
-                }
+                None => pending.push(Pending {
+                    include,
+                    directory: directory.into(),
+                    rank: (input, Reverse(depth + 1)),
+                }),
             }
         }
         self.ranks.push(rank);
@@ -365,7 +409,8 @@ impl Loader<'_> {
         pending
     }
 
-    /// Finds an included file, in the directory of the file that names it or else in the directory of the first file.
+    /// Finds an included file, in the directory of the file that names it or else in the directory
+    /// of the first file.
     fn find(&self, include: &str, directory: &Path) -> Option<PathBuf> {
         let beside = directory.join(include);
         let beside_first = self.first.iter().map(|first| first.join(include));
@@ -519,7 +564,8 @@ fn read_all(mut reader: impl Read) -> Result<String, Problem> {
             return Err(Problem::TooLarge);
         }
     }
-    String::from_utf8(bytes).map_err(|error| Problem::NotUtf8 { offset: error.utf8_error().valid_up_to() })
+    String::from_utf8(bytes)
+        .map_err(|error| Problem::NotUtf8 { offset: error.utf8_error().valid_up_to() })
 }
 
 fn check_size(text: &str) -> Result<String, Problem> {

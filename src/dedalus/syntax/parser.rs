@@ -1,8 +1,9 @@
-//! The parser: recursive descent with one token of lookahead, or more where a word may be a keyword or a name.
+//! The parser: recursive descent with one token of lookahead, or more where a word may be a keyword
+//! or a name.
 //!
-//! After an error, the parser continues after the next end mark, or at the next line that starts with an atom in its
-//! first column. So one mistake leads to one diagnostic. If only a `;` or `,` is missing between two complete parts,
-//! the parser reports it and continues as if it were there.
+//! After an error, the parser continues after the next end mark, or at the next line that starts
+//! with an atom in its first column. So one mistake leads to one diagnostic. If only a `;` or `,`
+//! is missing between two complete parts, the parser reports it and continues as if it were there.
 
 mod atom;
 mod expression;
@@ -73,7 +74,8 @@ pub fn parse_fact(sources: &SourceMap, file: FileId) -> (Option<Atom>, Vec<Diagn
     (atom, parser.finish())
 }
 
-/// Signals an error that has been reported. The caller looks for a position where parsing can continue.
+/// Signals an error that has been reported. The caller looks for a position where parsing can
+/// continue.
 struct Reported;
 
 type Parsed<T> = Result<T, Reported>;
@@ -102,7 +104,8 @@ impl<'a> Parser<'a> {
                 TokenKind::Identifier => &text[token.start as usize..token.end as usize],
                 _ => "",
             });
-            (["function", "monotone", "morphism"].contains(&word) && !name.is_empty()).then_some(name)
+            (["function", "monotone", "morphism"].contains(&word) && !name.is_empty())
+                .then_some(name)
         };
         let functions = lexed.tokens.windows(2).filter_map(declared).collect();
         Parser {
@@ -123,12 +126,15 @@ impl<'a> Parser<'a> {
         self.diagnostics.sort_by_key(|d| d.primary.as_ref().map_or(0, |label| label.span.start));
         if self.diagnostics.len() > MAX_MISTAKES {
             self.diagnostics.truncate(MAX_MISTAKES);
-            let last = self.diagnostics.last().and_then(|d| d.primary.as_ref()).map(|label| label.span);
+            let last =
+                self.diagnostics.last().and_then(|d| d.primary.as_ref()).map(|label| label.span);
             self.diagnostics.push(
                 Diagnostic::at(
                     codes::TOO_MANY_MISTAKES,
                     last.unwrap_or(Span::new(self.file, 0, 0)),
-                    format!("expected a program, found more than {MAX_MISTAKES} errors in one file"),
+                    format!(
+                        "expected a program, found more than {MAX_MISTAKES} errors in one file"
+                    ),
                     "further errors are not listed",
                 )
                 .help("check that this file is a Dedalus program"),
@@ -154,7 +160,8 @@ impl<'a> Parser<'a> {
         self.tokens[self.at].kind
     }
 
-    /// The kind of the token `ahead` positions after the current one, or `End` after the last token.
+    /// The kind of the token `ahead` positions after the current one, or `End` after the last
+    /// token.
     fn kind_ahead(&self, ahead: usize) -> TokenKind {
         self.tokens.get(self.at + ahead).map_or(TokenKind::End, |t| t.kind)
     }
@@ -225,20 +232,23 @@ impl<'a> Parser<'a> {
             return Reported;
         }
         let message = format!("expected {expected}, found {}", self.found());
-        let mut diagnostic = Diagnostic::at(code, self.span(), message, format!("expected {expected}"))
-            .help(self.habit().unwrap_or(help));
+        let mut diagnostic =
+            Diagnostic::at(code, self.span(), message, format!("expected {expected}"))
+                .help(self.habit().unwrap_or(help));
         let before = self.text_of(self.previous());
         if self.at > 0 && self.previous().kind == TokenKind::Identifier && before.contains('.') {
-            diagnostic = diagnostic
-                .help(format!("`{}` is a single name; write a space after a `.` that ends an item", clip(before)));
+            diagnostic = diagnostic.help(format!(
+                "`{}` is a single name; write a space after a `.` that ends an item",
+                clip(before)
+            ));
         }
         self.report(diagnostic)
     }
 
     /// Moves to the position where the next item may start.
     ///
-    /// This is after the next end mark that is not inside an aggregate. It can also be a line that has an atom in its
-    /// first column and does not continue the previous line.
+    /// This is after the next end mark that is not inside an aggregate. It can also be a line that
+    /// has an atom in its first column and does not continue the previous line.
     fn recover(&mut self) {
         let start = self.at;
         self.nesting = 0;
@@ -262,7 +272,8 @@ impl<'a> Parser<'a> {
     /// Whether the current `;` is inside an aggregate such as `sum<X; K>`.
     fn inside_aggregate(&self) -> bool {
         let Some(first) = self.at.checked_sub(3) else { return false };
-        let [function, less, variable] = [self.tokens[first], self.tokens[first + 1], self.tokens[first + 2]];
+        let [function, less, variable] =
+            [self.tokens[first], self.tokens[first + 1], self.tokens[first + 2]];
         atom::aggregate_function(self.text_of(function)).is_some()
             && less.kind == TokenKind::Less
             && variable.kind == TokenKind::Identifier
@@ -293,10 +304,13 @@ impl<'a> Parser<'a> {
         taken
     }
 
-    /// Takes the comments after an end mark on the same line, unless another token follows on that line.
+    /// Takes the comments after an end mark on the same line, unless another token follows on that
+    /// line.
     fn take_trailing(&mut self) -> Vec<Comment> {
-        let mut ahead = self.comments[self.next_comment..].iter().take_while(|(before, _)| *before <= self.at);
-        let line_goes_on = self.token().spacing == Spacing::SameLine && self.kind() != TokenKind::End;
+        let mut ahead =
+            self.comments[self.next_comment..].iter().take_while(|(before, _)| *before <= self.at);
+        let line_goes_on =
+            self.token().spacing == Spacing::SameLine && self.kind() != TokenKind::End;
         if line_goes_on && ahead.all(|(_, comment)| comment.spacing == Spacing::SameLine) {
             return Vec::new();
         }
@@ -348,7 +362,11 @@ impl<'a> Parser<'a> {
         let kind = self.item_kind()?;
         let mut inner = self.take_comments();
         if let Some(comment) = inner.first_mut() {
-            comment.spacing = if std::mem::take(&mut spaced) { Spacing::AfterEmptyLine } else { Spacing::NewLine };
+            comment.spacing = if std::mem::take(&mut spaced) {
+                Spacing::AfterEmptyLine
+            } else {
+                Spacing::NewLine
+            };
         }
         leading.append(&mut inner);
         let ended = self.end_mark(&kind)?;

@@ -1,15 +1,16 @@
 //! Prints syntax trees in the canonical layout (`watershed fmt`).
 //!
-//! Each item has its own line and ends with `;`. The printer writes `:-`, `notin` and `==`. A rule that is wider than
-//! [`WIDTH`] columns, or has comments in its body, has one literal per line. Comments keep their order and position.
-//! Several empty lines become one.
+//! Each item has its own line and ends with `;`. The printer writes `:-`, `notin` and `==`. A rule
+//! that is wider than [`WIDTH`] columns, or has comments in its body, has one literal per line.
+//! Comments keep their order and position. Several empty lines become one.
 //!
-//! Parsing the printed text gives the same tree, except for spans. Printing that tree gives the same text.
+//! Parsing the printed text gives the same tree, except for spans. Printing that tree gives the
+//! same text.
 
 use super::ast::{
-    Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator, Declaration, Expr,
-    ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Premise, Rule,
-    Shorthand, Spacing, Table, Term, TermKind, Time,
+    Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
+    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member,
+    MergeType, Name, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
 };
 use crate::value::{Constant, in_quotes};
 use std::fmt::{self, Display, Formatter, Write as _};
@@ -37,12 +38,17 @@ struct Page {
     text: String,
 }
 
-fn hinted((aspect, literal, stamp): &(super::aspect::Aspect, Literal, [Option<Term>; 2])) -> String {
+fn hinted(
+    (aspect, literal, stamp): &(super::aspect::Aspect, Literal, [Option<Term>; 2]),
+) -> String {
     let text = match &literal.kind {
         LiteralKind::Negative(atom) => format!("notin {}{atom}", aspect.prefix()),
         other => format!("{}{other}", aspect.prefix()),
     };
-    let written = ["from", "at"].into_iter().zip(stamp).filter_map(|(word, term)| Some((word, term.as_ref()?)));
+    let written = ["from", "at"]
+        .into_iter()
+        .zip(stamp)
+        .filter_map(|(word, term)| Some((word, term.as_ref()?)));
     written.fold(text, |text, (word, term)| format!("{text} {word} {term}"))
 }
 
@@ -54,8 +60,8 @@ impl Page {
         self.text.push_str(indent);
     }
 
-    /// Writes consecutive comments. `closest` is the smallest allowed distance between the first comment and the text
-    /// before it.
+    /// Writes consecutive comments. `closest` is the smallest allowed distance between the first
+    /// comment and the text before it.
     fn comments(&mut self, comments: &[Comment], indent: &str, closest: Spacing) {
         let mut closest = closest;
         for comment in comments {
@@ -79,7 +85,8 @@ impl Page {
                 let _ = write!(self.text, "{declaration};");
             }
             ItemKind::Fact(fact) => {
-                let _ = write!(self.text, "{}{};", if fact.maybe { "maybe " } else { "" }, fact.atom);
+                let _ =
+                    write!(self.text, "{}{};", if fact.maybe { "maybe " } else { "" }, fact.atom);
             }
             ItemKind::Rule(rule) => self.rule(rule),
         }
@@ -87,7 +94,8 @@ impl Page {
     }
 
     fn rule(&mut self, rule: &Rule) {
-        let commented = !rule.closing_comments.is_empty() || rule.body.iter().any(|l| !l.leading.is_empty());
+        let commented =
+            !rule.closing_comments.is_empty() || rule.body.iter().any(|l| !l.leading.is_empty());
         let line = if commented { String::new() } else { format!("{rule};") };
         if !commented && (line.chars().count() <= WIDTH || rule.body.is_empty()) {
             self.text.push_str(&line);
@@ -110,7 +118,10 @@ impl Page {
     }
 }
 
-fn separated<T: Display>(f: &mut Formatter<'_>, elements: impl IntoIterator<Item = T>) -> fmt::Result {
+fn separated<T: Display>(
+    f: &mut Formatter<'_>,
+    elements: impl IntoIterator<Item = T>,
+) -> fmt::Result {
     for (i, element) in elements.into_iter().enumerate() {
         write!(f, "{}{element}", if i > 0 { ", " } else { "" })?;
     }
@@ -172,7 +183,9 @@ impl Display for Declaration {
             Declaration::Premise(Premise::Ring(name)) => write!(f, "assume ring {name}"),
             Declaration::Premise(Premise::Nodes(nodes)) => declared(f, "assume nodes", nodes),
             Declaration::Lemma(body) => declared(f, "lemma never", &kinds(body)),
-            Declaration::Hint(body) => declared(f, "lemma never", &Vec::from_iter(body.iter().map(hinted))),
+            Declaration::Hint(body) => {
+                declared(f, "lemma never", &Vec::from_iter(body.iter().map(hinted)))
+            }
             Declaration::Key(atoms) => declared(f, "key", atoms),
             Declaration::Seal(left, right) => write!(f, "seal {left} :- {right}"),
             Declaration::Const(list) => {
@@ -187,7 +200,9 @@ impl Display for Declaration {
             }
             Declaration::Table(table) => table.fmt(f),
             Declaration::Order(name, chains) => {
-                let chain = |chain: &Vec<Term>| chain.iter().map(Term::to_string).collect::<Vec<_>>().join(" < ");
+                let chain = |chain: &Vec<Term>| {
+                    chain.iter().map(Term::to_string).collect::<Vec<_>>().join(" < ")
+                };
                 write!(f, "lattice {name} = ")?;
                 separated(f, chains.iter().map(chain))
             }
@@ -240,7 +255,13 @@ fn typed(parameter: &impl Display, merge: &Option<MergeType>) -> String {
 impl Display for Clause {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}(", self.kind.name(), self.name)?;
-        separated(f, self.parameters.iter().zip(&self.types).map(|(parameter, merge)| typed(parameter, merge)))?;
+        separated(
+            f,
+            self.parameters
+                .iter()
+                .zip(&self.types)
+                .map(|(parameter, merge)| typed(parameter, merge)),
+        )?;
         write!(f, "{} = {}", typed(&")", &self.result), self.value[0])?;
         if !self.conditions.is_empty() {
             f.write_str(" :- ")?;
@@ -320,7 +341,9 @@ impl Display for LiteralKind {
         match self {
             LiteralKind::Positive(atom) => atom.fmt(f),
             LiteralKind::Negative(atom) => write!(f, "notin {atom}"),
-            LiteralKind::Comparison(left, comparator, right) => write!(f, "{left} {comparator} {right}"),
+            LiteralKind::Comparison(left, comparator, right) => {
+                write!(f, "{left} {comparator} {right}")
+            }
             LiteralKind::Member(pattern, all) => write!(f, "{pattern} in {all}"),
             LiteralKind::Forall(left, right) => {
                 f.write_str("forall (")?;
@@ -456,7 +479,10 @@ impl Display for Expr {
                 };
                 f.write_str(&open)?;
                 match function {
-                    Function::Map => separated(f, parts.chunks(2).map(|entry| format!("{}: {}", entry[0], entry[1])))?,
+                    Function::Map => separated(
+                        f,
+                        parts.chunks(2).map(|entry| format!("{}: {}", entry[0], entry[1])),
+                    )?,
                     _ => separated(f, parts)?,
                 }
                 f.write_str(close)

@@ -1,7 +1,8 @@
-//! Properties that come with Watershed. A program includes one by name: `include "watershed/linearizable";`.
+//! Properties that come with Watershed. A program includes one by name:
+//! `include "watershed/linearizable";`.
 //!
-//! Each is a file in `ready_made/`, which says why its rules are right. The files are part of the binary, so they can be
-//! included where no file can be read.
+//! Each is a file in `ready_made/`, which says why its rules are right. The files are part of the
+//! binary, so they can be included where no file can be read.
 
 use super::ast::Ast;
 use super::expand::Relations;
@@ -47,7 +48,8 @@ pub fn is_ready_made(source: &str) -> bool {
     FILES.iter().any(|(name, _)| source_name(name) == source)
 }
 
-/// Gives the private relations of the ready-made files names that the program does not write. Returns these names.
+/// Gives the private relations of the ready-made files names that the program does not write.
+/// Returns these names.
 pub(super) fn hide(program: &[Ast], ready_made: &mut [Ast]) -> Vec<String> {
     let mut relations = Relations::of(program);
     let mut hidden = BTreeMap::new();

@@ -17,8 +17,8 @@ pub struct SchedulePhrase {
 pub struct StepPhrase {
     /// The node that takes the step: an integer or a symbol.
     pub node: Term,
-    /// The delivered messages. Several copies of a message are listed several times. All arguments are constants, and
-    /// there is no `@`.
+    /// The delivered messages. Several copies of a message are listed several times. All arguments
+    /// are constants, and there is no `@`.
     pub deliver: Vec<CopyPhrase>,
     /// The fact after `may` or `must`, and the number after `by`.
     pub input: Option<(Atom, Option<Term>)>,

@@ -1,7 +1,8 @@
 //! Finds singleton variables: those that occur only once in a rule, an assumption or a lemma.
 //!
-//! Such a variable matches any value, so it often stands for a typo or a forgotten comparison. The loader looks for them
-//! before it writes out shorthands, which keeps generated variables out of the warnings.
+//! Such a variable matches any value, so it often stands for a typo or a forgotten comparison. The
+//! loader looks for them before it writes out shorthands, which keeps generated variables out of
+//! the warnings.
 
 use super::ast::{Ast, Declaration, Item, ItemKind, Literal, Premise, TermKind};
 use super::visit::read::{Part, Visitor, parts};
@@ -9,7 +10,8 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// Warns about each singleton variable, unless the program is in Molly's dialect, where it is customary to name every column.
+/// Warns about each singleton variable, unless the program is in Molly's dialect, where it is
+/// customary to name every column.
 pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
     if !trees.iter().any(Ast::marks_locations) {
         return Vec::new();
@@ -23,15 +25,17 @@ pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
     trees.iter().flat_map(|tree| &tree.items).flat_map(singletons).map(warning).collect()
 }
 
-/// Returns the names and positions of the singleton variables in the body of an item. Locations and names that start with
-/// `_` are exempt.
+/// Returns the names and positions of the singleton variables in the body of an item. Locations and
+/// names that start with `_` are exempt.
 pub fn singletons<'a>(item: &'a Item) -> Vec<(&'a str, Span)> {
     let body: Vec<&Literal> = match &item.kind {
         ItemKind::Rule(rule) => rule.body.iter().collect(),
-        ItemKind::Declaration(Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body)) => {
-            body.iter().collect()
+        ItemKind::Declaration(
+            Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
+        ) => body.iter().collect(),
+        ItemKind::Declaration(Declaration::Hint(body)) => {
+            body.iter().map(|(_, literal, _)| literal).collect()
         }
-        ItemKind::Declaration(Declaration::Hint(body)) => body.iter().map(|(_, literal, _)| literal).collect(),
         ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => return Vec::new(),
     };
 
@@ -42,7 +46,8 @@ pub fn singletons<'a>(item: &'a Item) -> Vec<(&'a str, Span)> {
         }
     });
     let mut locations = FxHashSet::default();
-    for location in body.iter().flat_map(|literal| literal.atoms()).flat_map(|atom| &atom.location) {
+    for location in body.iter().flat_map(|literal| literal.atoms()).flat_map(|atom| &atom.location)
+    {
         if let TermKind::Variable(name) = &location.kind {
             locations.insert(name);
         }

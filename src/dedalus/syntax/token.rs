@@ -6,7 +6,8 @@ use crate::source::{FileId, Span};
 /// The kinds of token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TokenKind {
-    /// A name, a variable, a symbol, or a word such as `notin` or `next`. The parser distinguishes them.
+    /// A name, a variable, a symbol, or a word such as `notin` or `next`. The parser distinguishes
+    /// them.
     Identifier,
     /// `?v`, the name of an unknown constant.
     Unknown,
@@ -80,7 +81,8 @@ impl TokenKind {
     /// Whether an expression can continue with this token, or a comparison follows.
     pub fn is_operator(self) -> bool {
         use TokenKind::{
-            Equal, Greater, GreaterEqual, LeftArrow, Less, LessEqual, Minus, NotEqual, Percent, Plus, Slash, Star,
+            Equal, Greater, GreaterEqual, LeftArrow, Less, LessEqual, Minus, NotEqual, Percent,
+            Plus, Slash, Star,
         };
         matches!(
             self,

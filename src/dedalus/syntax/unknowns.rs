@@ -1,12 +1,13 @@
-//! Unknown inputs: constants `?v`, facts that may be absent (`maybe`), and assumptions about them (`assume`).
+//! Unknown inputs: constants `?v`, facts that may be absent (`maybe`), and assumptions about them
+//! (`assume`).
 //!
-//! A program with unknown inputs stands for a set of programs, one for each valuation. A valuation is written like the
-//! body of a rule: `?v == 1, p(#a, x), notin q(#a, y)`. It gives each constant a value, and says which of the `maybe`
-//! facts are present.
+//! A program with unknown inputs stands for a set of programs, one for each valuation. A valuation
+//! is written like the body of a rule: `?v == 1, p(#a, x), notin q(#a, y)`. It gives each constant
+//! a value, and says which of the `maybe` facts are present.
 
 use super::ast::{
-    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item, ItemKind, Literal,
-    LiteralKind, TermKind, Time,
+    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item,
+    ItemKind, Literal, LiteralKind, TermKind, Time,
 };
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
@@ -18,7 +19,8 @@ use std::fmt;
 /// The unknown inputs of a program.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Unknowns {
-    /// The unknown constants: name without question mark, and first position. Sorted by first appearance in a fact.
+    /// The unknown constants: name without question mark, and first position. Sorted by first
+    /// appearance in a fact.
     pub constants: Vec<(String, Span)>,
     /// The `maybe` facts, in source order.
     pub facts: Vec<Atom>,
@@ -36,8 +38,8 @@ pub struct Valuation {
 }
 
 impl Unknowns {
-    /// Collects the unknown inputs from the syntax trees of a program. Also returns diagnostics about unknowns in
-    /// places where none are allowed.
+    /// Collects the unknown inputs from the syntax trees of a program. Also returns diagnostics
+    /// about unknowns in places where none are allowed.
     pub fn collect(trees: &[Ast]) -> (Self, Vec<Diagnostic>) {
         let mut collector = Collector {
             first_column: !trees.iter().any(Ast::marks_locations),
@@ -51,8 +53,16 @@ impl Unknowns {
                 ItemKind::Declaration(Declaration::Assume(_)) => {}
                 kind => read::parts([item], |part| {
                     if let read::Part::Term(TermKind::Unknown(_), span) = part {
-                        let place = if matches!(kind, ItemKind::Rule(_)) { "a rule" } else { "a declaration" };
-                        collector.misplaced(span, &format!("an unknown constant in {place}"), "not a constant");
+                        let place = if matches!(kind, ItemKind::Rule(_)) {
+                            "a rule"
+                        } else {
+                            "a declaration"
+                        };
+                        collector.misplaced(
+                            span,
+                            &format!("an unknown constant in {place}"),
+                            "not a constant",
+                        );
                     }
                 }),
             }
@@ -64,7 +74,11 @@ impl Unknowns {
                     collector.assumed(&assumption.right);
                     if !has_unknown(&assumption.left) && !has_unknown(&assumption.right) {
                         let span = assumption.left.span.to(assumption.right.span);
-                        collector.misplaced(span, "an assumption without an unknown constant", "nothing unknown");
+                        collector.misplaced(
+                            span,
+                            "an assumption without an unknown constant",
+                            "nothing unknown",
+                        );
                     }
                     collector.unknowns.assumptions.push(assumption.clone());
                 }
@@ -78,18 +92,24 @@ impl Unknowns {
         self.constants.is_empty() && self.facts.is_empty()
     }
 
-    /// Returns the same unknown inputs, but only the first of several `maybe` facts with the same text.
+    /// Returns the same unknown inputs, but only the first of several `maybe` facts with the same
+    /// text.
     #[must_use]
     pub fn distinct(&self) -> Unknowns {
-        let first = self.facts.iter().enumerate().filter(|&(index, fact)| self.fact(fact) == Some(index));
+        let first =
+            self.facts.iter().enumerate().filter(|&(index, fact)| self.fact(fact) == Some(index));
         Unknowns { facts: first.map(|(_, fact)| fact.clone()).collect(), ..self.clone() }
     }
 
-    /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these unknown inputs.
+    /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these
+    /// unknown inputs.
     #[must_use]
     pub fn repeated(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
         let given = |fact: &Atom| distinct.fact(fact).is_none_or(|index| valuation.given[index]);
-        Valuation { constants: valuation.constants.clone(), given: self.facts.iter().map(given).collect() }
+        Valuation {
+            constants: valuation.constants.clone(),
+            given: self.facts.iter().map(given).collect(),
+        }
     }
 
     /// The index of the first fact with the same text as `atom`.
@@ -97,8 +117,8 @@ impl Unknowns {
         self.facts.iter().position(|known| same(known, atom))
     }
 
-    /// Returns a valuation in which every fact is present and each constant has its own symbol, which does not occur in
-    /// `trees`.
+    /// Returns a valuation in which every fact is present and each constant has its own symbol,
+    /// which does not occur in `trees`.
     pub fn stand_ins(&self, trees: &[Ast]) -> Valuation {
         let mut taken = BTreeSet::new();
         read::parts(trees.iter().flat_map(|tree| &tree.items), |part| {
@@ -116,7 +136,11 @@ impl Unknowns {
             symbol.into()
         };
         Valuation {
-            constants: self.constants.iter().map(|(name, _)| (name.clone(), stand_in(name))).collect(),
+            constants: self
+                .constants
+                .iter()
+                .map(|(name, _)| (name.clone(), stand_in(name)))
+                .collect(),
             given: vec![true; self.facts.len()],
         }
     }
@@ -126,7 +150,8 @@ impl Unknowns {
     /// # Errors
     /// Returns one sentence that describes the problem.
     pub fn read(&self, literals: &[LiteralKind]) -> Result<Valuation, String> {
-        let mut valuation = Valuation { constants: BTreeMap::new(), given: vec![false; self.facts.len()] };
+        let mut valuation =
+            Valuation { constants: BTreeMap::new(), given: vec![false; self.facts.len()] };
         let mut said = vec![false; self.facts.len()];
         for literal in literals {
             let (atom, given) = match literal {
@@ -137,7 +162,8 @@ impl Unknowns {
                     let value = match &right.kind {
                         ExprKind::Term(value) if value.is_constant() => value,
                         _ => {
-                            let expected = format!("an integer or a symbol as the value of `?{name}`");
+                            let expected =
+                                format!("an integer or a symbol as the value of `?{name}`");
                             return Err(format!("expected {expected}, found `{right}`"));
                         }
                     };
@@ -166,7 +192,8 @@ impl Unknowns {
                 return Err(format!("the program has no fact `maybe {atom}`"));
             }
         }
-        let missing = self.constants.iter().find(|(name, _)| !valuation.constants.contains_key(name));
+        let missing =
+            self.constants.iter().find(|(name, _)| !valuation.constants.contains_key(name));
         if let Some((name, _)) = missing {
             return Err(format!("no value for `?{name}`"));
         }
@@ -179,7 +206,8 @@ impl Unknowns {
     /// Returns the first assumption that the valuation violates, if any.
     pub fn broken(&self, valuation: &Valuation) -> Option<&Assumption> {
         self.assumptions.iter().find(|assumption| {
-            let (left, right) = (valuation.value(&assumption.left), valuation.value(&assumption.right));
+            let (left, right) =
+                (valuation.value(&assumption.left), valuation.value(&assumption.right));
             let order = left.zip(right).map(|(left, right)| left.cmp(&right));
             !order.is_some_and(|order| match assumption.comparator {
                 Comparator::Eq => order.is_eq(),
@@ -194,10 +222,13 @@ impl Unknowns {
 
     /// Returns the valuation as text. Its literals can be converted back with [`Unknowns::read`].
     pub fn show(&self, valuation: &Valuation) -> String {
-        let value = |name: &String| valuation.constants.get(name).map(|value| format!("?{name} == {value}"));
+        let value = |name: &String| {
+            valuation.constants.get(name).map(|value| format!("?{name} == {value}"))
+        };
         let constants = self.constants.iter().filter_map(|(name, _)| value(name));
         let facts = self.facts.iter().zip(&valuation.given);
-        let facts = facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
+        let facts =
+            facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
         constants.chain(facts).collect::<Vec<_>>().join(", ")
     }
 }
@@ -208,14 +239,17 @@ fn same(left: &Atom, right: &Atom) -> bool {
 }
 
 impl Valuation {
-    /// Evaluates an expression. Returns `None` if it has no value, for example after a division by zero.
+    /// Evaluates an expression. Returns `None` if it has no value, for example after a division by
+    /// zero.
     fn value(&self, expr: &Expr) -> Option<Scalar> {
         let integer = |expr: &Expr| match self.value(expr)? {
             Scalar::Integer(integer) => Some(integer),
             Scalar::Other(_) => None,
         };
         let value = match &expr.kind {
-            ExprKind::Term(TermKind::Unknown(name)) => return self.constants.get(name)?.constant().map(Scalar::from),
+            ExprKind::Term(TermKind::Unknown(name)) => {
+                return self.constants.get(name)?.constant().map(Scalar::from);
+            }
             ExprKind::Term(term) => return term.constant().map(Scalar::from),
             ExprKind::Apply(..) => return None,
             ExprKind::Negate(inner) => integer(inner)?.checked_neg()?,
@@ -233,8 +267,8 @@ impl Valuation {
         Some(Scalar::Integer(value))
     }
 
-    /// Returns the trees of the program for this valuation: unknown constants become values, and absent facts are
-    /// removed.
+    /// Returns the trees of the program for this valuation: unknown constants become values, and
+    /// absent facts are removed.
     pub fn apply(&self, trees: &[Ast]) -> Vec<Ast> {
         let mut given = self.given.iter();
         let mut trees = trees.to_vec();
@@ -248,15 +282,19 @@ impl Valuation {
                 }
                 _ => true,
             });
-            let is_assumption = |kind: &ItemKind| matches!(kind, ItemKind::Declaration(Declaration::Assume(_)));
-            change::parts(tree.items.iter_mut().filter(|item| !is_assumption(&item.kind)), |part| {
-                if let change::Part::Term(kind, _) = part
-                    && let TermKind::Unknown(name) = kind
-                    && let Some(value) = self.constants.get(name)
-                {
-                    *kind = value.clone();
-                }
-            });
+            let is_assumption =
+                |kind: &ItemKind| matches!(kind, ItemKind::Declaration(Declaration::Assume(_)));
+            change::parts(
+                tree.items.iter_mut().filter(|item| !is_assumption(&item.kind)),
+                |part| {
+                    if let change::Part::Term(kind, _) = part
+                        && let TermKind::Unknown(name) = kind
+                        && let Some(value) = self.constants.get(name)
+                    {
+                        *kind = value.clone();
+                    }
+                },
+            );
         }
         trees
     }
@@ -283,8 +321,8 @@ impl Item {
     }
 }
 
-/// A value of an assumption. The order is that of the language (semantics §1). An expression that exceeds 128 bits has
-/// no value.
+/// A value of an assumption. The order is that of the language (semantics §1). An expression that
+/// exceeds 128 bits has no value.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Scalar {
     Integer(i128),
@@ -293,7 +331,10 @@ enum Scalar {
 
 impl From<&Constant> for Scalar {
     fn from(constant: &Constant) -> Self {
-        constant.integer().map_or_else(|| Scalar::Other(constant.clone()), |integer| Scalar::Integer(integer.into()))
+        constant.integer().map_or_else(
+            || Scalar::Other(constant.clone()),
+            |integer| Scalar::Integer(integer.into()),
+        )
     }
 }
 
@@ -306,8 +347,10 @@ struct Collector {
 
 impl Collector {
     fn fact(&mut self, atom: &Atom, maybe: bool) {
-        let names_network =
-            !self.first_column && atom.location.is_none() && atom.name.text == "node" && atom.arguments.len() == 1;
+        let names_network = !self.first_column
+            && atom.location.is_none()
+            && atom.name.text == "node"
+            && atom.arguments.len() == 1;
         if maybe {
             if names_network {
                 self.misplaced(
@@ -330,7 +373,9 @@ impl Collector {
         for (column, argument) in atom.arguments.iter().enumerate() {
             let Argument::Expr(expr) = argument else { continue };
             match &expr.kind {
-                ExprKind::Term(TermKind::Unknown(_)) if (self.first_column && column == 0) || names_network => {
+                ExprKind::Term(TermKind::Unknown(_))
+                    if (self.first_column && column == 0) || names_network =>
+                {
                     self.misplaced(expr.span, "the location of a fact is unknown", "not a node");
                 }
                 ExprKind::Term(TermKind::Unknown(name)) if self.names.insert(name.clone()) => {
@@ -338,7 +383,11 @@ impl Collector {
                 }
                 ExprKind::Term(_) => {}
                 _ if has_unknown(expr) => {
-                    self.misplaced(expr.span, "a fact computes with an unknown constant", "not a constant");
+                    self.misplaced(
+                        expr.span,
+                        "a fact computes with an unknown constant",
+                        "not a constant",
+                    );
                 }
                 _ => {}
             }
@@ -358,7 +407,11 @@ impl Collector {
             }
             ExprKind::Negate(inner) => self.assumed(inner),
             ExprKind::Apply(..) => {
-                self.misplaced(expr.span, "an assumption about a tuple, a set or a map", "not an integer or a symbol");
+                self.misplaced(
+                    expr.span,
+                    "an assumption about a tuple, a set or a map",
+                    "not an integer or a symbol",
+                );
             }
             ExprKind::Binary(_, left, right) => {
                 self.assumed(left);
@@ -368,10 +421,9 @@ impl Collector {
     }
 
     fn misplaced(&mut self, span: Span, message: &str, label: &str) {
-        self.diagnostics.push(
-            Diagnostic::at(codes::MISPLACED_UNKNOWN, span, message, label)
-                .help("an unknown `?v` is a whole column of a fact; restrict its value with `assume ?v > 0;`"),
-        );
+        self.diagnostics.push(Diagnostic::at(codes::MISPLACED_UNKNOWN, span, message, label).help(
+            "an unknown `?v` is a whole column of a fact; restrict its value with `assume ?v > 0;`",
+        ));
     }
 }
 

@@ -1,12 +1,13 @@
 //! The one traversal of syntax trees.
 //!
-//! It names every variant and every field. So a new kind of item does not compile until the traversal handles it. Then
-//! `const` works in it, its symbols are numbered, and shorthands avoid its names.
+//! It names every variant and every field. So a new kind of item does not compile until the
+//! traversal handles it. Then `const` works in it, its symbols are numbered, and shorthands avoid
+//! its names.
 
 use super::ast::{
-    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact, Function, Item,
-    ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Premise, Rule, Shorthand, StringLiteral, Table,
-    Term, TermKind, Time,
+    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact,
+    Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member, MergeType, Name, Premise,
+    Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
 
@@ -298,14 +299,17 @@ impl<'a> read::Part<'a> {
     /// Returns the name of the variable, if the part is one.
     pub fn variable(&self) -> Option<&'a str> {
         match *self {
-            read::Part::Term(TermKind::Variable(name), _) | read::Part::Aggregated(name) => Some(name),
+            read::Part::Term(TermKind::Variable(name), _) | read::Part::Aggregated(name) => {
+                Some(name)
+            }
             _ => None,
         }
     }
 }
 
 impl Ast {
-    /// Returns the same tree with all spans set to the same value. So two programs can be compared by their content.
+    /// Returns the same tree with all spans set to the same value. So two programs can be compared
+    /// by their content.
     #[must_use]
     pub fn without_spans(self) -> Ast {
         self.with_span(Span { file: FileId(0), start: 0, end: 0 })

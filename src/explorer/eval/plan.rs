@@ -1,25 +1,27 @@
-//! Compiles rules to join plans. A plan is a sequence of loops over atoms, tests and assignments, which is executed
-//! with backtracking.
+//! Compiles rules to join plans. A plan is a sequence of loops over atoms, tests and assignments,
+//! which is executed with backtracking.
 //!
-//! A plan must give the same results as the definition, including errors. Positive atoms can be joined in any order,
-//! because the set of bindings is the same. Conditions and negated atoms can be moved forward between the loops, up
-//! to the first one that can fail. From there on, the order matters: the bindings that reach an expression determine
-//! which errors occur. So everything else follows after the last loop, in the order of the rule.
+//! A plan must give the same results as the definition, including errors. Positive atoms can be
+//! joined in any order, because the set of bindings is the same. Conditions and negated atoms can
+//! be moved forward between the loops, up to the first one that can fail. From there on, the order
+//! matters: the bindings that reach an expression determine which errors occur. So everything else
+//! follows after the last loop, in the order of the rule.
 
 mod order;
 
 use super::store::step::StepFacts;
 use dedalus::program::rule::Comparator;
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, NodeId, Pattern, Program, RelationId,
-    Rule, RuleId, RuleKind, Term, Value, VariableId,
+    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom, NegatedTerm, NodeId, Pattern,
+    Program, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
 
-/// If a rule has more recursive atoms than this, it is evaluated again in full instead of with deltas.
+/// If a rule has more recursive atoms than this, it is evaluated again in full instead of with
+/// deltas.
 const MAX_DELTAS: usize = 16;
 
-/// If a rule has at most this many atoms, it has one plan for each atom as the first one. The plan that starts with
-/// the smallest extent is used.
+/// If a rule has at most this many atoms, it has one plan for each atom as the first one. The plan
+/// that starts with the smallest extent is used.
 const MAX_STARTS: usize = 6;
 
 /// A rule with its join plans.
@@ -39,9 +41,11 @@ pub struct PlannedRule {
     pub negated: Vec<RelationId>,
     /// The positive atoms whose relations may grow while the rule is evaluated.
     pub recursive: Vec<usize>,
-    /// The plans that read all of D. There is either one for each atom as the first one, or a single plan.
+    /// The plans that read all of D. There is either one for each atom as the first one, or a
+    /// single plan.
     pub full: Vec<Plan>,
-    /// The plans that read new facts, one for each recursive atom. Empty if there are too many recursive atoms.
+    /// The plans that read new facts, one for each recursive atom. Empty if there are too many
+    /// recursive atoms.
     pub deltas: Vec<Plan>,
     /// The number of registers that the plans need.
     pub registers: usize,
@@ -63,11 +67,11 @@ pub enum Location {
 /// A sequence of operations. If a binding reaches the end, it satisfies the body.
 #[derive(Debug, Clone, Default)]
 pub struct Plan {
-    /// The operations. Each one comes with the loop before it, which continues if the operation fails or is
-    /// exhausted.
+    /// The operations. Each one comes with the loop before it, which continues if the operation
+    /// fails or is exhausted.
     pub ops: Vec<(Op, Option<usize>)>,
-    /// The loop that continues after a fact is derived. Later loops bind no variable that the head needs. Skipping
-    /// their remaining facts hides no error.
+    /// The loop that continues after a fact is derived. Later loops bind no variable that the head
+    /// needs. Skipping their remaining facts hides no error.
     pub resume: Option<usize>,
 }
 
@@ -87,12 +91,13 @@ pub enum Op {
     },
     /// Succeeds if no fact matches.
     Absent(Probe),
-    /// Succeeds if the comparison holds. If the last field is true, ordering an integer and a symbol is an error.
+    /// Succeeds if the comparison holds. If the last field is true, ordering an integer and a
+    /// symbol is an error.
     Compare(Comparator, Expr, Expr, bool),
     /// Stores the value of an expression in a register.
     Set(VariableId, Expr),
-    /// Repeats the following operations for each element of a value that matches a pattern. If the last field is false,
-    /// the value itself has to match.
+    /// Repeats the following operations for each element of a value that matches a pattern. If the
+    /// last field is false, the value itself has to match.
     Match(Pattern, Expr, bool),
 }
 
@@ -145,8 +150,8 @@ impl Op {
 }
 
 impl PlannedRule {
-    /// Compiles a rule. `recursive` returns true for relations that may grow while the rule is evaluated. Adds the
-    /// necessary indexes to `facts`. Returns `None` if the rule can never fire.
+    /// Compiles a rule. `recursive` returns true for relations that may grow while the rule is
+    /// evaluated. Adds the necessary indexes to `facts`. Returns `None` if the rule can never fire.
     pub fn new(
         program: &Program,
         id: RuleId,
@@ -154,7 +159,11 @@ impl PlannedRule {
         recursive: impl Fn(RelationId) -> bool,
         facts: &mut StepFacts,
     ) -> Option<PlannedRule> {
-        if !rule.positive.iter().all(|atom| can_match(program, atom.relation, atom.terms.len(), atom.time)) {
+        if !rule
+            .positive
+            .iter()
+            .all(|atom| can_match(program, atom.relation, atom.terms.len(), atom.time))
+        {
             return None;
         }
         let location = match rule.location {
@@ -163,13 +172,16 @@ impl PlannedRule {
             Some(Term::Anonymous) | None => Location::Any,
         };
         let items = items(program, rule);
-        let recursive: Vec<usize> =
-            (0..rule.positive.len()).filter(|&atom| recursive(rule.positive[atom].relation)).collect();
+        let recursive: Vec<usize> = (0..rule.positive.len())
+            .filter(|&atom| recursive(rule.positive[atom].relation))
+            .collect();
         let mut planner = order::Planner::new(program, rule, location, &items, facts);
-        let starts = if (1..=MAX_STARTS).contains(&rule.positive.len()) { rule.positive.len() } else { 1 };
+        let starts =
+            if (1..=MAX_STARTS).contains(&rule.positive.len()) { rule.positive.len() } else { 1 };
         let all = |_| Range::All;
-        let full =
-            (0..starts).map(|start| planner.plan((rule.positive.len() <= MAX_STARTS).then_some(start), all)).collect();
+        let full = (0..starts)
+            .map(|start| planner.plan((rule.positive.len() <= MAX_STARTS).then_some(start), all))
+            .collect();
         let deltas = if recursive.len() > MAX_DELTAS { &[] } else { &recursive[..] };
         let deltas = deltas
             .iter()
@@ -198,7 +210,8 @@ impl PlannedRule {
     }
 }
 
-/// Whether an atom can match any fact. An atom with a round (`r(X)@k`) matches no fact in a local step.
+/// Whether an atom can match any fact. An atom with a round (`r(X)@k`) matches no fact in a local
+/// step.
 fn can_match(program: &Program, relation: RelationId, columns: usize, time: Option<u64>) -> bool {
     time.is_none() && program.relation(relation).arity == columns
 }
@@ -229,7 +242,11 @@ fn items(program: &Program, rule: &Rule) -> Items {
             Condition::Compare { comparator, left, right, checked, .. } => {
                 let orders = !matches!(comparator, Comparator::Eq | Comparator::Ne);
                 let errs = left.computes() || right.computes() || (*checked && orders);
-                push(&mut items, Op::Compare(*comparator, left.clone(), right.clone(), *checked), errs);
+                push(
+                    &mut items,
+                    Op::Compare(*comparator, left.clone(), right.clone(), *checked),
+                    errs,
+                );
             }
             Condition::Bind { variable, value, .. } => {
                 push(&mut items, Op::Set(*variable, value.clone()), value.computes());
@@ -253,8 +270,8 @@ fn items(program: &Program, rule: &Rule) -> Items {
     items
 }
 
-/// Compiles a negated atom: returns assignments for its expressions, and the condition for a fact to match. The
-/// registers for the expressions are numbered from `first`.
+/// Compiles a negated atom: returns assignments for its expressions, and the condition for a fact
+/// to match. The registers for the expressions are numbered from `first`.
 fn negated(first: usize, atom: &NegatedAtom) -> (Vec<(VariableId, Expr)>, Probe) {
     let mut sets = Vec::new();
     let mut key = Vec::new();
@@ -262,14 +279,19 @@ fn negated(first: usize, atom: &NegatedAtom) -> (Vec<(VariableId, Expr)>, Probe)
     let mut existential: Vec<(u32, usize)> = Vec::new();
     for (column, term) in atom.terms.iter().enumerate() {
         match term {
-            NegatedTerm::Expr(Expr::Constant(value)) => key.push((column, Source::Constant(*value))),
-            NegatedTerm::Expr(Expr::Variable(variable)) => key.push((column, Source::Register(*variable))),
+            NegatedTerm::Expr(Expr::Constant(value)) => {
+                key.push((column, Source::Constant(*value)))
+            }
+            NegatedTerm::Expr(Expr::Variable(variable)) => {
+                key.push((column, Source::Register(*variable)))
+            }
             NegatedTerm::Expr(expr) => {
                 let register = VariableId((first + sets.len()) as u32);
                 sets.push((register, expr.clone()));
                 key.push((column, Source::Register(register)));
             }
-            NegatedTerm::Existential(number) => match existential.iter().find(|(n, _)| n == number) {
+            NegatedTerm::Existential(number) => match existential.iter().find(|(n, _)| n == number)
+            {
                 Some(&(_, earlier)) => same.push((earlier, column)),
                 None => existential.push((*number, column)),
             },
@@ -320,19 +342,20 @@ pub fn head_reads(head: &Head) -> Vec<VariableId> {
     variables
 }
 
-/// Whether computing the destination or a plain column of a head can fail. Aggregates are not included: a sum can
-/// fail only after all bindings are known.
+/// Whether computing the destination or a plain column of a head can fail. Aggregates are not
+/// included: a sum can fail only after all bindings are known.
 pub fn head_can_err(program: &Program, head: &Head) -> bool {
     // A value can have another type than the column into which it is merged.
     if program.relation(head.relation).lattice.is_some() {
         return true;
     }
     let destination = matches!(&head.destination, Destination::At(expr) if expr.computes());
-    destination || head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(expr) if expr.computes()))
+    destination
+        || head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(expr) if expr.computes()))
 }
 
-/// Returns the condition for a fact to match an atom, and the columns to store in registers. `bound` says which
-/// registers already have values.
+/// Returns the condition for a fact to match an atom, and the columns to store in registers.
+/// `bound` says which registers already have values.
 pub fn positive(atom: &Atom, bound: &[bool]) -> (Probe, Vec<(usize, VariableId)>) {
     let mut key = Vec::new();
     let mut same = Vec::new();
@@ -341,7 +364,9 @@ pub fn positive(atom: &Atom, bound: &[bool]) -> (Probe, Vec<(usize, VariableId)>
         match *term {
             Term::Constant(value) => key.push((column, Source::Constant(value))),
             Term::Anonymous => {}
-            Term::Variable(variable) if bound[variable.0 as usize] => key.push((column, Source::Register(variable))),
+            Term::Variable(variable) if bound[variable.0 as usize] => {
+                key.push((column, Source::Register(variable)))
+            }
             Term::Variable(variable) => match sets.iter().find(|(_, v)| *v == variable) {
                 Some(&(earlier, _)) => same.push((earlier, column)),
                 None => sets.push((column, variable)),

@@ -1,13 +1,15 @@
-//! Evaluates local steps with semi-naive evaluation over numbered facts. All searches use this evaluator.
+//! Evaluates local steps with semi-naive evaluation over numbered facts. All searches use this
+//! evaluator.
 //!
-//! Within a stratum, relations that depend on each other form components: the strongly connected parts of the graph
-//! of deductive rules. The components are evaluated in topological order. Each rule of a component remembers how much
-//! of each extent it has read. If a rule has the recursive atoms a₁, …, aₖ, only joins that read something new are
-//! repeated. For each i, aᵢ reads only new facts, the recursive atoms before it read only old facts, and the other
-//! atoms read all facts. So no binding occurs twice.
+//! Within a stratum, relations that depend on each other form components: the strongly connected
+//! parts of the graph of deductive rules. The components are evaluated in topological order. Each
+//! rule of a component remembers how much of each extent it has read. If a rule has the recursive
+//! atoms a₁, …, aₖ, only joins that read something new are repeated. For each i, aᵢ reads only new
+//! facts, the recursive atoms before it read only old facts, and the other atoms read all facts. So
+//! no binding occurs twice.
 //!
-//! Aggregates and negated atoms need complete extents. Stratification guarantees that, because their relations are in
-//! lower strata.
+//! Aggregates and negated atoms need complete extents. Stratification guarantees that, because
+//! their relations are in lower strata.
 
 mod cells;
 mod groups;
@@ -26,7 +28,8 @@ use semantics::budget::Budget;
 use semantics::eval::{EvalError, LocalStep, RuntimeError, StepResult};
 use std::collections::BTreeSet;
 
-/// The result of a local step, with facts as numbers of a [`FactTable`]. All lists are sorted and without duplicates.
+/// The result of a local step, with facts as numbers of a [`FactTable`]. All lists are sorted and
+/// without duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct StepIds {
     /// D, the facts that hold in the step.
@@ -57,8 +60,8 @@ struct Component {
 }
 
 impl SemiNaive {
-    /// Compiles the operational rules of a program. Time and space are linear in the program, with one exception:
-    /// choosing the join order takes quadratic time for rules with up to 64 atoms.
+    /// Compiles the operational rules of a program. Time and space are linear in the program, with
+    /// one exception: choosing the join order takes quadratic time for rules with up to 64 atoms.
     pub fn new(program: &Program, budget: Budget) -> Self {
         let mut facts = StepFacts::new(program.relations.iter().map(|relation| relation.arity));
         let component_of = components(program, &program.rules);
@@ -80,22 +83,38 @@ impl SemiNaive {
             for (id, rule) in rules {
                 component.rules.extend(PlannedRule::new(program, id, rule, recursive, &mut facts));
             }
-            component.merges =
-                component.rules.iter().any(|rule| program.relation(rule.head.relation).lattice.is_some());
+            component.merges = component
+                .rules
+                .iter()
+                .any(|rule| program.relation(rule.head.relation).lattice.is_some());
             component.read = component.rules.iter().map(|rule| vec![0; rule.atoms.len()]).collect();
             if strata.len() <= stratum {
                 strata.resize_with(stratum + 1, Vec::new);
             }
             strata[stratum].push(component);
         }
-        let rules = || strata.iter().flatten().flat_map(|component| &component.rules).chain(&temporal);
+        let rules =
+            || strata.iter().flatten().flat_map(|component| &component.rules).chain(&temporal);
         let registers = rules().map(|rule| rule.registers).max().unwrap_or(0);
-        let ops = rules().flat_map(|rule| rule.full.iter().chain(&rule.deltas)).map(|plan| plan.ops.len()).max();
+        let ops = rules()
+            .flat_map(|rule| rule.full.iter().chain(&rule.deltas))
+            .map(|plan| plan.ops.len())
+            .max();
         let cells = Cells::new(program);
-        let mut machine = Machine::new((program.nodes.clone(), cells), facts, budget, registers, ops.unwrap_or(0));
+        let mut machine = Machine::new(
+            (program.nodes.clone(), cells),
+            facts,
+            budget,
+            registers,
+            ops.unwrap_or(0),
+        );
         let mut builtin = Vec::new();
-        for (relation, _) in (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin) {
-            builtin.extend(program.nodes.iter().map(|&node| machine.table.intern_row(relation, &[node])));
+        for (relation, _) in
+            (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin)
+        {
+            builtin.extend(
+                program.nodes.iter().map(|&node| machine.table.intern_row(relation, &[node])),
+            );
         }
         SemiNaive { strata, temporal, builtin, machine }
     }
@@ -110,7 +129,8 @@ impl SemiNaive {
         &mut self.machine.table
     }
 
-    /// Evaluates a step of `node`. `input` may have any order. See [`LocalStep::step`] for what it must contain.
+    /// Evaluates a step of `node`. `input` may have any order. See [`LocalStep::step`] for what it
+    /// must contain.
     ///
     /// # Errors
     /// See [`EvalError`].
@@ -123,15 +143,20 @@ impl SemiNaive {
         Ok(outcome)
     }
 
-    /// Like [`Self::step_ids`], but overwrites `outcome` and reuses its memory. If all facts have occurred before,
-    /// this allocates no memory, except for aggregates.
+    /// Like [`Self::step_ids`], but overwrites `outcome` and reuses its memory. If all facts have
+    /// occurred before, this allocates no memory, except for aggregates.
     ///
     /// # Errors
     /// See [`EvalError`]. After an error, the contents of `outcome` are unspecified.
     ///
     /// # Panics
     /// Panics if a number is not from [`Self::facts`].
-    pub fn step_into(&mut self, node: NodeId, input: &[FactId], outcome: &mut StepIds) -> Result<(), EvalError> {
+    pub fn step_into(
+        &mut self,
+        node: NodeId,
+        input: &[FactId],
+        outcome: &mut StepIds,
+    ) -> Result<(), EvalError> {
         let machine = &mut self.machine;
         machine.begin(node, input.iter().chain(&self.builtin))?;
         for stratum in &mut self.strata {
@@ -159,7 +184,11 @@ impl LocalStep for SemiNaive {
         Ok(StepResult {
             derived: ids.derived.iter().map(fact).insert_all(),
             next: ids.next.iter().map(fact).insert_all(),
-            sent: ids.sent.iter().map(|(node, id)| LocatedFact { node: *node, fact: fact(id) }).insert_all(),
+            sent: ids
+                .sent
+                .iter()
+                .map(|(node, id)| LocatedFact { node: *node, fact: fact(id) })
+                .insert_all(),
         })
     }
 }
@@ -201,7 +230,11 @@ impl Component {
 }
 
 impl Machine {
-    fn begin<'a>(&mut self, node: NodeId, input: impl Iterator<Item = &'a FactId>) -> Result<(), EvalError> {
+    fn begin<'a>(
+        &mut self,
+        node: NodeId,
+        input: impl Iterator<Item = &'a FactId>,
+    ) -> Result<(), EvalError> {
         self.node = node;
         self.error = None;
         self.next.clear();
@@ -216,7 +249,8 @@ impl Machine {
         self.check_size()
     }
 
-    /// Joins the values of each cell that the node keeps, and of each cell that it sends to one addressee.
+    /// Joins the values of each cell that the node keeps, and of each cell that it sends to one
+    /// addressee.
     fn merge_results(&mut self) {
         let of = |id: &FactId| self.cells.lattice(self.table.get(*id).relation).is_some();
         if !self.next.sorted().iter().any(of) && !self.sent.sorted().iter().any(|(_, id)| of(id)) {
@@ -231,7 +265,8 @@ impl Machine {
         self.sent.clear();
         for group in sent.chunk_by(|a, b| a.0 == b.0) {
             let facts = self.merged(group.iter().map(|(_, id)| *id).collect(), &mut error);
-            let facts: Vec<(NodeId, FactId)> = facts.into_iter().map(|id| (group[0].0, id)).collect();
+            let facts: Vec<(NodeId, FactId)> =
+                facts.into_iter().map(|id| (group[0].0, id)).collect();
             self.sent.extend(&facts);
         }
         if let Some(error) = error {
@@ -257,11 +292,12 @@ impl Machine {
         self.error.map_or(Ok(()), |(rule, error)| Err(EvalError::RuntimeError { rule, error }))
     }
 
-    /// Evaluates a rule on all facts derived so far, starting with the smallest extent. Stores in `marks` how much
-    /// the rule has read.
+    /// Evaluates a rule on all facts derived so far, starting with the smallest extent. Stores in
+    /// `marks` how much the rule has read.
     fn evaluate_once(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         self.marks.clear();
-        self.marks.extend(rule.atoms.iter().map(|&relation| (0, self.facts.extent(relation).size())));
+        self.marks
+            .extend(rule.atoms.iter().map(|&relation| (0, self.facts.extent(relation).size())));
         let fires = !matches!(rule.location, Location::Only(node) if node != Some(self.node));
         if !fires || self.marks.iter().any(|&(_, all)| all == 0) {
             return Ok(());
@@ -270,8 +306,8 @@ impl Machine {
             self.persist(rule.atoms[0]);
             return Ok(());
         }
-        // Known columns of the first atom reduce the number of facts to read. The factor 8 for each column is an
-        // estimate.
+        // Known columns of the first atom reduce the number of facts to read. The factor 8 for each
+        // column is an estimate.
         let size = |start: usize| -> u32 {
             let known = rule.full[start].starting_columns();
             self.marks.get(start).map_or(0, |&(_, all)| all >> (3 * known).min(31))
@@ -280,7 +316,8 @@ impl Machine {
         self.run(rule, &rule.full[start], None)
     }
 
-    /// Evaluates a rule on the facts that its recursive atoms have not read yet. Returns whether there were any.
+    /// Evaluates a rule on the facts that its recursive atoms have not read yet. Returns whether
+    /// there were any.
     fn evaluate_new(&mut self, rule: &PlannedRule, read: &mut [u32]) -> Result<bool, EvalError> {
         let new = |&atom: &usize| self.facts.extent(rule.atoms[atom]).size() > read[atom];
         if !rule.recursive.iter().any(new) {
@@ -290,7 +327,12 @@ impl Machine {
             self.evaluate_once(rule)?;
         } else {
             self.marks.clear();
-            self.marks.extend(rule.atoms.iter().zip(&*read).map(|(&r, &read)| (read, self.facts.extent(r).size())));
+            self.marks.extend(
+                rule.atoms
+                    .iter()
+                    .zip(&*read)
+                    .map(|(&r, &read)| (read, self.facts.extent(r).size())),
+            );
             let fires = !matches!(rule.location, Location::Only(node) if node != Some(self.node));
             if fires && self.marks.iter().all(|&(_, all)| all > 0) {
                 for (plan, &atom) in rule.deltas.iter().zip(&rule.recursive) {
@@ -324,18 +366,24 @@ impl Plan {
     }
 }
 
-/// Returns the component of each relation. A component depends only on itself and on components with lower numbers.
+/// Returns the component of each relation. A component depends only on itself and on components
+/// with lower numbers.
 pub fn components(program: &Program, rules: &[Rule]) -> Vec<usize> {
     let mut graph: DiGraph<(), ()> = DiGraph::new();
     let nodes: Vec<NodeIndex> = program.relations.iter().map(|_| graph.add_node(())).collect();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         let head = nodes[rule.head.relation.0 as usize];
-        let body = rule.positive.iter().map(|a| a.relation).chain(rule.negative.iter().map(|a| a.relation));
+        let body = rule
+            .positive
+            .iter()
+            .map(|a| a.relation)
+            .chain(rule.negative.iter().map(|a| a.relation));
         for relation in body {
             graph.add_edge(head, nodes[relation.0 as usize], ());
         }
     }
-    // Kosaraju's algorithm does not use recursion. It returns a component after those that it depends on.
+    // Kosaraju's algorithm does not use recursion. It returns a component after those that it
+    // depends on.
     let mut component_of = vec![0; program.relations.len()];
     for (number, component) in petgraph::algo::kosaraju_scc(&graph).into_iter().enumerate() {
         for node in component {

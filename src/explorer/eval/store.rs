@@ -1,8 +1,8 @@
-//! Identifies facts by numbers. [`FactTable`] contains all facts, and [`step`] contains the facts of one step, by
-//! relation.
+//! Identifies facts by numbers. [`FactTable`] contains all facts, and [`step`] contains the facts
+//! of one step, by relation.
 //!
-//! A search meets the same few facts millions of times. So a fact is hashed only when it is derived. Everywhere else,
-//! it is a number of 32 bits.
+//! A search meets the same few facts millions of times. So a fact is hashed only when it is
+//! derived. Everywhere else, it is a number of 32 bits.
 
 pub(crate) mod step;
 
@@ -80,12 +80,15 @@ impl FactTable {
 }
 
 pub fn hash_row(relation: RelationId, values: &[Value]) -> u64 {
-    values.iter().fold(mix(SEED, u64::from(relation.0)), |hash, &value| mix(hash, value.hash_word()))
+    values
+        .iter()
+        .fold(mix(SEED, u64::from(relation.0)), |hash, &value| mix(hash, value.hash_word()))
 }
 
 const SEED: u64 = 0x243f_6a88_85a3_08d3;
 
-/// One step of a hash function. It multiplies and folds, so that every bit of the word affects every bit of the hash.
+/// One step of a hash function. It multiplies and folds, so that every bit of the word affects
+/// every bit of the hash.
 fn mix(hash: u64, word: u64) -> u64 {
     let product = u128::from(hash ^ word) * 0x9e37_79b9_7f4a_7c15;
     (product >> 64) as u64 ^ product as u64
@@ -103,8 +106,14 @@ mod tests {
         for relation in 0..3 {
             for i in 0..200 {
                 facts.push(Fact { relation: RelationId(relation), values: [Value::Int(i)].into() });
-                facts.push(Fact { relation: RelationId(relation), values: [Value::Symbol(SymbolId(i as u32))].into() });
-                facts.push(Fact { relation: RelationId(relation), values: [Value::Int(i), Value::Int(-i)].into() });
+                facts.push(Fact {
+                    relation: RelationId(relation),
+                    values: [Value::Symbol(SymbolId(i as u32))].into(),
+                });
+                facts.push(Fact {
+                    relation: RelationId(relation),
+                    values: [Value::Int(i), Value::Int(-i)].into(),
+                });
             }
         }
         let ids: Vec<FactId> = facts.iter().map(|fact| table.intern(fact)).collect();

@@ -1,4 +1,5 @@
-//! Compares the outcomes of a search. What all of them agree on is certain, but only real ones can differ or be listed.
+//! Compares the outcomes of a search. What all of them agree on is certain, but only real ones can
+//! differ or be listed.
 
 use super::ids::List;
 use super::outcomes::{CRASHED, Ending, Outcomes, Replayer};
@@ -12,10 +13,12 @@ use search::sorting::SharedSort;
 use search::words::Slices;
 use semantics::budget::Bound;
 
-/// The number of outcomes that we replay if a verdict is enough, and the number of replays that may fail.
+/// The number of outcomes that we replay if a verdict is enough, and the number of replays that may
+/// fail.
 const MAX_REPLAYS: usize = 64;
 
-/// Many sequences of inputs can lead to one model, so this many endings may be listed however few models are wanted.
+/// Many sequences of inputs can lead to one model, so this many endings may be listed however few
+/// models are wanted.
 const MAX_ENDINGS: usize = 1 << 16;
 
 /// What a search says about outcomes. All lists of facts are sorted.
@@ -48,16 +51,21 @@ pub struct Comparison {
 /// A node and one of its facts.
 type Output = (NodeId, FactId);
 
-/// Returns the facts that all of some outcomes have, and those that only some have. Crashed nodes do not count.
+/// Returns the facts that all of some outcomes have, and those that only some have. Crashed nodes
+/// do not count.
 fn partition(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize]) -> [Vec<Output>; 2] {
     let mut common = Vec::new();
     let mut varying = Vec::new();
     for node in NodeId::range(tables.nodes) {
-        let mut sets: Vec<List<FactId>> =
-            among.iter().map(|&one| outcomes.row(one).0[node]).filter(|&set| set != CRASHED).collect();
+        let mut sets: Vec<List<FactId>> = among
+            .iter()
+            .map(|&one| outcomes.row(one).0[node])
+            .filter(|&set| set != CRASHED)
+            .collect();
         sets.sort_unstable();
         sets.dedup();
-        let mut facts: Vec<FactId> = sets.iter().flat_map(|&set| tables.steps.list(set)).copied().collect();
+        let mut facts: Vec<FactId> =
+            sets.iter().flat_map(|&set| tables.steps.list(set)).copied().collect();
         facts.sort_unstable();
         for same in facts.chunk_by(FactId::eq) {
             let side = if same.len() == sets.len() { &mut common } else { &mut varying };
@@ -91,8 +99,11 @@ fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Ve
         let (outputs, inputs) = outcomes.row(outcome);
         let mut key = vec![inputs.0];
         for (node, &facts) in NodeId::enumerate(outputs).filter(|&(_, &facts)| facts != CRASHED) {
-            let chosen =
-                tables.steps.list(facts).iter().filter(|&&fact| choices.contains(&tables.steps.fact(fact).relation));
+            let chosen = tables
+                .steps
+                .list(facts)
+                .iter()
+                .filter(|&&fact| choices.contains(&tables.steps.fact(fact).relation));
             key.extend(chosen.flat_map(|&fact| [node.0, fact.0]));
         }
         let group = keys.intern(&key) as usize;
@@ -106,17 +117,28 @@ fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Ve
 /// Returns the facts of `facts` that are not in the sorted list `except`.
 fn located(tables: &Tables<'_>, facts: &[Output], except: &[Output]) -> Vec<LocatedFact> {
     let remaining = facts.iter().filter(|fact| except.binary_search(fact).is_err());
-    let mut facts: Vec<_> =
-        remaining.map(|&(node, fact)| LocatedFact { node, fact: tables.steps.fact(fact).clone() }).collect();
+    let mut facts: Vec<_> = remaining
+        .map(|&(node, fact)| LocatedFact { node, fact: tables.steps.fact(fact).clone() })
+        .collect();
     facts.shared_sort();
     facts
 }
 
-/// Returns the endings of the first of some outcomes, as long as they have at most `max_models` distinct models.
-fn first_endings(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize], max_models: usize) -> Vec<Ending> {
+/// Returns the endings of the first of some outcomes, as long as they have at most `max_models`
+/// distinct models.
+fn first_endings(
+    tables: &Tables<'_>,
+    outcomes: &Outcomes,
+    among: &[usize],
+    max_models: usize,
+) -> Vec<Ending> {
     let mut models = Slices::default();
     let is_listed = |&&outcome: &&usize| {
-        let sets = outcomes.row(outcome).0.iter().map(|&set| if set == CRASHED { List::EMPTY } else { set });
+        let sets = outcomes
+            .row(outcome)
+            .0
+            .iter()
+            .map(|&set| if set == CRASHED { List::EMPTY } else { set });
         (models.intern(cast_slice(&Vec::from_iter(sets))) as usize) < max_models
     };
     let listed = among.iter().take(max_models.max(MAX_ENDINGS)).take_while(is_listed);
@@ -197,7 +219,12 @@ impl Replayer<'_, '_> {
     }
 
     /// Compares outcomes. `is_final` says that the search for stems is complete.
-    pub fn compare(&mut self, outcomes: &mut Outcomes, options: &Options, is_final: bool) -> Result<Comparison, Bound> {
+    pub fn compare(
+        &mut self,
+        outcomes: &mut Outcomes,
+        options: &Options,
+        is_final: bool,
+    ) -> Result<Comparison, Bound> {
         if let Some(wanted) = &options.wanted {
             return self.find_wanted(outcomes, wanted);
         }
@@ -209,27 +236,34 @@ impl Replayer<'_, '_> {
             Detail::Facts | Detail::Models => usize::MAX,
             Detail::Verdict => MAX_REPLAYS,
         };
-        // Every program has a fair run, so a single outcome is real. But it need not have a timely one.
+        // Every program has a fair run, so a single outcome is real. But it need not have a timely
+        // one.
         if !is_final || outcomes.count() > 1 || self.tables.steps.program.is_timely() {
             self.retain_real(outcomes, &mut groups, max_replays)?;
         }
         let real = groups.concat();
-        // Whether inputs are possible without faults takes another search, so such groups can agree, but refute nothing.
+        // Whether inputs are possible without faults takes another search, so such groups can
+        // agree, but refute nothing.
         if options.choices.is_some() && self.tables.steps.program.faults.allow_any() {
             groups.clear();
         }
-        groups.retain(|group| !varying(self.tables, outcomes, std::slice::from_ref(group)).is_empty());
-        let mut pairs = groups.iter().take(MAX_REPLAYS).map(|group| self.divergence(outcomes, group));
+        groups.retain(|group| {
+            !varying(self.tables, outcomes, std::slice::from_ref(group)).is_empty()
+        });
+        let mut pairs =
+            groups.iter().take(MAX_REPLAYS).map(|group| self.divergence(outcomes, group));
         let divergence = pairs.find_map(Result::transpose).transpose()?;
         let contested = varying(self.tables, outcomes, &groups);
-        let are_groups_whole = is_final && outcomes.count() > 0 && (outcomes.is_complete || options.choices.is_none());
+        let are_groups_whole =
+            is_final && outcomes.count() > 0 && (outcomes.is_complete || options.choices.is_none());
         let agrees = are_groups_whole && disputed.is_empty();
         let has_detail = match options.detail {
             Detail::Verdict => true,
             Detail::Facts => contested == disputed,
             Detail::Models => real.len() == outcomes.count(),
         };
-        let [_, differing] = partition(self.tables, outcomes, if are_groups_whole { &real } else { &[] });
+        let [_, differing] =
+            partition(self.tables, outcomes, if are_groups_whole { &real } else { &[] });
         Ok(Comparison {
             certain: located(self.tables, &certain, &[]),
             contested: located(self.tables, &contested, &[]),

@@ -1,10 +1,12 @@
 //! The steps that a run can take infinitely often, and the configurations that its loop can pass.
 //!
-//! A known step is *cyclic* if it uses no counter, lies on a cycle of cyclic steps of its node, and receives only what cyclic
-//! steps send. We take the greatest such set, which includes the steps that any run takes infinitely often.
+//! A known step is *cyclic* if it uses no counter, lies on a cycle of cyclic steps of its node, and
+//! receives only what cyclic steps send. We take the greatest such set, which includes the steps
+//! that any run takes infinitely often.
 //!
-//! Late in a fair run, every copy in flight is going to be received or cancelled by such a step. A configuration is *at rest* if
-//! that is possible within the cycles through its local state. A node *must move* if no silent path brings it to rest.
+//! Late in a fair run, every copy in flight is going to be received or cancelled by such a step. A
+//! configuration is *at rest* if that is possible within the cycles through its local state. A node
+//! *must move* if no silent path brings it to rest.
 
 use super::configurations::Configuration;
 use super::ids::{ConfigurationId, List, LocalRef, Mail, MessageId, StepId};
@@ -45,11 +47,13 @@ pub struct Cycles {
     recurs: Vec<bool>,
     /// For each message, whether no run sends it twice. Empty until it is needed.
     pub is_unique: Vec<bool>,
-    /// Whether the loops of timely runs fire timers in quiet states only, because without timers nothing goes on forever.
+    /// Whether the loops of timely runs fire timers in quiet states only, because without timers
+    /// nothing goes on forever.
     pub fires_when_quiet: bool,
 }
 
-/// Returns the number of the strongly connected component of each vertex. No edge leads to a greater number.
+/// Returns the number of the strongly connected component of each vertex. No edge leads to a
+/// greater number.
 pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
     let mut starts = vec![0; vertices + 2];
     for &[from, _] in edges.iter() {
@@ -85,12 +89,14 @@ pub fn component_numbers(vertices: usize, edges: &[[u32; 2]]) -> Vec<u32> {
 type Class<'a, T> = &'a dyn Fn(T) -> u32;
 
 fn local_components(steps: &Steps<'_>, among: &[StepId], class: Class<'_, LocalRef>) -> Vec<u32> {
-    let edges: Vec<[u32; 2]> = among.iter().map(|&step| [steps[step].from, steps[step].effect.to].map(class)).collect();
+    let edges: Vec<[u32; 2]> =
+        among.iter().map(|&step| [steps[step].from, steps[step].effect.to].map(class)).collect();
     let numbers = component_numbers(steps.table.locals.len(), &edges);
     LocalRef::range(numbers.len()).map(|local| numbers[class(local) as usize]).collect()
 }
 
-/// Removes the steps that are not cyclic among `cyclic`. Returns the components of local states, and which messages recur.
+/// Removes the steps that are not cyclic among `cyclic`. Returns the components of local states,
+/// and which messages recur.
 fn retain_cyclic(
     steps: &Steps<'_>,
     cyclic: &mut Vec<StepId>,
@@ -100,12 +106,14 @@ fn retain_cyclic(
     loop {
         let component = local_components(steps, cyclic, of_local);
         cyclic.retain(|&step| component[steps[step].from] == component[steps[step].effect.to]);
-        let mut senders = vec![0usize; steps.table.messages.len().max(steps.program.relations.len())];
+        let mut senders =
+            vec![0usize; steps.table.messages.len().max(steps.program.relations.len())];
         for message in cyclic.iter().flat_map(|&step| steps.posted(step)) {
             senders[of_message(message) as usize] += 1;
         }
         let before = cyclic.len();
-        // A step usually became known after its cause, so one pass removes a whole chain of messages.
+        // A step usually became known after its cause, so one pass removes a whole chain of
+        // messages.
         cyclic.retain(|&step| {
             let comes = |&message: &MessageId| {
                 senders[of_message(message) as usize] > 0
@@ -125,16 +133,25 @@ fn retain_cyclic(
     }
 }
 
-/// Returns whether an image of a known step that receives or sends may be cyclic. We merge the local states that are equal apart
-/// from `symmetric` and compound values, and the messages of each relation. That only adds cycles, and makes all images alike.
+/// Returns whether an image of a known step that receives or sends may be cyclic. We merge the
+/// local states that are equal apart from `symmetric` and compound values, and the messages of each
+/// relation. That only adds cycles, and makes all images alike.
 pub fn may_talk_forever(steps: &Steps<'_>, symmetric: &[Value]) -> bool {
     let mut shapes = Slices::default();
     let shape = |(number, local): (LocalRef, &Local)| {
-        let facts =
-            if steps.has_crashed(number) { Vec::new() } else { steps.system.steps.carried(local.node, local.id).1 };
+        let facts = if steps.has_crashed(number) {
+            Vec::new()
+        } else {
+            steps.system.steps.carried(local.node, local.id).1
+        };
         let hash = |fact: &Fact| {
-            let fixed = fact.values.iter().filter(|value| value.compound().is_none() && !symmetric.contains(value));
-            fixed.fold(fact.relation.0, |hash, value| FxBuildHasher.hash_one((hash, value.hash_word())) as u32)
+            let fixed = fact
+                .values
+                .iter()
+                .filter(|value| value.compound().is_none() && !symmetric.contains(value));
+            fixed.fold(fact.relation.0, |hash, value| {
+                FxBuildHasher.hash_one((hash, value.hash_word())) as u32
+            })
         };
         let mut words: Vec<u32> = facts.iter().map(|&fact| hash(steps.fact(fact))).collect();
         words.sort_unstable();
@@ -155,16 +172,22 @@ fn can_repeat(steps: &Steps<'_>, step: StepId) -> bool {
 
 fn update_heights(steps: &mut Steps<'_>) {
     let mut forward = steps.table.known.clone();
-    forward.retain(|&step| steps[step].action != Action::Restart && steps[step].from != steps[step].effect.to);
+    forward.retain(|&step| {
+        steps[step].action != Action::Restart && steps[step].from != steps[step].effect.to
+    });
     let component = local_components(steps, &forward, &|local| local.0);
-    let ends = |&step: &StepId| [steps[step].from, steps[step].effect.to].map(|local| component[local]);
-    let mut edges: Vec<[u32; 2]> = forward.iter().map(ends).filter(|[from, to]| from != to).collect();
+    let ends =
+        |&step: &StepId| [steps[step].from, steps[step].effect.to].map(|local| component[local]);
+    let mut edges: Vec<[u32; 2]> =
+        forward.iter().map(ends).filter(|[from, to]| from != to).collect();
     edges.sort_unstable();
     let mut heights = vec![1; component.len()];
     for &[from, to] in edges.iter().rev() {
         heights[to as usize] = heights[to as usize].max(heights[from as usize] + 1);
     }
-    for (local, component) in steps.table.locals.iter_mut().zip(component).filter(|(local, _)| local.height > 0) {
+    for (local, component) in
+        steps.table.locals.iter_mut().zip(component).filter(|(local, _)| local.height > 0)
+    {
         local.height = heights[component as usize];
     }
 }
@@ -179,8 +202,10 @@ impl Cycles {
             steps_of_node[steps.node(step)] += 1;
         }
         cyclic.retain(|&step| can_repeat(steps, step));
-        let (numbers, recurs) = retain_cyclic(steps, &mut cyclic, &|local| local.0, &|message| message.0);
-        let mut keyed: Vec<_> = cyclic.iter().map(|&step| (numbers[steps[step].from], step)).collect();
+        let (numbers, recurs) =
+            retain_cyclic(steps, &mut cyclic, &|local| local.0, &|message| message.0);
+        let mut keyed: Vec<_> =
+            cyclic.iter().map(|&step| (numbers[steps[step].from], step)).collect();
         keyed.sort_unstable();
         let mut component_of = vec![None; numbers.len()];
         let mut components = Vec::new();
@@ -192,7 +217,15 @@ impl Cycles {
         }
         let fires_when_quiet = steps.program.is_timely() && !may_stay_busy(steps, cyclic);
         let analyzed = steps.table.known.len();
-        Cycles { analyzed, steps_of_node, component_of, components, recurs, is_unique: Vec::new(), fires_when_quiet }
+        Cycles {
+            analyzed,
+            steps_of_node,
+            component_of,
+            components,
+            recurs,
+            is_unique: Vec::new(),
+            fires_when_quiet,
+        }
     }
 
     pub fn recurs(&self, message: MessageId) -> bool {
@@ -209,29 +242,36 @@ impl Cycles {
     }
 }
 
-/// Returns whether a state that is not quiet may have a waiting loop (semantics §2). Such a loop consists of steps that are
-/// cyclic without timers, and one of them must receive, send or change its local state.
+/// Returns whether a state that is not quiet may have a waiting loop (semantics §2). Such a loop
+/// consists of steps that are cyclic without timers, and one of them must receive, send or change
+/// its local state.
 fn may_stay_busy(steps: &Steps<'_>, mut cyclic: Vec<StepId>) -> bool {
     cyclic.retain(|&step| !fires_timer(steps, step));
     retain_cyclic(steps, &mut cyclic, &|local| local.0, &|message| message.0);
     let mut cyclic = cyclic.iter().map(|&step| &steps[step]);
-    let is_busy =
-        cyclic.any(|step| !step.inbox.is_empty() || !step.effect.sent.is_empty() || step.effect.to != step.from);
+    let is_busy = cyclic.any(|step| {
+        !step.inbox.is_empty() || !step.effect.sent.is_empty() || step.effect.to != step.from
+    });
     is_busy && !steps.has_bug(Mutation::AlwaysQuiet)
 }
 
 pub fn fires_timer(steps: &Steps<'_>, step: StepId) -> bool {
-    steps.list(steps[step].inbox).iter().any(|&message| steps.message(message).source == Source::Timer)
+    steps
+        .list(steps[step].inbox)
+        .iter()
+        .any(|&message| steps.message(message).source == Source::Timer)
 }
 
 impl Tables<'_> {
-    /// Returns the messages that all steps of a component send which receive or cancel `message`, or [`IMPOSSIBLE`] if there
-    /// is no such step. Without a message, all steps count.
+    /// Returns the messages that all steps of a component send which receive or cancel `message`,
+    /// or [`IMPOSSIBLE`] if there is no such step. Without a message, all steps count.
     pub fn consequences(&mut self, component: u32, message: Option<MessageId>) -> List<MessageId> {
         let steps = &self.steps;
-        let cyclic = self.learned.cycles.components[component as usize].iter().map(|&step| &steps[step]);
+        let cyclic =
+            self.learned.cycles.components[component as usize].iter().map(|&step| &steps[step]);
         let mut disposing = cyclic.filter(|step| {
-            let cancels = |message| steps.cancels(step, message) && !steps.has_bug(Mutation::NeverCancelled);
+            let cancels =
+                |message| steps.cancels(step, message) && !steps.has_bug(Mutation::NeverCancelled);
             message.is_none_or(|message| steps.contains(step.inbox, message) || cancels(message))
         });
         let Some(first) = disposing.next() else { return IMPOSSIBLE };
@@ -252,8 +292,12 @@ impl Tables<'_> {
         Ok(offers)
     }
 
-    /// Returns messages that every loop through a configuration sends, or `None` if it is not at rest.
-    pub fn sent_at_rest(&mut self, configuration: ConfigurationId) -> Result<Option<Vec<MessageId>>, Bound> {
+    /// Returns messages that every loop through a configuration sends, or `None` if it is not at
+    /// rest.
+    pub fn sent_at_rest(
+        &mut self,
+        configuration: ConfigurationId,
+    ) -> Result<Option<Vec<MessageId>>, Bound> {
         let Configuration { local, due, .. } = self[configuration];
         if self.steps.has_crashed(local) {
             return Ok(Some(Vec::new()));
@@ -265,7 +309,9 @@ impl Tables<'_> {
             return Ok((due.is_empty() && self.steps[idle].effect.to == local).then(Vec::new));
         }
         let all_recur = self.due(configuration).iter().all(|copy| cycles.recurs(copy.message));
-        let Some(component) = cycles.component(local).filter(|_| all_recur) else { return Ok(None) };
+        let Some(component) = cycles.component(local).filter(|_| all_recur) else {
+            return Ok(None);
+        };
         let stays = cycles.steps_around(local).iter().all(|&step| self.steps[step].from == local);
         let mut pending = if stays { self.obligations(local)? } else { Vec::new() };
         pending.extend(self.due(configuration).iter().map(|copy| copy.message));
@@ -280,10 +326,16 @@ impl Tables<'_> {
     }
 
     /// Returns whether a loop through a local state can receive all these messages.
-    pub fn accepts(&mut self, local: LocalRef, counters: u32, messages: List<MessageId>) -> Result<bool, Bound> {
+    pub fn accepts(
+        &mut self,
+        local: LocalRef,
+        counters: u32,
+        messages: List<MessageId>,
+    ) -> Result<bool, Bound> {
         let Some(component) = self.learned.cycles.component(local) else { return Ok(true) };
         for message in self.steps.list(messages).to_vec() {
-            let consequences: List<MessageId> = self.ask(Query::Consequences { component, message: Some(message) })?;
+            let consequences: List<MessageId> =
+                self.ask(Query::Consequences { component, message: Some(message) })?;
             if consequences == IMPOSSIBLE && !self.is_dead(local, counters, message)? {
                 return Ok(false);
             }
@@ -320,7 +372,10 @@ impl Tables<'_> {
         let [before, after] = [configuration, idle.to].map(|one| (self[one].local, self[one].due));
         Ok(before == after
             && self.steps[idle.step].effect.sent.is_empty()
-            && self.due(configuration).iter().all(|copy| self.steps.message(copy.message).source == Source::Timer)
+            && self
+                .due(configuration)
+                .iter()
+                .all(|copy| self.steps.message(copy.message).source == Source::Timer)
             && self.obligations(before.0)?.is_empty())
     }
 
@@ -330,7 +385,10 @@ impl Tables<'_> {
         for (configuration, _) in self.closure(start)? {
             let Some(sent) = self.sent_at_rest(configuration)? else { continue };
             if !self.learned.cycles.fires_when_quiet || self.is_quiet(configuration)? {
-                rests.push(Rest { configuration: self.at_loop_start(configuration), mail: self.steps.mail(&sent) });
+                rests.push(Rest {
+                    configuration: self.at_loop_start(configuration),
+                    mail: self.steps.mail(&sent),
+                });
             }
         }
         rests.sort_unstable();

@@ -1,7 +1,8 @@
 //! Executes a plan with exact buffers, and adds the deliveries that the search has left out.
 //!
-//! Staged, early and dead messages, and spare copies of lasting ones, all have to arrive in a fair run. We deliver them where they
-//! seem harmless. Nothing depends on this being right, because the reference evaluator replays the result.
+//! Staged, early and dead messages, and spare copies of lasting ones, all have to arrive in a fair
+//! run. We deliver them where they seem harmless. Nothing depends on this being right, because the
+//! reference evaluator replays the result.
 
 use super::cycles::fires_timer;
 use super::dead::is_quiet;
@@ -22,13 +23,15 @@ const MAX_ROUNDS: usize = 8;
 /// The maximum number of steps in one round that only deliver spare copies.
 const MAX_SPARE_STEPS: usize = 1 << 9;
 
-/// A run that is being built. Its methods fail with [`Bound::Copies`] if a step needs a copy that is not in flight.
+/// A run that is being built. Its methods fail with [`Bound::Copies`] if a step needs a copy that
+/// is not in flight.
 pub struct Execution<'t, 'p> {
     tables: &'t mut Tables<'p>,
     locals: Vec<LocalRef>,
     /// The copies in flight and the timers, each with the time at which it was sent, oldest first.
     in_flight: Vec<(MessageId, usize)>,
-    /// The messages that the plan has staged. They arrive with the next step of their node, as do later copies of absorbed ones.
+    /// The messages that the plan has staged. They arrive with the next step of their node, as do
+    /// later copies of absorbed ones.
     staged: Vec<MessageId>,
     pub steps: Vec<ScheduledStep>,
 }
@@ -37,8 +40,16 @@ impl<'t, 'p> Execution<'t, 'p> {
     /// Executes a plan from the initial state.
     pub fn of(tables: &'t mut Tables<'p>, plan: &[Planned]) -> Result<Self, Bound> {
         let locals = NodeId::range(tables.nodes).map(|node| tables.steps.initial(node)).collect();
-        let mut run = Execution { tables, locals, in_flight: Vec::new(), staged: Vec::new(), steps: Vec::new() };
-        for planned in plan.iter().flat_map(|planned| std::iter::repeat_n(planned, planned.times as usize)) {
+        let mut run = Execution {
+            tables,
+            locals,
+            in_flight: Vec::new(),
+            staged: Vec::new(),
+            steps: Vec::new(),
+        };
+        for planned in
+            plan.iter().flat_map(|planned| std::iter::repeat_n(planned, planned.times as usize))
+        {
             let node = run.tables.steps.node(planned.step);
             let received = run.tables.steps.list(planned.received).to_vec();
             match run.tables.steps[planned.step].action {
@@ -62,7 +73,8 @@ impl<'t, 'p> Execution<'t, 'p> {
     fn ahead_of(&self, id: MessageId) -> Vec<MessageId> {
         let Message { to, channel, .. } = self.message(id);
         let first = self.in_flight.iter().find(|copy| copy.0 == id && channel.is_some());
-        let older = self.in_flight.iter().take_while(|copy| first.is_some_and(|first| copy.1 < first.1));
+        let older =
+            self.in_flight.iter().take_while(|copy| first.is_some_and(|first| copy.1 < first.1));
         older
             .map(|copy| copy.0)
             .filter(|&other| self.message(other).to == to && self.message(other).channel == channel)
@@ -70,11 +82,19 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Takes a step, with whatever has to arrive before it or together with it.
-    fn take(&mut self, node: NodeId, mut received: Vec<MessageId>, variant: Variant) -> Result<(), Bound> {
+    fn take(
+        &mut self,
+        node: NodeId,
+        mut received: Vec<MessageId>,
+        variant: Variant,
+    ) -> Result<(), Bound> {
         for &message in &received {
-            for ahead in self.ahead_of(message).into_iter().filter(|ahead| !received.contains(ahead)) {
-                // These steps can send more than they receive, so a short plan can take exponentially many of them. We finish
-                // a short run even after a limit, because it may be the answer.
+            for ahead in
+                self.ahead_of(message).into_iter().filter(|ahead| !received.contains(ahead))
+            {
+                // These steps can send more than they receive, so a short plan can take
+                // exponentially many of them. We finish a short run even after a limit, because it
+                // may be the answer.
                 if self.steps.len() > MAX_SPARE_STEPS {
                     self.tables.steps.budget.check()?;
                 }
@@ -82,7 +102,8 @@ impl<'t, 'p> Execution<'t, 'p> {
             }
         }
         let steps = &self.tables.steps;
-        let is_counted = |id: &mut MessageId| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
+        let is_counted =
+            |id: &mut MessageId| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
         let mut along: Vec<MessageId> = self.staged.extract_if(.., is_counted).collect();
         let mut brings_news = !along.is_empty();
         for (id, _) in self.in_flight.clone() {
@@ -105,7 +126,12 @@ impl<'t, 'p> Execution<'t, 'p> {
     }
 
     /// Takes exactly this step.
-    fn step(&mut self, node: NodeId, received: &[MessageId], variant: Variant) -> Result<(), Bound> {
+    fn step(
+        &mut self,
+        node: NodeId,
+        received: &[MessageId],
+        variant: Variant,
+    ) -> Result<(), Bound> {
         let steps = &mut self.tables.steps;
         let inbox = steps.set(received.to_vec());
         let id = steps.step(self.locals[node], Action::Evaluate, inbox)?;
@@ -119,15 +145,28 @@ impl<'t, 'p> Execution<'t, 'p> {
             if message.is_offer() {
                 input = Some(fact);
             } else {
-                self.in_flight.remove(self.in_flight.iter().position(|copy| copy.0 == id).ok_or(Bound::Copies)?);
-                delivered.push(Delivered { fact, from: message.channel.map(|channel| channel.sender), copies: 1 });
+                self.in_flight.remove(
+                    self.in_flight.iter().position(|copy| copy.0 == id).ok_or(Bound::Copies)?,
+                );
+                delivered.push(Delivered {
+                    fact,
+                    from: message.channel.map(|channel| channel.sender),
+                    copies: 1,
+                });
             }
         }
         let time = 2 * self.steps.len();
-        self.in_flight.retain(|copy| !steps.cancels(&step, copy.0) && !steps.contains(step.effect.timers, copy.0));
+        self.in_flight.retain(|copy| {
+            !steps.cancels(&step, copy.0) && !steps.contains(step.effect.timers, copy.0)
+        });
+        self.in_flight.extend(
+            steps
+                .posted(id)
+                .filter(|&sent| !steps.contains(variant.lost, sent))
+                .map(|sent| (sent, time)),
+        );
         self.in_flight
-            .extend(steps.posted(id).filter(|&sent| !steps.contains(variant.lost, sent)).map(|sent| (sent, time)));
-        self.in_flight.extend(steps.list(variant.doubled).iter().map(|&message| (message, time + 1)));
+            .extend(steps.list(variant.doubled).iter().map(|&message| (message, time + 1)));
         self.in_flight.retain(|copy| !steps.has_crashed(self.locals[steps.message(copy.0).to]));
         let faults = self.faults(node, step.effect.sent, variant);
         self.steps.push(ScheduledStep::of(node, delivered).with_input(input).with_faults(faults));
@@ -138,8 +177,13 @@ impl<'t, 'p> Execution<'t, 'p> {
         let steps = &self.tables.steps;
         let affected = |messages: List<MessageId>, to: Option<NodeId>| {
             let [mut some, all] = [messages, sent].map(|list| {
-                let others = steps.list(list).iter().map(|&id| steps.message(id)).filter(|message| message.to != node);
-                let located = others.map(|one| LocatedFact { node: one.to, fact: steps.fact(one.fact).clone() });
+                let others = steps
+                    .list(list)
+                    .iter()
+                    .map(|&id| steps.message(id))
+                    .filter(|message| message.to != node);
+                let located = others
+                    .map(|one| LocatedFact { node: one.to, fact: steps.fact(one.fact).clone() });
                 located.filter(|message| to.is_none_or(|to| message.node == to)).collect::<Vec<_>>()
             });
             some.shared_sort();
@@ -149,9 +193,10 @@ impl<'t, 'p> Execution<'t, 'p> {
             return vec![Fault::Crash(affected(variant.lost, None))];
         }
         let mut faults = Vec::new();
-        for (messages, fault) in
-            [(variant.lost, Fault::Omission as fn(_, _) -> _), (variant.doubled, Fault::Duplication)]
-        {
+        for (messages, fault) in [
+            (variant.lost, Fault::Omission as fn(_, _) -> _),
+            (variant.doubled, Fault::Duplication),
+        ] {
             let addressees = steps.list(messages).iter().map(|&id| steps.message(id).to);
             faults.extend(addressees.map(|to| fault(to, affected(messages, Some(to)))));
         }
@@ -165,32 +210,47 @@ impl<'t, 'p> Execution<'t, 'p> {
         let steps = &mut self.tables.steps;
         let id = steps.step(self.locals[node], Action::Restart, List::EMPTY)?;
         self.locals[node] = steps[id].effect.to;
-        self.in_flight.retain(|copy| steps.message(copy.0).to != node || !steps.cancels(&steps[id], copy.0));
-        let faults = &mut self.steps.iter_mut().rfind(|step| step.node == node).ok_or(Bound::Copies)?.faults;
+        self.in_flight
+            .retain(|copy| steps.message(copy.0).to != node || !steps.cancels(&steps[id], copy.0));
+        let faults =
+            &mut self.steps.iter_mut().rfind(|step| step.node == node).ok_or(Bound::Copies)?.faults;
         faults.push(Fault::Restart);
         faults.shared_sort();
         faults.dedup();
         Ok(())
     }
 
-    /// Returns the messages that can arrive now, and of which more copies are in flight than are due in these configurations.
+    /// Returns the messages that can arrive now, and of which more copies are in flight than are
+    /// due in these configurations.
     fn spare(&self, configurations: &[ConfigurationId]) -> Vec<MessageId> {
         let mut spare: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.0).collect();
         spare.sort_unstable();
         spare.dedup();
         spare.retain(|&id| {
-            let due = self.tables.due(configurations[self.message(id).to]).iter().filter(|copy| copy.message == id);
-            self.message(id).staged.is_none() && self.copies(id) > due.count() && self.ahead_of(id).is_empty()
+            let due = self
+                .tables
+                .due(configurations[self.message(id).to])
+                .iter()
+                .filter(|copy| copy.message == id);
+            self.message(id).staged.is_none()
+                && self.copies(id) > due.count()
+                && self.ahead_of(id).is_empty()
         });
         spare
     }
 
-    /// Delivers the spare copies that leave their local state as it is. Of the messages that `walk` sends, further copies may pile
-    /// up, unless their order or `timely` rules that out.
-    fn deliver_spare(&mut self, configurations: &[ConfigurationId], walk: &[Edge]) -> Result<(), Bound> {
+    /// Delivers the spare copies that leave their local state as it is. Of the messages that `walk`
+    /// sends, further copies may pile up, unless their order or `timely` rules that out.
+    fn deliver_spare(
+        &mut self,
+        configurations: &[ConfigurationId],
+        walk: &[Edge],
+    ) -> Result<(), Bound> {
         let steps = walk.iter().map(|edge| self.tables.transition(edge.transition).step);
-        let resent: Vec<MessageId> = steps.flat_map(|step| self.tables.steps.posted(step)).collect();
-        let inboxes = walk.iter().flat_map(|edge| self.tables.steps.list(self.tables.step_of(edge).inbox));
+        let resent: Vec<MessageId> =
+            steps.flat_map(|step| self.tables.steps.posted(step)).collect();
+        let inboxes =
+            walk.iter().flat_map(|edge| self.tables.steps.list(self.tables.step_of(edge).inbox));
         let mut received: Vec<MessageId> = inboxes.copied().collect();
         let limit = self.steps.len() + MAX_SPARE_STEPS;
         let mut length = None;
@@ -200,8 +260,8 @@ impl<'t, 'p> Execution<'t, 'p> {
                 let local = self.locals[to];
                 let step = self.tables.steps.receive(local, id)?;
                 let effect = self.tables.steps[step].effect;
-                let is_counted =
-                    source == Source::Network && (channel.is_some() || self.tables.steps.program.is_timely());
+                let is_counted = source == Source::Network
+                    && (channel.is_some() || self.tables.steps.program.is_timely());
                 let is_served = resent.contains(&id) && received.contains(&id) && !is_counted;
                 if !is_served && effect.to == local && self.copies(id) > 0 {
                     self.take(to, vec![id], Variant::default())?;
@@ -215,7 +275,8 @@ impl<'t, 'p> Execution<'t, 'p> {
         Ok(())
     }
 
-    /// Takes the steps of a walk, and returns whether all were possible. One that changes nothing may wait for the next round.
+    /// Takes the steps of a walk, and returns whether all were possible. One that changes nothing
+    /// may wait for the next round.
     fn follow(&mut self, loops: &Loops, walk: &[Edge]) -> Result<bool, Bound> {
         let mut is_whole = true;
         for edge in walk {
@@ -225,16 +286,25 @@ impl<'t, 'p> Execution<'t, 'p> {
             }
             let node = self.tables.node_of(edge);
             let local = self.locals[node];
-            let mut received = self.tables.steps.list(self.tables.transition(edge.transition).received).to_vec();
-            if edge.from == edge.to && received.iter().any(|&id| !self.message(id).is_offer() && self.copies(id) == 0) {
+            let mut received =
+                self.tables.steps.list(self.tables.transition(edge.transition).received).to_vec();
+            if edge.from == edge.to
+                && received.iter().any(|&id| !self.message(id).is_offer() && self.copies(id) == 0)
+            {
                 is_whole = false;
                 continue;
             }
             // An idle step can make room for a dead message.
             let lasting = self.tables[loops.nodes(edge.from)[node]].lasting;
-            for id in if received.is_empty() { self.spare(loops.nodes(edge.from)) } else { Vec::new() } {
-                let may_be_dead = self.message(id).to == node && !self.tables.steps.contains(lasting, id);
-                if received.is_empty() && may_be_dead && is_quiet(&mut self.tables.steps, local, id)? {
+            for id in
+                if received.is_empty() { self.spare(loops.nodes(edge.from)) } else { Vec::new() }
+            {
+                let may_be_dead =
+                    self.message(id).to == node && !self.tables.steps.contains(lasting, id);
+                if received.is_empty()
+                    && may_be_dead
+                    && is_quiet(&mut self.tables.steps, local, id)?
+                {
                     received.push(id);
                 }
             }
@@ -243,15 +313,25 @@ impl<'t, 'p> Execution<'t, 'p> {
         Ok(is_whole)
     }
 
-    /// Repeats a closed walk until some rounds form a loop that `accept` confirms, and returns what that returns.
-    pub fn close(mut self, loops: &Loops, walk: &[Edge], accept: &mut Accept<'_>) -> Result<Schedule, Bound> {
-        // The local states, the sorted copies in flight and the number of steps before each of the latest whole rounds.
+    /// Repeats a closed walk until some rounds form a loop that `accept` confirms, and returns what
+    /// that returns.
+    pub fn close(
+        mut self,
+        loops: &Loops,
+        walk: &[Edge],
+        accept: &mut Accept<'_>,
+    ) -> Result<Schedule, Bound> {
+        // The local states, the sorted copies in flight and the number of steps before each of the
+        // latest whole rounds.
         let mut starts: Vec<(Vec<LocalRef>, Vec<MessageId>, usize)> = Vec::new();
         for _ in 0..MAX_ROUNDS {
             self.deliver_spare(loops.nodes(walk[0].from), walk)?;
-            let is_included =
-                |old: &[MessageId]| old.chunk_by(MessageId::eq).all(|copies| copies.len() <= self.copies(copies[0]));
-            if let Some(start) = starts.iter().rfind(|(locals, old, _)| *locals == self.locals && is_included(old)) {
+            let is_included = |old: &[MessageId]| {
+                old.chunk_by(MessageId::eq).all(|copies| copies.len() <= self.copies(copies[0]))
+            };
+            if let Some(start) =
+                starts.iter().rfind(|(locals, old, _)| *locals == self.locals && is_included(old))
+            {
                 let (stem, cycle) = self.steps.split_at(start.2);
                 if let Some(run) = accept(Schedule { stem: stem.to_vec(), cycle: cycle.to_vec() }) {
                     return Ok(run);

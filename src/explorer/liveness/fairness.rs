@@ -1,8 +1,9 @@
 //! The fair components of the graph of loops, and closed walks in them.
 //!
-//! The edges that a fair run takes infinitely often are strongly connected, and have no [`Lack`]. We find the maximal such sets as
-//! for a Streett automaton (Emerson and Lei, 1987): remove the edges that need what a component lacks, and split the rest again.
-//! We do not compare the rates at which lasting messages are sent and received, so a component may belong to no real run.
+//! The edges that a fair run takes infinitely often are strongly connected, and have no [`Lack`].
+//! We find the maximal such sets as for a Streett automaton (Emerson and Lei, 1987): remove the
+//! edges that need what a component lacks, and split the rest again. We do not compare the rates at
+//! which lasting messages are sent and received, so a component may belong to no real run.
 
 use super::cycles::component_numbers;
 use super::ids::MessageId;
@@ -21,7 +22,8 @@ use std::collections::VecDeque;
 enum Lack {
     /// A step of this running node.
     Step(NodeId),
-    /// This message, timer or `must` step is pending in all states, so it has to be received, or to be absent somewhere.
+    /// This message, timer or `must` step is pending in all states, so it has to be received, or to
+    /// be absent somewhere.
     Progress(MessageId),
     /// This message is received, so it has to be sent.
     Sender(MessageId),
@@ -41,7 +43,8 @@ impl Tables<'_> {
 
 /// Returns the edges of a state. `edges` must be sorted by their sources.
 fn edges_from(edges: &[Edge], state: u32) -> &[Edge] {
-    &edges[edges.partition_point(|edge| edge.from < state)..edges.partition_point(|edge| edge.from <= state)]
+    &edges[edges.partition_point(|edge| edge.from < state)
+        ..edges.partition_point(|edge| edge.from <= state)]
 }
 
 /// Returns the edges of each strongly connected component that has any, in their order.
@@ -63,7 +66,8 @@ fn split(edges: &[Edge]) -> Vec<Vec<Edge>> {
     parts
 }
 
-/// Appends a shortest path to `walk` whose last edge passes a test. An empty walk starts at the first state of `part`.
+/// Appends a shortest path to `walk` whose last edge passes a test. An empty walk starts at the
+/// first state of `part`.
 pub fn extend_walk(part: &[Edge], walk: &mut Vec<Edge>, is_goal: &mut dyn FnMut(&Edge) -> bool) {
     let start = walk.last().map_or(part[0].from, |edge| edge.to);
     let mut arrivals: FxHashMap<u32, Edge> = FxHashMap::default();
@@ -97,14 +101,17 @@ impl Loops {
     /// Returns what a nonempty set of edges lacks.
     fn lacks(&self, tables: &mut Tables<'_>, edges: &[Edge]) -> Result<Vec<Lack>, Bound> {
         let first = self.nodes(edges[0].from);
-        let mut is_served: Vec<bool> = first.iter().map(|&one| tables.steps.has_crashed(tables[one].local)).collect();
+        let mut is_served: Vec<bool> =
+            first.iter().map(|&one| tables.steps.has_crashed(tables[one].local)).collect();
         let mut received = Vec::new();
         let mut sent = Vec::new();
         let mut lasting = Vec::new();
         for edge in edges {
             let steps = &tables.steps;
             let step = tables.transition(edge.transition).step;
-            let lasts = |&id: &MessageId| steps.contains(tables[self.nodes(edge.to)[steps.message(id).to]].lasting, id);
+            let lasts = |&id: &MessageId| {
+                steps.contains(tables[self.nodes(edge.to)[steps.message(id).to]].lasting, id)
+            };
             is_served[steps.node(step)] = true;
             received.extend(steps.list(steps[step].inbox));
             sent.extend(steps.posted(step));
@@ -127,17 +134,26 @@ impl Loops {
             let pending = self.pending(tables, of_state[0].from)?;
             starved.retain(|message| pending.contains(message));
         }
-        let is_unsent = |&id: &MessageId| !tables.steps.message(id).is_offer() && sent.binary_search(&id).is_err();
+        let is_unsent = |&id: &MessageId| {
+            !tables.steps.message(id).is_offer() && sent.binary_search(&id).is_err()
+        };
         let mut lacks: Vec<Lack> = starved.into_iter().map(Lack::Progress).collect();
         lacks.extend(received.iter().copied().filter(is_unsent).map(Lack::Sender));
         lacks.extend(lasting.into_iter().filter(is_ignored).map(Lack::Receiver));
-        lacks
-            .extend(NodeId::enumerate(is_served).filter(|(_, is_served)| !is_served).map(|(node, _)| Lack::Step(node)));
+        lacks.extend(
+            NodeId::enumerate(is_served)
+                .filter(|(_, is_served)| !is_served)
+                .map(|(node, _)| Lack::Step(node)),
+        );
         Ok(lacks)
     }
 
     /// Returns the maximal fair components among edges that are sorted by their sources.
-    pub fn fair_components(&self, tables: &mut Tables<'_>, edges: &[Edge]) -> Result<Vec<Vec<Edge>>, Bound> {
+    pub fn fair_components(
+        &self,
+        tables: &mut Tables<'_>,
+        edges: &[Edge],
+    ) -> Result<Vec<Vec<Edge>>, Bound> {
         tables.learned.work += edges.len();
         tables.check_work()?;
         tables.steps.budget.check()?;
@@ -155,8 +171,12 @@ impl Loops {
             part.retain(|edge| {
                 lacks.iter().all(|&lack| match lack {
                     Lack::Step(_) | Lack::Progress(_) => false,
-                    Lack::Sender(message) => !tables.steps.contains(tables.step_of(edge).inbox, message),
-                    Lack::Receiver(message) => !tables.steps.contains(tables.step_of(edge).effect.sent, message),
+                    Lack::Sender(message) => {
+                        !tables.steps.contains(tables.step_of(edge).inbox, message)
+                    }
+                    Lack::Receiver(message) => {
+                        !tables.steps.contains(tables.step_of(edge).effect.sent, message)
+                    }
                 })
             });
             if (1..before).contains(&part.len()) {
@@ -167,7 +187,12 @@ impl Loops {
     }
 
     /// Extends a nonempty walk in a fair component until it is closed, and fair by itself.
-    pub fn close_fairly(&self, tables: &mut Tables<'_>, part: &[Edge], walk: &mut Vec<Edge>) -> Result<(), Bound> {
+    pub fn close_fairly(
+        &self,
+        tables: &mut Tables<'_>,
+        part: &[Edge],
+        walk: &mut Vec<Edge>,
+    ) -> Result<(), Bound> {
         loop {
             tables.steps.budget.check()?;
             let home = walk[0].from;
@@ -178,21 +203,31 @@ impl Loops {
             extend_walk(part, walk, &mut |edge| match lack {
                 None => edge.to == home,
                 Some(Lack::Step(node)) => tables.node_of(edge) == node,
-                Some(Lack::Sender(id)) => {
-                    tables.steps.posted(tables.transition(edge.transition).step).any(|one| one == id)
+                Some(Lack::Sender(id)) => tables
+                    .steps
+                    .posted(tables.transition(edge.transition).step)
+                    .any(|one| one == id),
+                Some(Lack::Receiver(message)) => {
+                    tables.steps.contains(tables.step_of(edge).inbox, message)
                 }
-                Some(Lack::Receiver(message)) => tables.steps.contains(tables.step_of(edge).inbox, message),
                 Some(Lack::Progress(message)) => {
                     tables.steps.contains(tables.step_of(edge).inbox, message)
-                        || !self.pending(tables, edge.from).is_ok_and(|pending| pending.contains(&message))
+                        || !self
+                            .pending(tables, edge.from)
+                            .is_ok_and(|pending| pending.contains(&message))
                 }
             });
         }
     }
 
-    /// Returns the properties that a run in a fair component can contradict again and again, each with a walk that ends with
-    /// such a snapshot. We pair states with snapshots, starting where every node has taken a step of the component.
-    pub fn contradictions(&self, tables: &mut Tables<'_>, part: &[Edge]) -> Result<Vec<(u32, Vec<Edge>)>, Bound> {
+    /// Returns the properties that a run in a fair component can contradict again and again, each
+    /// with a walk that ends with such a snapshot. We pair states with snapshots, starting where
+    /// every node has taken a step of the component.
+    pub fn contradictions(
+        &self,
+        tables: &mut Tables<'_>,
+        part: &[Edge],
+    ) -> Result<Vec<(u32, Vec<Edge>)>, Bound> {
         let first = self.state(part[0].from);
         let mut prefix = Vec::new();
         for (node, &configuration) in NodeId::enumerate(&first.nodes) {
@@ -218,7 +253,9 @@ impl Loops {
             tables.check_work()?;
             for goal in tables.contradicted(&pairs.get(at)[..first.nodes.len()], &first)? {
                 if found.iter().all(|known| known.0 != goal) {
-                    let back = std::iter::successors(arrivals[at as usize], |&(parent, _)| arrivals[parent as usize]);
+                    let back = std::iter::successors(arrivals[at as usize], |&(parent, _)| {
+                        arrivals[parent as usize]
+                    });
                     let back: Vec<Edge> = back.map(|(_, edge)| edge).collect();
                     found.push((goal, prefix.iter().chain(back.iter().rev()).copied().collect()));
                 }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 
 dedalus::define_id! {
-    /// Identifies a node together with a local state, whereas each node has its own [`crate::system::local::LocalId`]s.
+    /// Identifies a node together with a local state, whereas each node has its own
+    /// [`crate::system::local::LocalId`]s.
     pub struct LocalRef;
     /// Identifies a [`super::steps::Message`].
     pub struct MessageId;
@@ -17,7 +18,21 @@ dedalus::define_id! {
 }
 
 /// Identifies a list in [`super::steps::Steps::list`]. Sets and multisets are sorted lists.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable, Serialize, Deserialize)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Pod,
+    Zeroable,
+    Serialize,
+    Deserialize,
+)]
 #[repr(transparent)]
 pub struct List<T = u32>(pub u32, PhantomData<T>);
 

@@ -1,11 +1,13 @@
 //! What one node can do by itself.
 //!
-//! A transition is *silent* if it sends nothing, uses no counter and records no history. No other node notices it, and it stays
-//! possible when more messages come, so it can wait until its node does something else. Every finite run can therefore be
-//! reordered into *moves*, each a silent path and one more transition, followed by a last silent path of each node.
+//! A transition is *silent* if it sends nothing, uses no counter and records no history. No other
+//! node notices it, and it stays possible when more messages come, so it can wait until its node
+//! does something else. Every finite run can therefore be reordered into *moves*, each a silent
+//! path and one more transition, followed by a last silent path of each node.
 //!
-//! If two moves do the same to the rest of the system, and a silent path leads from the end of the first to the end of the
-//! second, we keep only the first. A run with the second one can take the first and this path instead.
+//! If two moves do the same to the rest of the system, and a silent path leads from the end of the
+//! first to the end of the second, we keep only the first. A run with the second one can take the
+//! first and this path instead.
 
 use super::configurations::{Configuration, Pending};
 use super::ids::{ConfigurationId, List, LocalRef, Mail, MessageId, StepId};
@@ -22,7 +24,8 @@ use std::ops::Range;
 /// The maximum number of batches that a node can receive in one configuration.
 const MAX_BATCHES: usize = 1 << 14;
 
-/// A silent transition counts as a move if it goes beyond this depth or this number of configurations.
+/// A silent transition counts as a move if it goes beyond this depth or this number of
+/// configurations.
 const MAX_DEPTH: usize = 1 << 6;
 const MAX_CLOSURE: usize = 1 << 17;
 
@@ -30,9 +33,11 @@ const MAX_CLOSURE: usize = 1 << 17;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
     Silent,
-    /// It stages a lasting message. That is silent too, but as a move it keeps the silent paths of gossip short.
+    /// It stages a lasting message. That is silent too, but as a move it keeps the silent paths of
+    /// gossip short.
     Staging,
-    /// It sends and leaves its configuration as it is, like a retry timer, so it can repeat any number of times.
+    /// It sends and leaves its configuration as it is, like a retry timer, so it can repeat any
+    /// number of times.
     Free,
     Visible,
     /// Its step fails.
@@ -87,7 +92,8 @@ impl Tables<'_> {
         self.check_work()?;
         let start = number(self.cache.transitions.len());
         if !self.steps.has_crashed(self[from].local) {
-            self.add_transitions(from).inspect_err(|_| self.cache.transitions.truncate(start as usize))?;
+            self.add_transitions(from)
+                .inspect_err(|_| self.cache.transitions.truncate(start as usize))?;
         }
         let range = start..number(self.cache.transitions.len());
         self.cache.entries[from].transitions = Some(range.clone());
@@ -100,9 +106,18 @@ impl Tables<'_> {
         self.add_transition(from, idle, &[])?;
         let mut copies = self.due(from).to_vec();
         let is_extra = |copy: &Pending| self.due(from).binary_search(copy).is_err();
-        copies.extend(self.steps.list(lasting).iter().map(|&message| Pending { message, rank: 0 }).filter(is_extra));
-        let batches =
-            if self.steps.is_serial(local) || self.is_warming_up { Vec::new() } else { self.batches(from, &copies)? };
+        copies.extend(
+            self.steps
+                .list(lasting)
+                .iter()
+                .map(|&message| Pending { message, rank: 0 })
+                .filter(is_extra),
+        );
+        let batches = if self.steps.is_serial(local) || self.is_warming_up {
+            Vec::new()
+        } else {
+            self.batches(from, &copies)?
+        };
         copies.dedup();
         for copy in copies.into_iter().filter(|&Pending { rank, .. }| rank == 0) {
             let step = self.steps.receive(local, copy.message)?;
@@ -117,7 +132,8 @@ impl Tables<'_> {
             let step = self.steps.receive(local, offer)?;
             self.add_transition(from, step, &[])?;
         }
-        if counters & RESTARTS != 0 && self.steps.program.faults.allow(self.steps.local(local).node) {
+        if counters & RESTARTS != 0 && self.steps.program.faults.allow(self.steps.local(local).node)
+        {
             let step = self.steps.step(local, Action::Restart, List::EMPTY)?;
             self.add_transition(from, step, &[])?;
         }
@@ -127,15 +143,28 @@ impl Tables<'_> {
     /// Returns the inputs that a node can take with these counters.
     pub fn offers(&mut self, local: LocalRef, counters: u32) -> Result<Vec<MessageId>, Bound> {
         let idle = self.steps.idle(local)?;
-        let is_used_up =
-            |offer| matches!(self.steps.message(offer).source, Source::Input(uses) if uses & !counters != 0);
-        Ok(self.steps.list(self.steps[idle].offers).iter().copied().filter(|&offer| !is_used_up(offer)).collect())
+        let is_used_up = |offer| matches!(self.steps.message(offer).source, Source::Input(uses) if uses & !counters != 0);
+        Ok(self
+            .steps
+            .list(self.steps[idle].offers)
+            .iter()
+            .copied()
+            .filter(|&offer| !is_used_up(offer))
+            .collect())
     }
 
-    /// Returns all ways to receive two or more of `copies` in one step. Staged messages take no part.
-    fn batches(&self, from: ConfigurationId, copies: &[Pending]) -> Result<Vec<Vec<Pending>>, Bound> {
-        let mut copies: Vec<_> =
-            copies.iter().copied().filter(|copy| self.steps.message(copy.message).staged.is_none()).collect();
+    /// Returns all ways to receive two or more of `copies` in one step. Staged messages take no
+    /// part.
+    fn batches(
+        &self,
+        from: ConfigurationId,
+        copies: &[Pending],
+    ) -> Result<Vec<Vec<Pending>>, Bound> {
+        let mut copies: Vec<_> = copies
+            .iter()
+            .copied()
+            .filter(|copy| self.steps.message(copy.message).staged.is_none())
+            .collect();
         if copies.len() > u64::BITS as usize {
             return Err(Bound::Copies);
         }
@@ -145,16 +174,21 @@ impl Tables<'_> {
         for (index, copy) in copies.iter().enumerate() {
             let is_ahead = |other: &Pending| {
                 other == copy
-                    || other.rank < copy.rank && channel(other) == channel(copy) && self.due(from).contains(other)
+                    || other.rank < copy.rank
+                        && channel(other) == channel(copy)
+                        && self.due(from).contains(other)
             };
-            let required: u64 = (0..index).filter(|&at| is_ahead(&copies[at])).map(|at| 1 << at).sum();
+            let required: u64 =
+                (0..index).filter(|&at| is_ahead(&copies[at])).map(|at| 1 << at).sum();
             let possible = subsets.iter().filter(|&subset| subset & required == required);
             subsets.extend(possible.map(|subset| subset | 1 << index).collect::<Vec<u64>>());
             if subsets.len() > MAX_BATCHES {
                 return Err(Bound::Copies);
             }
         }
-        let members = |subset: u64| (0..copies.len()).filter(|at| subset >> at & 1 == 1).map(|at| copies[at]).collect();
+        let members = |subset: u64| {
+            (0..copies.len()).filter(|at| subset >> at & 1 == 1).map(|at| copies[at]).collect()
+        };
         Ok(subsets.into_iter().filter(|subset| subset.count_ones() > 1).map(members).collect())
     }
 
@@ -168,7 +202,12 @@ impl Tables<'_> {
             }
         }
         due.retain(|copy| !self.steps.cancels(step, copy.message));
-        for timer in self.steps.list(step.effect.timers).iter().map(|&timer| Pending { message: timer, rank: 0 }) {
+        for timer in self
+            .steps
+            .list(step.effect.timers)
+            .iter()
+            .map(|&timer| Pending { message: timer, rank: 0 })
+        {
             if let Err(at) = due.binary_search(&timer) {
                 due.insert(at, timer);
             }
@@ -176,7 +215,12 @@ impl Tables<'_> {
         due
     }
 
-    fn add_transition(&mut self, from: ConfigurationId, id: StepId, copies: &[Pending]) -> Result<(), Bound> {
+    fn add_transition(
+        &mut self,
+        from: ConfigurationId,
+        id: StepId,
+        copies: &[Pending],
+    ) -> Result<(), Bound> {
         self.tick()?;
         self.steps.learn(id);
         let step = self.steps[id];
@@ -198,22 +242,27 @@ impl Tables<'_> {
             Action::Stage if takes_nothing => Kind::Staging,
             _ if to == from && self.can_be_free(id) => Kind::Free,
             _ if !step.effect.sent.is_empty() || step.uses != 0 => Kind::Visible,
-            _ if step.effect.recorded.is_some() && !self.steps.has_bug(Mutation::SilentHistory) => Kind::Visible,
+            _ if step.effect.recorded.is_some() && !self.steps.has_bug(Mutation::SilentHistory) => {
+                Kind::Visible
+            }
             _ => Kind::Silent,
         };
         let received = match copies {
             [] | [_] => step.inbox,
-            _ => self.steps.intern(&copies.iter().map(|copy| copy.message).collect::<Vec<MessageId>>()),
+            _ => self
+                .steps
+                .intern(&copies.iter().map(|copy| copy.message).collect::<Vec<MessageId>>()),
         };
         self.cache.transitions.push(Transition { from, to, step: id, received, kind });
         Ok(())
     }
 
-    /// Returns whether a step is free where it changes nothing. We take free steps although a run need not, so their early
-    /// messages must be certain to come.
+    /// Returns whether a step is free where it changes nothing. We take free steps although a run
+    /// need not, so their early messages must be certain to come.
     fn can_be_free(&self, step: StepId) -> bool {
         let step = &self.steps[step];
-        let mut sent = self.steps.list(step.effect.sent).iter().map(|&message| self.steps.message(message));
+        let mut sent =
+            self.steps.list(step.effect.sent).iter().map(|&message| self.steps.message(message));
         step.uses == 0
             && !step.effect.sent.is_empty()
             && sent.all(|message| !message.is_early || self.steps.treatment(message.fact).is_resent)
@@ -223,7 +272,11 @@ impl Tables<'_> {
     pub fn free_steps(&mut self, from: ConfigurationId) -> Result<List<Saturation>, Bound> {
         let Configuration { local, lasting, .. } = self[from];
         if self.steps.has_crashed(local) {
-            return Ok(self.steps.intern(&[Saturation { next: from, mail: List::EMPTY, steps: List::EMPTY }]));
+            return Ok(self.steps.intern(&[Saturation {
+                next: from,
+                mail: List::EMPTY,
+                steps: List::EMPTY,
+            }]));
         }
         let idle = self.steps.idle(local)?;
         if self.is_inevitable(idle) {
@@ -235,9 +288,14 @@ impl Tables<'_> {
         }
         let mut messages = self.offers(local, 0)?;
         messages.extend(
-            self.due(from).iter().map(|copy| copy.message).filter(|&id| self.steps.message(id).source == Source::Timer),
+            self.due(from)
+                .iter()
+                .map(|copy| copy.message)
+                .filter(|&id| self.steps.message(id).source == Source::Timer),
         );
-        messages.extend(self.steps.list(lasting).iter().filter(|&&id| self.steps.message(id).staged.is_none()));
+        messages.extend(
+            self.steps.list(lasting).iter().filter(|&&id| self.steps.message(id).staged.is_none()),
+        );
         let mut free = Vec::new();
         let mut sent = Vec::new();
         for message in std::iter::once(None).chain(messages.into_iter().map(Some)) {
@@ -250,16 +308,24 @@ impl Tables<'_> {
                 sent.extend(self.steps.list(self.steps[step].effect.sent));
             }
         }
-        let saturation = Saturation { next: from, mail: self.steps.mail(&sent), steps: self.steps.intern(&free) };
+        let saturation = Saturation {
+            next: from,
+            mail: self.steps.mail(&sent),
+            steps: self.steps.intern(&free),
+        };
         Ok(self.steps.intern(&[saturation]))
     }
 
-    /// Returns whether an idle step only adds early facts and sends messages that every run is going to have.
+    /// Returns whether an idle step only adds early facts and sends messages that every run is
+    /// going to have.
     fn is_inevitable(&self, idle: StepId) -> bool {
         let steps = &self.steps;
         let Effect { to, sent, timers, cancellations, violated, .. } = steps[idle].effect;
         let node = steps.node(idle);
-        let is_plain = to != steps[idle].from && timers.is_empty() && cancellations.is_empty() && violated.is_empty();
+        let is_plain = to != steps[idle].from
+            && timers.is_empty()
+            && cancellations.is_empty()
+            && violated.is_empty();
         if !is_plain || !self.learned.has_early_facts[node] {
             return false;
         }
@@ -269,7 +335,10 @@ impl Tables<'_> {
             (clock, facts)
         });
         before == after
-            && steps.list(sent).iter().all(|&message| steps.treatment(steps.message(message).fact).is_resent)
+            && steps
+                .list(sent)
+                .iter()
+                .all(|&message| steps.treatment(steps.message(message).fact).is_resent)
     }
 
     /// Returns the configurations on the silent paths from `start`, breadth first.
@@ -291,8 +360,13 @@ impl Tables<'_> {
             for at in level.clone() {
                 for index in self.transitions(visits[at].0)? {
                     let Transition { to, received, kind, .. } = self.transition(index);
-                    let is_merged = kind == Kind::Silent && (received.is_empty() || !self.learned.counts_orbits);
-                    if is_merged && !self.was_visited(to) && depth < MAX_DEPTH && visits.len() < MAX_CLOSURE {
+                    let is_merged = kind == Kind::Silent
+                        && (received.is_empty() || !self.learned.counts_orbits);
+                    if is_merged
+                        && !self.was_visited(to)
+                        && depth < MAX_DEPTH
+                        && visits.len() < MAX_CLOSURE
+                    {
                         self.cache.entries[to].visit = self.cache.visits;
                         visits.push((to, Some(index)));
                     }
@@ -347,9 +421,19 @@ impl Tables<'_> {
         let global_effect = |(position, &index): (u32, &u32)| {
             let Transition { step, kind, .. } = self.transition(index);
             let step = &self.steps[step];
-            let sent = if self.steps.has_bug(Mutation::MovesAlike) { List::EMPTY } else { step.effect.sent };
+            let sent = if self.steps.has_bug(Mutation::MovesAlike) {
+                List::EMPTY
+            } else {
+                step.effect.sent
+            };
             let counted = if step.uses == 0 { 0 } else { step.inbox.0 + 1 };
-            [sent.0, counted, step.effect.recorded.unwrap_or(u32::MAX), (kind == Kind::Free).into(), position]
+            [
+                sent.0,
+                counted,
+                step.effect.recorded.unwrap_or(u32::MAX),
+                (kind == Kind::Free).into(),
+                position,
+            ]
         };
         let mut keys: Vec<[u32; 5]> = (0..).zip(visible).map(global_effect).collect();
         keys.sort_unstable();

@@ -1,7 +1,8 @@
 //! The outcomes of the fair components, and which of them are real.
 //!
-//! A run that takes all edges of a component has the facts that hold in all steps of their node. If some fact flickers, other runs
-//! avoid the steps without it, so we also judge the fair components among the remaining edges, as [`search::ultimate`] explains.
+//! A run that takes all edges of a component has the facts that hold in all steps of their node. If
+//! some fact flickers, other runs avoid the steps without it, so we also judge the fair components
+//! among the remaining edges, as [`search::ultimate`] explains.
 
 use super::fairness::extend_walk;
 use super::ids::List;
@@ -34,7 +35,8 @@ const MAX_COMPONENTS: usize = 4;
 pub struct Ending {
     /// The nodes that crash.
     pub crashed: BTreeSet<NodeId>,
-    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them, if runs are compared by their inputs.
+    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them, if runs are compared by
+    /// their inputs.
     pub inputs: Vec<LocatedFact>,
     /// The ultimate model.
     pub model: BTreeSet<LocatedFact>,
@@ -60,14 +62,14 @@ pub struct Outcomes {
     /// Each row has the set of output facts of each node, and then the list of inputs.
     rows: Slices,
     evidence: Vec<Evidence>,
-    /// Whether these are all. Otherwise, each fact that some run has or lacks is still in one of them, or missing from one,
-    /// where a value that merges counts as its parts.
+    /// Whether these are all. Otherwise, each fact that some run has or lacks is still in one of
+    /// them, or missing from one, where a value that merges counts as its parts.
     pub is_complete: bool,
     has_exact_paths: bool,
 }
 
-/// Returns whether each path of the search is a run of the program in which the dead messages stay in flight. Until the
-/// search `is_final`, a message that it has dropped may not be dead at all.
+/// Returns whether each path of the search is a run of the program in which the dead messages stay
+/// in flight. Until the search `is_final`, a message that it has dropped may not be dead at all.
 fn has_exact_paths(tables: &Tables<'_>, is_final: bool) -> bool {
     let program = tables.steps.program;
     // A step with an input receives nothing else, and a dead message holds up those behind it.
@@ -80,8 +82,10 @@ fn has_exact_paths(tables: &Tables<'_>, is_final: bool) -> bool {
 
 /// Returns the distinct pairs of a node and the output facts of one of its steps, sorted.
 fn outputs_of(tables: &Tables<'_>, edges: &[Edge]) -> Vec<(NodeId, List<FactId>)> {
-    let mut pairs: Vec<_> =
-        edges.iter().map(|edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs)).collect();
+    let mut pairs: Vec<_> = edges
+        .iter()
+        .map(|edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs))
+        .collect();
     pairs.sort_unstable();
     pairs.dedup();
     pairs
@@ -121,7 +125,8 @@ impl Outcomes {
         Ok(&mut self.evidence[index])
     }
 
-    /// Adds the outcome of a run that takes all edges of a fair component. Returns the nodes and facts that flicker in it.
+    /// Adds the outcome of a run that takes all edges of a fair component. Returns the nodes and
+    /// facts that flicker in it.
     fn add_whole(
         &mut self,
         tables: &mut Tables<'_>,
@@ -134,14 +139,22 @@ impl Outcomes {
         for of_node in outputs_of(tables, part).chunk_by(|one, other| one.0 == other.0) {
             let (node, mut common) = of_node[0];
             if of_node.len() > 1 {
-                let sets: Vec<Vec<FactId>> = of_node.iter().map(|&(_, set)| tables.steps.list(set).to_vec()).collect();
+                let sets: Vec<Vec<FactId>> =
+                    of_node.iter().map(|&(_, set)| tables.steps.list(set).to_vec()).collect();
                 let [always, sometimes] = tables.steps.system.steps.common_facts(node, &sets);
-                flickering.extend(sometimes.into_iter().filter(|fact| !always.contains(fact)).map(|fact| (node, fact)));
+                flickering.extend(
+                    sometimes
+                        .into_iter()
+                        .filter(|fact| !always.contains(fact))
+                        .map(|fact| (node, fact)),
+                );
                 common = tables.steps.intern(&always);
             }
             row[node] = common;
             // Dead messages can arrive in place of idle steps.
-            is_exact &= part.iter().any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox.is_empty());
+            is_exact &= part
+                .iter()
+                .any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox.is_empty());
         }
         let evidence = self.insert(
             tables,
@@ -155,7 +168,8 @@ impl Outcomes {
         Ok(flickering)
     }
 
-    /// Adds the outcomes of a maximal fair component. Restrictions by several facts are tried only up to `max_models`.
+    /// Adds the outcomes of a maximal fair component. Restrictions by several facts are tried only
+    /// up to `max_models`.
     pub fn add(
         &mut self,
         tables: &mut Tables<'_>,
@@ -173,13 +187,20 @@ impl Outcomes {
             for (node, fact) in flickering {
                 let steps = &tables.steps;
                 let is_above = |&other: &FactId| {
-                    other == fact || steps.program.is_implied_output(steps.fact(fact), steps.fact(other))
+                    other == fact
+                        || steps.program.is_implied_output(steps.fact(fact), steps.fact(other))
                 };
-                let keeps = |edge: &Edge| steps.list(tables.step_of(edge).effect.outputs).iter().any(is_above);
-                let edges: Vec<Edge> =
-                    part.iter().copied().filter(|edge| tables.node_of(edge) != node || keeps(edge)).collect();
+                let keeps = |edge: &Edge| {
+                    steps.list(tables.step_of(edge).effect.outputs).iter().any(is_above)
+                };
+                let edges: Vec<Edge> = part
+                    .iter()
+                    .copied()
+                    .filter(|edge| tables.node_of(edge) != node || keeps(edge))
+                    .collect();
                 for inner in loops.fair_components(tables, &edges)? {
-                    let words: Vec<u32> = inner.iter().flat_map(|edge| [edge.from, edge.transition]).collect();
+                    let words: Vec<u32> =
+                        inner.iter().flat_map(|edge| [edge.from, edge.transition]).collect();
                     if seen.len() == seen.intern(&words) as usize {
                         let flickering = self.add_whole(tables, loops, &inner)?;
                         open.extend((!flickering.is_empty()).then_some((inner, flickering)));
@@ -200,8 +221,13 @@ impl Outcomes {
         while index < self.count() && !tables.steps.has_bug(Mutation::OutcomeImages) {
             for swap in tables.swaps() {
                 let mut row = vec![CRASHED; tables.nodes];
-                for (node, &facts) in NodeId::enumerate(self.row(index).0).filter(|&(_, &facts)| facts != CRASHED) {
-                    let image = tables.renaming.as_ref().map_or(node, |renaming| renaming.nodes(swap)[node]);
+                for (node, &facts) in
+                    NodeId::enumerate(self.row(index).0).filter(|&(_, &facts)| facts != CRASHED)
+                {
+                    let image = tables
+                        .renaming
+                        .as_ref()
+                        .map_or(node, |renaming| renaming.nodes(swap)[node]);
                     row[image] = tables.renamed_facts(swap, facts);
                 }
                 let Evidence { adversary, is_exact, .. } = self.evidence[index];
@@ -209,7 +235,12 @@ impl Outcomes {
                 self.insert(
                     tables,
                     row,
-                    Evidence { adversary, original: Some((index, swap)), is_exact, ..Evidence::default() },
+                    Evidence {
+                        adversary,
+                        original: Some((index, swap)),
+                        is_exact,
+                        ..Evidence::default()
+                    },
                 )?;
             }
             index += 1;
@@ -221,12 +252,16 @@ impl Outcomes {
         let (outputs, inputs) = self.row(outcome);
         let located = |node, fact| LocatedFact { node, fact: tables.steps.fact(fact).clone() };
         let mut ending = Ending::default();
-        ending.inputs.extend(tables.steps.list(inputs).iter().map(|input| located(input.to, input.fact)));
+        ending
+            .inputs
+            .extend(tables.steps.list(inputs).iter().map(|input| located(input.to, input.fact)));
         for (node, &facts) in NodeId::enumerate(outputs) {
             if facts == CRASHED {
                 ending.crashed.insert(node);
             } else {
-                ending.model.extend(tables.steps.list(facts).iter().map(|&fact| located(node, fact)));
+                ending
+                    .model
+                    .extend(tables.steps.list(facts).iter().map(|&fact| located(node, fact)));
             }
         }
         ending
@@ -238,7 +273,11 @@ impl Outcomes {
     }
 
     /// Returns a run of the program with an outcome, if we find one.
-    pub fn run(&mut self, replayer: &mut Replayer<'_, '_>, mut outcome: usize) -> Result<Option<Schedule>, Bound> {
+    pub fn run(
+        &mut self,
+        replayer: &mut Replayer<'_, '_>,
+        mut outcome: usize,
+    ) -> Result<Option<Schedule>, Bound> {
         let mut swaps = Vec::new();
         while let Some((original, swap)) = self.evidence[outcome].original {
             swaps.push(swap);
@@ -246,12 +285,16 @@ impl Outcomes {
         }
         if self.evidence[outcome].run.is_none() {
             let ending = self.ending(replayer.tables, outcome);
-            let mut runs = self.evidence[outcome].components.iter().map(|part| replayer.run_in(part, &ending));
-            self.evidence[outcome].run = Some(runs.find_map(Result::transpose).transpose()?.map(Box::new));
+            let mut runs =
+                self.evidence[outcome].components.iter().map(|part| replayer.run_in(part, &ending));
+            self.evidence[outcome].run =
+                Some(runs.find_map(Result::transpose).transpose()?.map(Box::new));
         }
         let Some(Some(mut run)) = self.evidence[outcome].run.clone() else { return Ok(None) };
         if let Some(renaming) = &replayer.tables.renaming {
-            let image = |&value| (value, swaps.iter().rfold(value, |value, &swap| renaming.value(swap, value)));
+            let image = |&value| {
+                (value, swaps.iter().rfold(value, |value, &swap| renaming.value(swap, value)))
+            };
             let names = Names {
                 program: replayer.tables.steps.program,
                 images: renaming.values().iter().map(image).insert_all(),
@@ -293,7 +336,8 @@ impl Replayer<'_, '_> {
         lasso(tables, paths, loops, &walk, &mut |schedule| {
             let run = semantics::replay::lasso(simulation, &schedule).ok()?;
             let inputs = if program.compares_inputs() { run.inputs(program) } else { Vec::new() };
-            (Ending { crashed: run.crashed(), inputs, model: run.ultimate_model(program) } == *ending)
+            (Ending { crashed: run.crashed(), inputs, model: run.ultimate_model(program) }
+                == *ending)
                 .then_some(schedule)
         })
     }

@@ -1,7 +1,8 @@
 //! Turns a path of the search into a *plan*: the steps that a run of the program should take.
 //!
-//! Moves are written out, and a free step is repeated once for each copy of a lasting message that a later step needs from it.
-//! A message may have become lasting by a join or by pumping, and have no such step. Then the plan fails when it is executed.
+//! Moves are written out, and a free step is repeated once for each copy of a lasting message that
+//! a later step needs from it. A message may have become lasting by a join or by pumping, and have
+//! no such step. Then the plan fails when it is executed.
 
 use super::configurations::Sending;
 use super::ids::{ConfigurationId, List, MessageId, StepId};
@@ -16,10 +17,12 @@ use rustc_hash::FxHashMap;
 use search::cover::{Cover, Store};
 use semantics::budget::Bound;
 
-/// Each repetition of a free step can need several of an earlier one, so we give up after this many.
+/// Each repetition of a free step can need several of an earlier one, so we give up after this
+/// many.
 const MAX_REPETITIONS: usize = 1 << 16;
 
-/// Planning takes quadratic time, so beyond this many steps it checks the limits. A shorter plan is finished even after a timeout.
+/// Planning takes quadratic time, so beyond this many steps it checks the limits. A shorter plan is
+/// finished even after a timeout.
 const LONG: usize = 1 << 10;
 
 /// A step of a plan.
@@ -52,7 +55,10 @@ impl Paths<'_> {
     pub fn uncovered(&mut self, states: &[u32]) -> Result<Vec<(usize, State)>, Bound> {
         let fetched = self.cover.fetch(self.store, states)?;
         let rows = fetched.words.chunks_exact(fetched.words.len() / states.len()).enumerate();
-        Ok(rows.filter(|&(at, _)| !fetched.is_covered[at]).map(|(at, words)| (at, unpack(words).0)).collect())
+        Ok(rows
+            .filter(|&(at, _)| !fetched.is_covered[at])
+            .map(|(at, words)| (at, unpack(words).0))
+            .collect())
     }
 }
 
@@ -66,14 +72,20 @@ pub struct Planner<'t, 'p> {
 
 impl<'t, 'p> Planner<'t, 'p> {
     /// Plans the path to a state of the search for stems.
-    pub fn to_state(tables: &'t mut Tables<'p>, paths: &mut Paths<'_>, end: u32) -> Result<Self, Bound> {
+    pub fn to_state(
+        tables: &'t mut Tables<'p>,
+        paths: &mut Paths<'_>,
+        end: u32,
+    ) -> Result<Self, Bound> {
         let mut initial = tables.initial_state()?;
         let mut planner = Planner { tables, plan: Vec::new(), state: initial.clone() };
         planner.add_free_steps(&mut initial, Vec::new())?;
         planner.state = initial;
         for (state, Move { transition, variant }) in paths.to(end)?.into_iter().skip(1) {
             let step = planner.tables.transition(transition).step;
-            let variant = Access::Write(planner.tables).variant(&planner.state, step, variant)?.unwrap_or_default();
+            let variant = Access::Write(planner.tables)
+                .variant(&planner.state, step, variant)?
+                .unwrap_or_default();
             planner.add_move(transition, variant)?;
             let mut next = planner.state.clone();
             Access::Write(planner.tables).take(&mut next, transition, variant, Sending::Once)?;
@@ -105,7 +117,9 @@ impl<'t, 'p> Planner<'t, 'p> {
         };
         let mut planner = Planner::to_state(tables, paths, state)?;
         for (node, rest) in NodeId::enumerate(planner.tables.steps.list(rests).to_vec()) {
-            planner.add_silent_path(node, &|tables, configuration| tables.at_loop_start(configuration) == rest)?;
+            planner.add_silent_path(node, &|tables, configuration| {
+                tables.at_loop_start(configuration) == rest
+            })?;
         }
         for edge in edges.into_iter().rev() {
             planner.add_free_steps(&mut loops.state(edge.from), Vec::new())?;
@@ -116,13 +130,22 @@ impl<'t, 'p> Planner<'t, 'p> {
 
     fn add(&mut self, transition: u32, variant: Variant, times: u32) {
         let Transition { step, received, kind, .. } = self.tables.transition(transition);
-        self.plan.push(Planned { step, received, variant, is_free: kind == Kind::Free && !variant.crashes, times });
+        self.plan.push(Planned {
+            step,
+            received,
+            variant,
+            is_free: kind == Kind::Free && !variant.crashes,
+            times,
+        });
     }
 
-    /// Adds a silent path and a transition. A free one is taken only as often as needed, unless it has some other effect.
+    /// Adds a silent path and a transition. A free one is taken only as often as needed, unless it
+    /// has some other effect.
     pub fn add_move(&mut self, transition: u32, variant: Variant) -> Result<(), Bound> {
         let Transition { from, step, kind, .. } = self.tables.transition(transition);
-        self.add_silent_path(self.tables.steps.node(step), &|_, configuration| configuration == from)?;
+        self.add_silent_path(self.tables.steps.node(step), &|_, configuration| {
+            configuration == from
+        })?;
         let steps = &self.tables.steps;
         let is_noticed = steps[step].effect.recorded.is_some()
             || !steps.list(steps[step].effect.violated).is_empty()
@@ -155,7 +178,11 @@ impl<'t, 'p> Planner<'t, 'p> {
         Ok(())
     }
 
-    fn add_free_steps(&mut self, state: &mut State, mut done: Vec<ConfigurationId>) -> Result<(), Bound> {
+    fn add_free_steps(
+        &mut self,
+        state: &mut State,
+        mut done: Vec<ConfigurationId>,
+    ) -> Result<(), Bound> {
         let mut free = FreeSteps::new();
         Access::Write(self.tables).saturate(state, &mut done, Some(&mut free))?;
         for (step, is_needed) in free {
@@ -173,7 +200,9 @@ impl<'t, 'p> Planner<'t, 'p> {
 
     /// Renames the steps so far. They still start in the initial state, which is its own image.
     fn rename(&mut self, permutation: u32) -> Result<(), Bound> {
-        for Planned { step, received, variant, .. } in self.plan.iter_mut().filter(|_| permutation != 0) {
+        for Planned { step, received, variant, .. } in
+            self.plan.iter_mut().filter(|_| permutation != 0)
+        {
             *step = self.tables.renamed_step(permutation, *step)?;
             for messages in [received, &mut variant.lost, &mut variant.doubled] {
                 *messages = self.tables.renamed_messages(permutation, *messages);
@@ -182,18 +211,26 @@ impl<'t, 'p> Planner<'t, 'p> {
         Ok(())
     }
 
-    /// Returns the plan, with enough repetitions of free steps. `also_needed` has copies that should be left at its end.
-    /// Fails with [`Bound::Copies`] if that takes too many.
+    /// Returns the plan, with enough repetitions of free steps. `also_needed` has copies that
+    /// should be left at its end. Fails with [`Bound::Copies`] if that takes too many.
     pub fn finish(self, also_needed: &[MessageId]) -> Result<Vec<Planned>, Bound> {
         let left = self.plan.len() + MAX_REPETITIONS;
-        let mut supply = Supply { steps: &self.tables.steps, plan: self.plan, left, unused: FxHashMap::default() };
+        let mut supply = Supply {
+            steps: &self.tables.steps,
+            plan: self.plan,
+            left,
+            unused: FxHashMap::default(),
+        };
         for at in 0..supply.plan.len() {
             if std::mem::take(&mut supply.plan[at].times) > 0 {
                 supply.take(at)?;
             }
         }
         for &message in also_needed {
-            supply.consume(message, supply.plan.len()).into_iter().try_for_each(|free| supply.take(free))?;
+            supply
+                .consume(message, supply.plan.len())
+                .into_iter()
+                .try_for_each(|free| supply.take(free))?;
         }
         Ok(supply.plan)
     }
@@ -205,7 +242,8 @@ struct Supply<'s, 'p> {
     plan: Vec<Planned>,
     /// The number of steps that may still be taken.
     left: usize,
-    /// For each message and position in the plan, the copies that are sent there minus those that are matched with them.
+    /// For each message and position in the plan, the copies that are sent there minus those that
+    /// are matched with them.
     unused: FxHashMap<(MessageId, usize), i32>,
 }
 
@@ -221,23 +259,32 @@ impl Supply<'_, '_> {
             self.left = self.left.checked_sub(1).ok_or(Bound::Copies)?;
             let Planned { step, received, variant, .. } = self.plan[at];
             self.plan[at].times += 1;
-            let sent = steps.list(steps[step].effect.sent).iter().filter(|&&sent| !steps.contains(variant.lost, sent));
+            let sent = steps
+                .list(steps[step].effect.sent)
+                .iter()
+                .filter(|&&sent| !steps.contains(variant.lost, sent));
             for &message in sent.chain(steps.list(variant.doubled)) {
                 *self.unused.entry((message, at)).or_default() += 1;
             }
-            open.extend(steps.list(received).iter().filter_map(|&message| self.consume(message, at)));
+            open.extend(
+                steps.list(received).iter().filter_map(|&message| self.consume(message, at)),
+            );
         }
         Ok(())
     }
 
-    /// Matches a copy that is needed at a position. Returns the position of a free step if that has to be repeated for it.
+    /// Matches a copy that is needed at a position. Returns the position of a free step if that has
+    /// to be repeated for it.
     fn consume(&mut self, message: MessageId, position: usize) -> Option<usize> {
         let steps = self.steps;
         if steps.message(message).source != Source::Network {
             return None;
         }
-        let mut senders = (0..position).filter(|&at| steps.contains(steps[self.plan[at].step].effect.sent, message));
-        let spare = senders.clone().find(|&at| self.unused.get(&(message, at)).is_some_and(|&copies| copies > 0));
+        let mut senders = (0..position)
+            .filter(|&at| steps.contains(steps[self.plan[at].step].effect.sent, message));
+        let spare = senders
+            .clone()
+            .find(|&at| self.unused.get(&(message, at)).is_some_and(|&copies| copies > 0));
         let sender = spare.or_else(|| senders.find(|&at| self.plan[at].is_free))?;
         *self.unused.entry((message, sender)).or_default() -= 1;
         spare.is_none().then_some(sender)

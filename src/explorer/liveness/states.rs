@@ -13,7 +13,8 @@ use search::sorting::SharedSort;
 use search::system::Stop;
 use semantics::budget::Bound;
 
-/// Free steps are taken at most this often for each node after a move, because early facts may never end.
+/// Free steps are taken at most this often for each node after a move, because early facts may
+/// never end.
 const MAX_ROUNDS: usize = 1 << 8;
 
 /// A global state. What a program does not have is 0.
@@ -40,10 +41,12 @@ pub struct Variant {
     pub crashes: bool,
 }
 
-/// Free steps in the order in which the search took them, each with whether it changed a local state.
+/// Free steps in the order in which the search took them, each with whether it changed a local
+/// state.
 pub type FreeSteps = Vec<(StepId, bool)>;
 
-/// Maps an error of a history rule or an observer to the limit that hands the program to the reference search.
+/// Maps an error of a history rule or an observer to the limit that hands the program to the
+/// reference search.
 pub fn bound_of(stop: Stop) -> Bound {
     match stop {
         Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
@@ -58,7 +61,11 @@ impl Tables<'_> {
         let mut nodes = Vec::new();
         for node in NodeId::range(self.nodes) {
             let local = self.steps.initial(node);
-            let snapshot = if self.tests_snapshots { self.steps.idle_snapshot(local).map_err(bound_of)? } else { 0 };
+            let snapshot = if self.tests_snapshots {
+                self.steps.idle_snapshot(local).map_err(bound_of)?
+            } else {
+                0
+            };
             nodes.push(self.number(Configuration {
                 local,
                 counters,
@@ -72,20 +79,31 @@ impl Tables<'_> {
 
     /// Returns the numbers of omissions, duplications, restarts and crashes that are left.
     pub fn faults_left(&self, entry: u32) -> [u32; 4] {
-        self.steps.system.adversary.as_ref().map_or([0; 4], |adversary| adversary.faults_left(entry))
+        self.steps
+            .system
+            .adversary
+            .as_ref()
+            .map_or([0; 4], |adversary| adversary.faults_left(entry))
     }
 
     fn counters(&self, entry: u32) -> u32 {
         let Some(adversary) = &self.steps.system.adversary else { return 0 };
-        let rules =
-            (0..self.steps.program.environment.inputs.len()).filter(|&rule| adversary.allows_input(entry, rule));
+        let rules = (0..self.steps.program.environment.inputs.len())
+            .filter(|&rule| adversary.allows_input(entry, rule));
         let [_, _, restarts, _] = self.faults_left(entry);
-        rules.fold(if restarts > 0 { RESTARTS } else { 0 }, |all, rule| all | counter(self.steps.program, rule))
+        rules.fold(if restarts > 0 { RESTARTS } else { 0 }, |all, rule| {
+            all | counter(self.steps.program, rule)
+        })
     }
 
     /// Returns the inputs so far, if runs are compared by them.
     pub fn inputs(&mut self, entry: u32) -> List<Addressed> {
-        let inputs = self.steps.system.adversary.as_ref().map(|adversary| adversary.inputs_taken(entry).to_vec());
+        let inputs = self
+            .steps
+            .system
+            .adversary
+            .as_ref()
+            .map(|adversary| adversary.inputs_taken(entry).to_vec());
         self.steps.intern(&inputs.unwrap_or_default())
     }
 
@@ -100,13 +118,23 @@ impl Tables<'_> {
                 adversary.after(entry, node, number)
             });
             let [lost, doubled] = [&injections.lost, &injections.doubled].map(|affected| {
-                let is_affected = |&id: &MessageId| affected.contains(&self.steps.message(id).addressed());
+                let is_affected =
+                    |&id: &MessageId| affected.contains(&self.steps.message(id).addressed());
                 sent.iter().copied().filter(is_affected).collect::<Vec<_>>()
             });
-            let arriving: Vec<MessageId> = sent.iter().copied().filter(|message| !lost.contains(message)).collect();
+            let arriving: Vec<MessageId> =
+                sent.iter().copied().filter(|message| !lost.contains(message)).collect();
             let [first, second] = [&arriving, &doubled].map(|messages| self.steps.mail(messages).0);
             let [lost, doubled] = [lost, doubled].map(|messages| self.steps.set(messages).0);
-            words.push([adversary, self.counters(adversary), first, second, lost, doubled, injections.crashes.into()]);
+            words.push([
+                adversary,
+                self.counters(adversary),
+                first,
+                second,
+                lost,
+                doubled,
+                injections.crashes.into(),
+            ]);
         }
         Ok(self.steps.intern(&words))
     }
@@ -121,24 +149,34 @@ impl Tables<'_> {
             let fact = steps.program.input_of(steps.fact(offer));
             Some(Input { rule: rule as u32, offer, fact: steps.system.steps.fact_id(&fact) })
         });
-        let mut all = vec![Injections { input, restarts: step.action == Action::Restart, ..Injections::default() }];
-        let Some(adversary) = steps.system.adversary.as_ref().filter(|_| step.action == Action::Evaluate) else {
+        let mut all = vec![Injections {
+            input,
+            restarts: step.action == Action::Restart,
+            ..Injections::default()
+        }];
+        let Some(adversary) =
+            steps.system.adversary.as_ref().filter(|_| step.action == Action::Evaluate)
+        else {
             return Ok(all);
         };
         if input.is_some_and(|Input { rule, .. }| !adversary.allows_input(entry, rule as usize)) {
-            // The rule shares its counter with others, so its configuration cannot tell that it is used up.
+            // The rule shares its counter with others, so its configuration cannot tell that it is
+            // used up.
             return Err(Bound::Copies);
         }
-        let sent = steps.list(step.effect.sent).iter().map(|&message| steps.message(message).addressed());
-        let mut exposed: Vec<Addressed> =
-            sent.filter(|&Addressed { to, .. }| to != node && !adversary.has_crashed(entry, to)).collect();
+        let sent =
+            steps.list(step.effect.sent).iter().map(|&message| steps.message(message).addressed());
+        let mut exposed: Vec<Addressed> = sent
+            .filter(|&Addressed { to, .. }| to != node && !adversary.has_crashed(entry, to))
+            .collect();
         exposed.shared_sort_by_key(|message| message.to);
         let faulty = adversary.with_faults(entry, node, &all[0], &exposed).map_err(bound_of)?;
         all.extend(faulty.into_iter().filter(|injections| !injections.restarts));
         Ok(all)
     }
 
-    /// Returns a state of the reference system with only the parts that observers and history rules read.
+    /// Returns a state of the reference system with only the parts that observers and history rules
+    /// read.
     fn observable(&self, snapshots: &[u32], history: u32, adversary: u32) -> Vec<u32> {
         let word = |part| match part {
             Part::Local(_) | Part::Buffer(_) => 0,
@@ -171,16 +209,27 @@ impl Tables<'_> {
 
 impl Access<'_, '_> {
     /// Returns the variant of a step with this index, if there is one.
-    pub fn variant(&mut self, state: &State, id: StepId, index: u32) -> Result<Option<Variant>, Bound> {
+    pub fn variant(
+        &mut self,
+        state: &State,
+        id: StepId,
+        index: u32,
+    ) -> Result<Option<Variant>, Bound> {
         let step = &self.steps[id];
         if step.uses == 0 && index == 0 {
             let counters = self[state.nodes[0]].counters;
             let mail = [step.effect.mail, List::EMPTY];
-            return Ok(Some(Variant { adversary: state.adversary, counters, mail, ..Variant::default() }));
+            return Ok(Some(Variant {
+                adversary: state.adversary,
+                counters,
+                mail,
+                ..Variant::default()
+            }));
         } else if index > 0 && matches!(self.faults_left(state.adversary), [0, 0, _, 0]) {
             return Ok(None);
         }
-        let variants: List<[u32; 7]> = self.ask(Query::Variants { adversary: state.adversary, step: id })?;
+        let variants: List<[u32; 7]> =
+            self.ask(Query::Variants { adversary: state.adversary, step: id })?;
         Ok(self.record_at(variants, index as usize).map(
             |[adversary, counters, first, second, lost, doubled, crashes]| {
                 let [lost, doubled] = [lost, doubled].map(List::from_word);
@@ -215,7 +264,8 @@ impl Access<'_, '_> {
     ) -> Result<(), Bound> {
         let Transition { to, step, kind, .. } = self.transition(transition);
         let node = self.steps.node(step);
-        state.nodes[node] = if variant.crashes { self.ask(Query::Crashed { configuration: to })? } else { to };
+        state.nodes[node] =
+            if variant.crashes { self.ask(Query::Crashed { configuration: to })? } else { to };
         state.adversary = variant.adversary;
         let repeats = kind == Kind::Free && !variant.crashes && sending != Sending::Exact;
         for mail in variant.mail {
@@ -223,17 +273,24 @@ impl Access<'_, '_> {
         }
         if variant.counters != self[to].counters {
             for configuration in &mut state.nodes {
-                *configuration =
-                    self.ask(Query::WithCounters { configuration: *configuration, counters: variant.counters })?;
+                *configuration = self.ask(Query::WithCounters {
+                    configuration: *configuration,
+                    counters: variant.counters,
+                })?;
             }
         }
         if self.steps[step].effect.recorded.is_some() {
-            state.history = self.ask(Query::Record { step, history: state.history, adversary: state.adversary })?;
+            state.history = self.ask(Query::Record {
+                step,
+                history: state.history,
+                adversary: state.adversary,
+            })?;
         }
         Ok(())
     }
 
-    /// Takes free steps until nothing changes. `done` has configurations whose free steps were taken already, or is empty.
+    /// Takes free steps until nothing changes. `done` has configurations whose free steps were
+    /// taken already, or is empty.
     pub fn saturate(
         &mut self,
         state: &mut State,
@@ -250,13 +307,16 @@ impl Access<'_, '_> {
                 if std::mem::replace(done, configuration) == configuration {
                     continue;
                 }
-                let Saturation { next, mail, steps } = self.ask_for(Query::Free { configuration })?;
+                let Saturation { next, mail, steps } =
+                    self.ask_for(Query::Free { configuration })?;
                 let before = trace.as_ref().map(|_| state.nodes.clone());
                 state.nodes[node] = next;
                 self.post(state, mail, Sending::Repeated)?;
                 if let (Some(trace), Some(before)) = (&mut trace, before) {
-                    let is_needed =
-                        before.iter().zip(&state.nodes).any(|(&old, &new)| self[old].local != self[new].local);
+                    let is_needed = before
+                        .iter()
+                        .zip(&state.nodes)
+                        .any(|(&old, &new)| self[old].local != self[new].local);
                     trace.extend(self.steps.list(steps).iter().map(|&step| (step, is_needed)));
                 }
             }

@@ -1,8 +1,8 @@
 //! The search for stems, as a system for [`search::cover`].
 //!
-//! A state covers another if it stands for all its real buffers, and has the same local states, history and inputs, and at least
-//! as many faults and inputs left. Two states that differ only in lasting messages can be joined, because the state with their
-//! union covers both.
+//! A state covers another if it stands for all its real buffers, and has the same local states,
+//! history and inputs, and at least as many faults and inputs left. Two states that differ only in
+//! lasting messages can be joined, because the state with their union covers both.
 
 use super::Precision;
 use super::configurations::{Configuration, Sending};
@@ -21,12 +21,14 @@ use search::system::{OMEGA, Stop};
 use search::words::{map_growth, number};
 use semantics::budget::Bound;
 
-/// The kinds of multisets in a state: the lower and the upper bound of a buffer, and what is left of the limits.
+/// The kinds of multisets in a state: the lower and the upper bound of a buffer, and what is left
+/// of the limits.
 const OWED: u32 = 0;
 const POSSIBLE: u32 = 1;
 const LEFT: u32 = 2;
 
-/// The first word of a note says what the others are: an eager transition, or the nodes of a persistent set.
+/// The first word of a note says what the others are: an eager transition, or the nodes of a
+/// persistent set.
 pub const EAGER: u32 = 0;
 pub const PERSISTENT: u32 = 1;
 /// This note has no other words, and says that some message is due twice.
@@ -46,16 +48,23 @@ pub struct Move {
 #[derive(Debug)]
 pub struct Stems<'p> {
     pub tables: Tables<'p>,
-    /// The goals that observers find violated, by the set of snapshots of each node and the history.
+    /// The goals that observers find violated, by the set of snapshots of each node and the
+    /// history.
     pub observed: FxHashMap<Vec<u32>, List>,
 }
 
 /// Returns the state that some words stand for, and the move that has led to it.
 pub fn unpack(words: &[u32]) -> (State, Move) {
-    let Some((nodes, &[_, history, adversary, transition, variant])) = words.split_last_chunk() else {
+    let Some((nodes, &[_, history, adversary, transition, variant])) = words.split_last_chunk()
+    else {
         unreachable!("internal error: a state without its shared words");
     };
-    let nodes = nodes.as_chunks().0.iter().map(|&[_, _, configuration]| ConfigurationId(configuration)).collect();
+    let nodes = nodes
+        .as_chunks()
+        .0
+        .iter()
+        .map(|&[_, _, configuration]| ConfigurationId(configuration))
+        .collect();
     (State { nodes, history, adversary }, Move { transition, variant })
 }
 
@@ -75,7 +84,11 @@ pub fn combinations<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<Item = 
 impl Access<'_, '_> {
     /// Appends the words of a state.
     pub fn pack(&mut self, state: &State, last: Move, words: &mut Vec<u32>) -> Result<(), Bound> {
-        let inputs = if state.adversary == 0 { 0 } else { self.ask(Query::Inputs { adversary: state.adversary })? };
+        let inputs = if state.adversary == 0 {
+            0
+        } else {
+            self.ask(Query::Inputs { adversary: state.adversary })?
+        };
         for &configuration in &state.nodes {
             let entry = self.entry(configuration);
             words.extend([entry.class.0, entry.owed.0, configuration.0]);
@@ -96,15 +109,22 @@ impl Access<'_, '_> {
         }
         let mut moves = Inline::new();
         for &configuration in &state.nodes {
-            let Summary { moves: own, violated, .. } = self.ask_for(Query::Summary { configuration })?;
+            let Summary { moves: own, violated, .. } =
+                self.ask_for(Query::Summary { configuration })?;
             expansion.violated.extend(self.steps.list(violated));
             moves.push(own);
         }
         let counts: Inline<usize> = moves.iter().map(|&own| self.steps.list(own).len()).collect();
-        let held = if reorders && self.reductions.persistent { self.persistent_set(state, &counts)? } else { None };
+        let held = if reorders && self.reductions.persistent {
+            self.persistent_set(state, &counts)?
+        } else {
+            None
+        };
         let [.., crashes] = self.faults_left(state.adversary);
         let mut selected = Inline::new();
-        for node in NodeId::range(self.nodes).filter(|&node| held.as_ref().is_none_or(|held| held.contains(&node))) {
+        for node in NodeId::range(self.nodes)
+            .filter(|&node| held.as_ref().is_none_or(|held| held.contains(&node)))
+        {
             selected.extend_from_slice(self.steps.list(moves[node.index()]));
             if crashes > 0 {
                 selected.extend(self.silent_step(state.nodes[node])?);
@@ -123,7 +143,8 @@ impl Access<'_, '_> {
         }
     }
 
-    /// Returns a transition that stands for all silent ones in which a node could crash, unless a move does.
+    /// Returns a transition that stands for all silent ones in which a node could crash, unless a
+    /// move does.
     fn silent_step(&mut self, start: ConfigurationId) -> Result<Option<u32>, Bound> {
         let idle = self.entry(start).transitions.clone().and_then(|mut all| all.next());
         match idle.map(|idle| self.transition(idle)) {
@@ -131,7 +152,8 @@ impl Access<'_, '_> {
             // A crash can lose all that the idle step sends, but not what it records.
             Some(Transition { step, .. }) if self.steps[step].effect.recorded.is_some() => {
                 self.write()?.find_transition(start, &|tables, Transition { step, kind, .. }| {
-                    kind == Kind::Silent && tables.steps[step].action == super::steps::Action::Evaluate
+                    kind == Kind::Silent
+                        && tables.steps[step].action == super::steps::Action::Evaluate
                 })
             }
             _ => Ok(None),
@@ -175,7 +197,8 @@ impl Access<'_, '_> {
     /// Returns the key of a state in [`Stems::observed`].
     fn view(&mut self, state: &State) -> Result<Vec<u32>, Bound> {
         let shown = |&configuration: &ConfigurationId| {
-            self.ask_for(Query::Summary { configuration }).map(|summary: Summary| summary.snapshots.0)
+            self.ask_for(Query::Summary { configuration })
+                .map(|summary: Summary| summary.snapshots.0)
         };
         state.nodes.iter().map(shown).chain([Ok(state.history)]).collect()
     }
@@ -189,25 +212,31 @@ impl Tables<'_> {
         test: &dyn Fn(&Self, Transition) -> bool,
     ) -> Result<Option<u32>, Bound> {
         for (configuration, _) in self.closure(start)? {
-            if let Some(found) = self.transitions(configuration)?.find(|&index| test(self, self.transition(index))) {
+            if let Some(found) =
+                self.transitions(configuration)?.find(|&index| test(self, self.transition(index)))
+            {
                 return Ok(Some(found));
             }
         }
         Ok(None)
     }
 
-    /// Returns the `never` properties that the snapshots on the silent paths of a state violate, each with such a snapshot.
+    /// Returns the `never` properties that the snapshots on the silent paths of a state violate,
+    /// each with such a snapshot.
     pub fn observe(&mut self, state: &State) -> Result<Vec<(u32, Vec<u32>)>, Bound> {
         let view = Access::Write(self).view(state)?;
-        let shown: Vec<Vec<u32>> =
-            view[..self.nodes].iter().map(|&set| self.steps.list(List::from_word(set)).to_vec()).collect();
+        let shown: Vec<Vec<u32>> = view[..self.nodes]
+            .iter()
+            .map(|&set| self.steps.list(List::from_word(set)).to_vec())
+            .collect();
         if combinations(&shown).len() > MAX_COMBINATIONS {
             return Err(Bound::Copies);
         }
         let mut found: Vec<(u32, Vec<u32>)> = Vec::new();
         for snapshots in combinations(&shown) {
             for goal in self.contradicted(&snapshots, state)? {
-                let counts = goal == FAILURE || !self.steps.program.properties[goal as usize].kind.is_eventual();
+                let counts = goal == FAILURE
+                    || !self.steps.program.properties[goal as usize].kind.is_eventual();
                 if counts && found.iter().all(|known| known.0 != goal) {
                     found.push((goal, snapshots.clone()));
                 }
@@ -216,24 +245,35 @@ impl Tables<'_> {
         Ok(found)
     }
 
-    /// Marks the messages as pumped of which a part of `path` adds copies, if it ends with the local states with which it starts
-    /// and with no fewer copies of anything. A fixed limit on copies would not do: a node that adds up eight real copies of a
-    /// message would count forever if the fifth one made it lasting. Returns whether a mark is new.
+    /// Marks the messages as pumped of which a part of `path` adds copies, if it ends with the
+    /// local states with which it starts and with no fewer copies of anything. A fixed limit on
+    /// copies would not do: a node that adds up eight real copies of a message would count forever
+    /// if the fifth one made it lasting. Returns whether a mark is new.
     pub fn find_pumped(&mut self, path: &[State]) -> bool {
         let mut is_new = false;
-        let mut earlier: FxHashMap<(Vec<LocalRef>, u32), Vec<Vec<MessageId>>> = FxHashMap::default();
+        let mut earlier: FxHashMap<(Vec<LocalRef>, u32), Vec<Vec<MessageId>>> =
+            FxHashMap::default();
         for state in path {
             let locals = state.nodes.iter().map(|&one| self[one].local).collect();
-            let mut due: Vec<MessageId> =
-                state.nodes.iter().flat_map(|&one| self.due(one)).map(|copy| copy.message).collect();
+            let mut due: Vec<MessageId> = state
+                .nodes
+                .iter()
+                .flat_map(|&one| self.due(one))
+                .map(|copy| copy.message)
+                .collect();
             due.sort_unstable();
             let count = |due: &[MessageId], id: MessageId| {
                 due.partition_point(|&one| one <= id) - due.partition_point(|&one| one < id)
             };
-            let lasts = |id: MessageId| self.steps.contains(self[state.nodes[self.steps.message(id).to]].lasting, id);
+            let lasts = |id: MessageId| {
+                self.steps.contains(self[state.nodes[self.steps.message(id).to]].lasting, id)
+            };
             let alike = earlier.entry((locals, state.adversary)).or_default();
             let mut pumped: Vec<MessageId> = Vec::new();
-            for old in alike.iter().filter(|old| old.iter().all(|&id| lasts(id) || count(old, id) <= count(&due, id))) {
+            for old in alike
+                .iter()
+                .filter(|old| old.iter().all(|&id| lasts(id) || count(old, id) <= count(&due, id)))
+            {
                 pumped.extend(due.iter().filter(|&&id| count(old, id) < count(&due, id)));
             }
             for id in pumped {
@@ -252,7 +292,8 @@ impl Monotone for Stems<'_> {
         if self.tables.tests_snapshots {
             let view = Access::Write(&mut self.tables).view(&state)?;
             if !self.observed.contains_key(&view) {
-                let goals = self.tables.observe(&state)?.into_iter().map(|(goal, _)| goal).collect();
+                let goals =
+                    self.tables.observe(&state)?.into_iter().map(|(goal, _)| goal).collect();
                 self.observed.insert(view.clone(), self.tables.steps.set(goals));
             }
             expansion.violated.extend(self.tables.steps.list(self.observed[&view]));
@@ -266,7 +307,9 @@ impl Monotone for Stems<'_> {
         let mut is_complete = access.expand(&state, expansion).is_ok();
         if is_complete && self.tables.tests_snapshots {
             let goals = access.view(&state).ok().and_then(|view| self.observed.get(&view));
-            expansion.violated.extend(goals.into_iter().flat_map(|&goals| self.tables.steps.list(goals)));
+            expansion
+                .violated
+                .extend(goals.into_iter().flat_map(|&goals| self.tables.steps.list(goals)));
             is_complete = goals.is_some();
         }
         if !is_complete {
@@ -277,7 +320,8 @@ impl Monotone for Stems<'_> {
 
     fn words(&self) -> Vec<Word> {
         let has_bug = |bug| self.tables.steps.has_bug(bug);
-        let joins = self.tables.learned.precision == Precision::Joined && !has_bug(Mutation::CoverDue);
+        let joins =
+            self.tables.learned.precision == Precision::Joined && !has_bug(Mutation::CoverDue);
         let owed = if has_bug(Mutation::CoverDue) { Word::Ignored } else { Word::Fewer(OWED) };
         let possible = if joins { Word::Joined(POSSIBLE) } else { Word::More(POSSIBLE) };
         let left = if has_bug(Mutation::CoverFaults) { Word::Ignored } else { Word::More(LEFT) };
@@ -288,15 +332,22 @@ impl Monotone for Stems<'_> {
 
     fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
         let steps = &self.tables.steps;
-        let counted = |list| steps.list(list).chunk_by(MessageId::eq).map(|copies| [copies[0].0, number(copies.len())]);
+        let counted = |list| {
+            steps
+                .list(list)
+                .chunk_by(MessageId::eq)
+                .map(|copies| [copies[0].0, number(copies.len())])
+        };
         match kind {
             OWED => counted(List::from_word(word)).collect(),
             POSSIBLE => {
                 let entry = self.tables.entry(ConfigurationId(word));
                 let lasting = entry.configuration.lasting;
-                let due = counted(entry.owed).filter(|&[message, _]| !steps.contains(lasting, MessageId(message)));
-                let mut all: Vec<_> =
-                    due.chain(steps.list(lasting).iter().map(|&message| [message.0, OMEGA])).collect();
+                let due = counted(entry.owed)
+                    .filter(|&[message, _]| !steps.contains(lasting, MessageId(message)));
+                let mut all: Vec<_> = due
+                    .chain(steps.list(lasting).iter().map(|&message| [message.0, OMEGA]))
+                    .collect();
                 all.sort_unstable();
                 all
             }
@@ -312,7 +363,8 @@ impl Monotone for Stems<'_> {
         for at in (0..tables.nodes).map(|node| 3 * node + 2) {
             if stored[at] != new[at] {
                 let [old, added] = [stored[at], new[at]].map(|word| tables[ConfigurationId(word)]);
-                let both = [tables.steps.list(old.lasting), tables.steps.list(added.lasting)].concat();
+                let both =
+                    [tables.steps.list(old.lasting), tables.steps.list(added.lasting)].concat();
                 let lasting = tables.steps.set(both);
                 new[at] = tables.number(Configuration { lasting, ..added }).0;
             }
@@ -321,8 +373,9 @@ impl Monotone for Stems<'_> {
 
     /// States with little progress go first, so that most joins happen before a state is expanded.
     fn priority(&self, words: &[u32]) -> u32 {
-        let height =
-            |node: usize| self.tables.steps.local(self.tables[ConfigurationId(words[3 * node + 2])].local).height;
+        let height = |node: usize| {
+            self.tables.steps.local(self.tables[ConfigurationId(words[3 * node + 2])].local).height
+        };
         (0..self.tables.nodes).map(height).fold(0, u32::saturating_add)
     }
 

@@ -1,7 +1,8 @@
-//! The table of local steps. Each step is evaluated once, and everything else in the search refers to it by number.
+//! The table of local steps. Each step is evaluated once, and everything else in the search refers
+//! to it by number.
 //!
-//! A step is *known* once the search has found it possible. Other steps in the table were evaluated only to compare them with
-//! a known one, so they may occur in no run.
+//! A step is *known* once the search has found it possible. Other steps in the table were evaluated
+//! only to compare them with a known one, so they may occur in no run.
 
 use super::Options;
 use super::ids::{List, LocalRef, Mail, MessageId, MessagesTo, StepId};
@@ -23,7 +24,8 @@ use serde::{Deserialize, Serialize};
 /// Stands for a runtime error, or a limit on one step, among the goals that a step violates.
 pub const FAILURE: u32 = u32::MAX;
 
-/// A set of counters as bits: this one for restarts, and the following ones for the `may` rules with a limit.
+/// A set of counters as bits: this one for restarts, and the following ones for the `may` rules
+/// with a limit.
 pub const RESTARTS: u32 = 1;
 
 /// Stands for the evaluator's local state of a node that has crashed.
@@ -84,15 +86,18 @@ pub struct Local {
     pub node: NodeId,
     /// Its number in the evaluator.
     pub id: LocalId,
-    /// The number of its next step while given events are still to come. Without restarts, it never decreases.
+    /// The number of its next step while given events are still to come. Without restarts, it never
+    /// decreases.
     pub clock: u32,
     /// The known steps that start here.
     pub known: Vec<StepId>,
-    /// About the length of the longest path to it, with cycles contracted. It only orders the queue.
+    /// About the length of the longest path to it, with cycles contracted. It only orders the
+    /// queue.
     pub height: u32,
 }
 
-/// Staging and restarts are parts of a step in the semantics. Splitting them off lets many steps share them.
+/// Staging and restarts are parts of a step in the semantics. Splitting them off lets many steps
+/// share them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Action {
     #[default]
@@ -177,7 +182,8 @@ impl std::ops::Index<StepId> for Steps<'_> {
     }
 }
 
-/// Returns the counter of an input rule, or 0 if it has no limit. Rules beyond the last bit share it.
+/// Returns the counter of an input rule, or 0 if it has no limit. Rules beyond the last bit share
+/// it.
 pub fn counter(program: &Program, rule: usize) -> u32 {
     program.environment.inputs[rule].limit.map_or(0, |_| 2 << rule.min(30))
 }
@@ -192,7 +198,8 @@ impl<'p> Steps<'p> {
             table,
             budget: budget.clone(),
             treatments: treatments(program, options.reductions, options.can_fail),
-            is_additive: is_additive(program) || is_planted(options.reductions.mutation, Mutation::DeadInBatch),
+            is_additive: is_additive(program)
+                || is_planted(options.reductions.mutation, Mutation::DeadInBatch),
             mutation: options.reductions.mutation,
         }
     }
@@ -203,7 +210,11 @@ impl<'p> Steps<'p> {
 
     pub fn growth(&self) -> usize {
         let Table { lists, locals, steps, step_numbers, .. } = &self.table;
-        self.system.steps.growth() + lists.growth() + growth_of(locals) + growth_of(steps) + map_growth(step_numbers)
+        self.system.steps.growth()
+            + lists.growth()
+            + growth_of(locals)
+            + growth_of(steps)
+            + map_growth(step_numbers)
     }
 
     pub fn list<T: Pod>(&self, list: List<T>) -> &[T] {
@@ -215,7 +226,11 @@ impl<'p> Steps<'p> {
     }
 
     pub fn intern<T: Pod>(&mut self, members: &[T]) -> List<T> {
-        if members.is_empty() { List::EMPTY } else { List::from_word(self.table.lists.intern(cast_slice(members))) }
+        if members.is_empty() {
+            List::EMPTY
+        } else {
+            List::from_word(self.table.lists.intern(cast_slice(members)))
+        }
     }
 
     pub fn set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
@@ -230,7 +245,10 @@ impl<'p> Steps<'p> {
         addressed.sort_unstable();
         let mut mail = Vec::new();
         for part in addressed.chunk_by(|one, other| one.0 == other.0) {
-            mail.push(MessagesTo { to: part[0].0, messages: self.set(part.iter().map(|&(_, id)| id).collect()) });
+            mail.push(MessagesTo {
+                to: part[0].0,
+                messages: self.set(part.iter().map(|&(_, id)| id).collect()),
+            });
         }
         self.intern(&mail)
     }
@@ -250,7 +268,8 @@ impl<'p> Steps<'p> {
     pub fn number_message(&mut self, from: NodeId, to: NodeId, fact: FactId) -> MessageId {
         let program = self.program;
         let relation = self.fact(fact).relation;
-        let channel = program.connection(relation).map(|connection| Channel { connection, sender: from });
+        let channel =
+            program.connection(relation).map(|connection| Channel { connection, sender: from });
         if let Some(&known) = self.table.message_numbers.get(&(to, fact, channel)) {
             return known;
         }
@@ -267,8 +286,17 @@ impl<'p> Steps<'p> {
         });
         let new = MessageId::new(self.table.messages.len());
         let is_absorbed = is_absorbed && staged.is_some();
-        let message =
-            Message { to, fact, channel, source, staged, is_absorbed, is_early, is_pumped: false, max_copies: 1 };
+        let message = Message {
+            to,
+            fact,
+            channel,
+            source,
+            staged,
+            is_absorbed,
+            is_early,
+            is_pumped: false,
+            max_copies: 1,
+        };
         self.table.messages.push(message);
         self.table.message_numbers.insert((to, fact, channel), new);
         new
@@ -305,7 +333,8 @@ impl<'p> Steps<'p> {
         self.program.is_serial(self.local(local).node)
     }
 
-    /// Returns whether a message that has no effect by itself in a local state has none in any step from there.
+    /// Returns whether a message that has no effect by itself in a local state has none in any step
+    /// from there.
     pub fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
         self.is_serial(local) || self.is_additive && self.message(message).staged.is_none()
     }
@@ -323,7 +352,9 @@ impl<'p> Steps<'p> {
 
     /// Returns whether a message is a timer that a step cancels.
     pub fn cancels(&self, step: &Step, message: MessageId) -> bool {
-        let &Message { source: Source::Timer, fact, .. } = self.message(message) else { return false };
+        let &Message { source: Source::Timer, fact, .. } = self.message(message) else {
+            return false;
+        };
         let matches = |&helper: &FactId| self.program.cancels(self.fact(helper), self.fact(fact));
         step.action == Action::Restart && !self.program.is_durable(self.fact(fact).relation)
             || self.list(step.effect.cancellations).iter().any(matches)
@@ -362,7 +393,8 @@ impl<'p> Steps<'p> {
 
     /// Returns the action and the inbox with which a node takes a single message.
     pub fn reception(&mut self, message: MessageId) -> (Action, List<MessageId>) {
-        let action = if self.message(message).staged.is_some() { Action::Stage } else { Action::Evaluate };
+        let action =
+            if self.message(message).staged.is_some() { Action::Stage } else { Action::Evaluate };
         (action, self.intern(&[message]))
     }
 
@@ -373,7 +405,12 @@ impl<'p> Steps<'p> {
     }
 
     /// Returns the number of a step, and computes it if it is new.
-    pub fn step(&mut self, from: LocalRef, action: Action, inbox: List<MessageId>) -> Result<StepId, Bound> {
+    pub fn step(
+        &mut self,
+        from: LocalRef,
+        action: Action,
+        inbox: List<MessageId>,
+    ) -> Result<StepId, Bound> {
         if let Some(&known) = self.table.step_numbers.get(&(from, action, inbox)) {
             return Ok(known);
         }
@@ -389,10 +426,13 @@ impl<'p> Steps<'p> {
         };
         match computed {
             Ok(()) => {}
-            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => return Err(bound),
+            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
+                return Err(bound);
+            }
             Err(stop) => {
                 self.table.has_huge_step |= matches!(stop, Stop::Bound(Bound::Facts));
-                step.effect = Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() };
+                step.effect =
+                    Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() };
             }
         }
         self.table.steps.push(step);
@@ -414,8 +454,11 @@ impl<'p> Steps<'p> {
         let moved = self.system.steps.moved_anew(node, id, &facts)?;
         step.effect.to = self.number_local(node, moved.next);
         step.effect.snapshot = moved.snapshot;
-        step.effect.outputs = List::from_word(self.table.lists.intern(cast_slice(self.system.steps.latest_outputs())));
-        step.effect.recorded = Some(moved.recorded).filter(|&facts| self.system.may_record(node, facts));
+        step.effect.outputs = List::from_word(
+            self.table.lists.intern(cast_slice(self.system.steps.latest_outputs())),
+        );
+        step.effect.recorded =
+            Some(moved.recorded).filter(|&facts| self.system.may_record(node, facts));
         if moved.violates_invariant {
             let violated = self.system.own_violated_invariants(node, id, &facts)?;
             step.effect.violated = self.intern(&violated);
@@ -426,7 +469,8 @@ impl<'p> Steps<'p> {
         Ok(())
     }
 
-    /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and offers.
+    /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and
+    /// offers.
     fn sort_out(&mut self, step: &mut Step, derived: u32) {
         let node = self.local(step.from).node;
         let mut sent = Vec::new();
@@ -442,7 +486,9 @@ impl<'p> Steps<'p> {
             match self.message(message).source {
                 Source::Network => sent.push(message),
                 Source::Timer => timers.push(message),
-                Source::Input(_) | Source::Obligation => offers.extend((step.inbox.is_empty()).then_some(message)),
+                Source::Input(_) | Source::Obligation => {
+                    offers.extend((step.inbox.is_empty()).then_some(message))
+                }
             }
         }
         step.effect.cancellations = self.set(cancellations);
@@ -459,13 +505,18 @@ impl<'p> Steps<'p> {
         let mut added = staged.expect("internal error: a message that cannot be staged");
         let (clock, mut carried) = self.system.steps.carried(node, id);
         let Fact { relation, values } = self.fact(added);
-        if let (Some(lattice), Some((&value, cell))) = (&self.program.relation(*relation).lattice, values.split_last())
+        if let (Some(lattice), Some((&value, cell))) =
+            (&self.program.relation(*relation).lattice, values.split_last())
         {
-            let is_same_cell = |other: &Fact| other.relation == *relation && other.values.starts_with(cell);
+            let is_same_cell =
+                |other: &Fact| other.relation == *relation && other.values.starts_with(cell);
             if let Some(at) = carried.iter().position(|&other| is_same_cell(self.fact(other))) {
                 let old = self.fact(carried.swap_remove(at)).values[cell.len()];
                 let joined = lattice.join(old, value).map_err(|_| Bound::Value)?;
-                let fact = Fact { relation: *relation, values: cell.iter().copied().chain([joined]).collect() };
+                let fact = Fact {
+                    relation: *relation,
+                    values: cell.iter().copied().chain([joined]).collect(),
+                };
                 added = self.system.steps.fact_id(&fact);
             }
         }
@@ -480,7 +531,8 @@ impl<'p> Steps<'p> {
     fn restart(&mut self, step: &mut Step) -> Result<(), Stop> {
         let &Local { node, id, .. } = self.local(step.from);
         step.uses = RESTARTS;
-        // A restart ends a step, so there is none before the first one. A node without a clock has nothing to lose then.
+        // A restart ends a step, so there is none before the first one. A node without a clock has
+        // nothing to lose then.
         let has_started = self.local(step.from).clock != 1;
         let next = if has_started { self.system.steps.restarted(node, id) } else { id };
         step.effect.to = self.number_local(node, next);
@@ -488,7 +540,8 @@ impl<'p> Steps<'p> {
         Ok(())
     }
 
-    /// Returns the snapshot word of a node before its first step or after a restart, or 0 if there are no observers.
+    /// Returns the snapshot word of a node before its first step or after a restart, or 0 if there
+    /// are no observers.
     pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<u32, Stop> {
         let &Local { node, id, .. } = self.local(local);
         if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }

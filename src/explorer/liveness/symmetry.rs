@@ -1,13 +1,16 @@
 //! Symmetry for fair runs.
 //!
-//! A renaming of symmetric values maps fair runs to fair runs ([`crate::reduction::symmetry`]), so the search for stems may go on from
-//! any image of a state. Loops are never renamed, which keeps fairness simple. The search then finds an image of each step and
-//! of each outcome, so we close both under the swaps that generate all renamings.
+//! A renaming of symmetric values maps fair runs to fair runs ([`crate::reduction::symmetry`]), so
+//! the search for stems may go on from any image of a state. Loops are never renamed, which keeps
+//! fairness simple. The search then finds an image of each step and of each outcome, so we close
+//! both under the swaps that generate all renamings.
 //!
-//! **Orbits.** A node that collects 16 votes has 2¹⁶ local states in only 17 orbits, so its silent paths and the images of its steps
-//! are the whole cost. If the known steps show that all runs fall silent, we can do without both. Each reception becomes a move, and the search
-//! guesses neither dead messages nor a partial order. What remains in need of images are the cyclic steps. But in such a program these
-//! neither receive nor send, and we do not rename after a step of this kind, so all cycles through a stored state are known as they are.
+//! **Orbits.** A node that collects 16 votes has 2¹⁶ local states in only 17 orbits, so its silent
+//! paths and the images of its steps are the whole cost. If the known steps show that all runs fall
+//! silent, we can do without both. Each reception becomes a move, and the search guesses neither
+//! dead messages nor a partial order. What remains in need of images are the cyclic steps. But in
+//! such a program these neither receive nor send, and we do not rename after a step of this kind,
+//! so all cycles through a stored state are known as they are.
 
 use super::configurations::{Buffer, Configuration, Pending};
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
@@ -31,8 +34,11 @@ pub fn orbits_support(feature: Feature) -> bool {
         // Outcomes are closed under renaming afterwards, and a renaming preserves each property.
         Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices => true,
         // A renaming covers the channels, the history and the faults so far.
-        Serial | Fifo | History | Omissions | Duplications | Restarts | Crashes | SeenCrashes => true,
-        // Timers and inputs are messages here, so a run that gets them forever does not fall silent.
+        Serial | Fifo | History | Omissions | Duplications | Restarts | Crashes | SeenCrashes => {
+            true
+        }
+        // Timers and inputs are messages here, so a run that gets them forever does not fall
+        // silent.
         Timers | Timely | Inputs | Must => true,
         // No step is silent.
         Drift => false,
@@ -70,34 +76,48 @@ impl Image<'_> {
     }
 }
 
-/// The parts are the local state and the configuration of each node. Lasting messages have no color, so that states that can be
-/// joined get the same renaming.
+/// The parts are the local state and the configuration of each node. Lasting messages have no
+/// color, so that states that can be joined get the same renaming.
 impl Parts for Tables<'_> {
     fn program(&self) -> &Program {
         self.steps.program
     }
 
     fn parts(&self) -> Vec<Part> {
-        let own = NodeId::range(self.nodes).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
+        let own =
+            NodeId::range(self.nodes).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
         own.chain([Part::History, Part::Adversary]).collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
         match part {
             Part::Local(_) if self.steps.has_crashed(LocalRef(word)) => {}
-            Part::Local(_) => self.steps.system.visit(part, self.steps.local(LocalRef(word)).id.0, each),
+            Part::Local(_) => {
+                self.steps.system.visit(part, self.steps.local(LocalRef(word)).id.0, each)
+            }
             Part::Buffer(node) => {
                 for &Pending { message, rank: amount } in self.due(ConfigurationId(word)) {
                     let Message { fact, channel, .. } = *self.steps.message(message);
                     let sender = channel.map(|channel| channel.sender);
-                    each(Item { node: Some(node), sender, fact: Some(self.steps.fact(fact)), amount });
+                    each(Item {
+                        node: Some(node),
+                        sender,
+                        fact: Some(self.steps.fact(fact)),
+                        amount,
+                    });
                 }
             }
             _ => self.steps.system.visit(part, word, each),
         }
     }
 
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], fact: &dyn Fn(&Fact) -> Fact) -> u32 {
+    fn renamed(
+        &mut self,
+        part: Part,
+        word: u32,
+        nodes: &[NodeId],
+        fact: &dyn Fn(&Fact) -> Fact,
+    ) -> u32 {
         let image = Image { nodes, fact };
         match part {
             Part::Local(_) => image.local(&mut self.steps, LocalRef(word)).0,
@@ -126,7 +146,8 @@ impl Parts for Tables<'_> {
 impl Tables<'_> {
     /// Calls `work` with the symmetries, which must be in use.
     fn with_renaming<T>(&mut self, work: impl FnOnce(&mut Self, &mut Renaming) -> T) -> T {
-        let mut renaming = self.renaming.take().expect("internal error: a renaming without symmetry");
+        let mut renaming =
+            self.renaming.take().expect("internal error: a renaming without symmetry");
         let result = work(self, &mut renaming);
         self.renaming = Some(renaming);
         result
@@ -149,7 +170,10 @@ impl Tables<'_> {
         member: fn(Image<'_>, &mut Steps<'_>, T) -> T,
     ) -> List<T> {
         let Some(renaming) = &self.renaming else { return list };
-        let image = Image { nodes: renaming.nodes(permutation), fact: &|fact| renaming.fact(permutation, fact) };
+        let image = Image {
+            nodes: renaming.nodes(permutation),
+            fact: &|fact| renaming.fact(permutation, fact),
+        };
         let mut members = self.steps.list(list).to_vec();
         for one in members.iter_mut() {
             *one = member(image, &mut self.steps, *one);
@@ -158,8 +182,14 @@ impl Tables<'_> {
         self.steps.intern(&members)
     }
 
-    pub fn renamed_messages(&mut self, permutation: u32, messages: List<MessageId>) -> List<MessageId> {
-        self.renamed_list(permutation, messages, |image, steps, message| image.message(steps, message))
+    pub fn renamed_messages(
+        &mut self,
+        permutation: u32,
+        messages: List<MessageId>,
+    ) -> List<MessageId> {
+        self.renamed_list(permutation, messages, |image, steps, message| {
+            image.message(steps, message)
+        })
     }
 
     pub fn renamed_facts(&mut self, permutation: u32, facts: List<FactId>) -> List<FactId> {
@@ -168,21 +198,27 @@ impl Tables<'_> {
 
     pub fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
         let last = 2 * self.nodes as u32 + 1;
-        self.with_renaming(|tables, renaming| renaming.image(tables, [permutation, last, adversary]))
+        self.with_renaming(|tables, renaming| {
+            renaming.image(tables, [permutation, last, adversary])
+        })
     }
 
     pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, Bound> {
         let Step { from, action, inbox, .. } = self.steps[step];
         let at = 2 * self.steps.node(step).0;
-        let from = self.with_renaming(|tables, renaming| LocalRef(renaming.image(tables, [permutation, at, from.0])));
+        let from = self.with_renaming(|tables, renaming| {
+            LocalRef(renaming.image(tables, [permutation, at, from.0]))
+        });
         let inbox = self.renamed_messages(permutation, inbox);
         self.steps.step(from, action, inbox)
     }
 
-    /// Makes all images of the known steps known, except for the first `done` steps, whose images are.
+    /// Makes all images of the known steps known, except for the first `done` steps, whose images
+    /// are.
     pub fn learn_images(&mut self, done: &mut usize) -> Result<(), Bound> {
-        let is_needed =
-            self.renaming.is_some() && !self.learned.counts_orbits && !self.steps.has_bug(Mutation::DeadImages);
+        let is_needed = self.renaming.is_some()
+            && !self.learned.counts_orbits
+            && !self.steps.has_bug(Mutation::DeadImages);
         while let Some(&step) = self.steps.table.known.get(*done).filter(|_| is_needed) {
             self.check_work()?;
             self.tick()?;
@@ -200,9 +236,12 @@ impl Tables<'_> {
 }
 
 impl Access<'_, '_> {
-    /// Replaces the state after a step by the image that the search stores, and returns the number of the permutation. The identity has 0.
+    /// Replaces the state after a step by the image that the search stores, and returns the number
+    /// of the permutation. The identity has 0.
     pub fn represent(&mut self, state: &mut State, step: StepId) -> Result<u32, Bound> {
-        if self.learned.counts_orbits && [self.steps[step].inbox, self.steps[step].effect.sent] == [List::EMPTY; 2] {
+        if self.learned.counts_orbits
+            && [self.steps[step].inbox, self.steps[step].effect.sent] == [List::EMPTY; 2]
+        {
             return Ok(0);
         }
         while let Some(renaming) = &self.renaming {
@@ -218,7 +257,9 @@ impl Access<'_, '_> {
                     state.adversary = words[2 * self.nodes + 1];
                     return Ok(permutation);
                 }
-                Err(missing) => self.write()?.with_renaming(|tables, renaming| renaming.compute(tables, missing)),
+                Err(missing) => self
+                    .write()?
+                    .with_renaming(|tables, renaming| renaming.compute(tables, missing)),
             }
         }
         Ok(0)

@@ -1,8 +1,9 @@
 //! Everything that the search remembers apart from its states.
 //!
-//! Expanding a state takes only a few [`Query`]s, most of which were asked before. Threads expand states as far as the
-//! remembered answers go, and one thread then computes the missing ones in the order of the states, so no number depends on
-//! the threads. [`Access`] lets both do so with the same code.
+//! Expanding a state takes only a few [`Query`]s, most of which were asked before. Threads expand
+//! states as far as the remembered answers go, and one thread then computes the missing ones in the
+//! order of the states, so no number depends on the threads. [`Access`] lets both do so with the
+//! same code.
 
 use super::configurations::{Configuration, Sending};
 use super::cycles::Cycles;
@@ -23,7 +24,8 @@ use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
-/// A question whose answer is one word. [`Tables::compute`] leads to the function that describes each of them.
+/// A question whose answer is one word. [`Tables::compute`] leads to the function that describes
+/// each of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Query {
     Summary { configuration: ConfigurationId },
@@ -52,9 +54,17 @@ impl Query {
     fn is_guess(&self) -> bool {
         use Query::*;
         match self {
-            Summary { .. } | Free { .. } | Receive { .. } | WithCounters { .. } | Crashed { .. } => false,
+            Summary { .. }
+            | Free { .. }
+            | Receive { .. }
+            | WithCounters { .. }
+            | Crashed { .. } => false,
             Variants { .. } | Inputs { .. } | Record { .. } | Available { .. } | Union(..) => false,
-            MustMove { .. } | Rests { .. } | Consequences { .. } | Accepts { .. } | MaySend { .. } => true,
+            MustMove { .. }
+            | Rests { .. }
+            | Consequences { .. }
+            | Accepts { .. }
+            | MaySend { .. } => true,
             EverSends { .. } | Matters { .. } | Candidates { .. } | Commutes(_) => true,
         }
     }
@@ -64,7 +74,8 @@ impl Query {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Entry {
     pub configuration: Configuration,
-    /// The part of it that a covering configuration must share, and the multiset of its other due messages.
+    /// The part of it that a covering configuration must share, and the multiset of its other due
+    /// messages.
     pub class: List,
     pub owed: List<MessageId>,
     /// Whether some message is due more than once.
@@ -95,7 +106,8 @@ pub struct Cache {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Learned {
     pub precision: Precision,
-    /// Whether the search relies on symmetry instead of guesses, so that it need not know the images of its steps.
+    /// Whether the search relies on symmetry instead of guesses, so that it need not know the
+    /// images of its steps.
     pub counts_orbits: bool,
     pub dead: Dead,
     pub cycles: Cycles,
@@ -105,7 +117,8 @@ pub struct Learned {
     pub has_early_facts: Vec<bool>,
     /// For each node, the number of steps that became known by commuting.
     pub commuted: Vec<usize>,
-    /// The number of transitions between configurations that were computed, and similar units of work.
+    /// The number of transitions between configurations that were computed, and similar units of
+    /// work.
     pub work: usize,
 }
 
@@ -124,7 +137,8 @@ pub struct Tables<'p> {
     pub tests_snapshots: bool,
     /// Whether random runs are filling the table. They drop no messages, and take no batches.
     pub is_warming_up: bool,
-    /// The work at which a computation ends with [`Bound::Transitions`]. What it has remembered stays valid.
+    /// The work at which a computation ends with [`Bound::Transitions`]. What it has remembered
+    /// stays valid.
     pub max_work: usize,
 }
 
@@ -167,7 +181,10 @@ impl<'p> Tables<'p> {
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn next_growth(&self) -> usize {
         let Cache { entries, numbers, transitions, answers, guesses, .. } = &self.cache;
-        let maps = map_growth(numbers) + map_growth(answers) + map_growth(guesses) + self.learned.dead.growth();
+        let maps = map_growth(numbers)
+            + map_growth(answers)
+            + map_growth(guesses)
+            + self.learned.dead.growth();
         let renaming = self.renaming.as_ref().map_or(0, Renaming::growth);
         self.steps.growth() + growth_of(entries) + growth_of(transitions) + maps + renaming
     }
@@ -175,7 +192,11 @@ impl<'p> Tables<'p> {
     /// Counts a unit of work, and checks the limits now and then.
     pub fn tick(&mut self) -> Result<(), Bound> {
         self.learned.work += 1;
-        if self.learned.work.is_multiple_of(256) { self.steps.budget.check_growth(self.next_growth()) } else { Ok(()) }
+        if self.learned.work.is_multiple_of(256) {
+            self.steps.budget.check_growth(self.next_growth())
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns whether steps have become known since their cycles were analyzed.
@@ -198,7 +219,8 @@ impl<'p> Tables<'p> {
         }
     }
 
-    /// Answers a query, from memory if possible. `T` must be the type that its function in [`Self::compute`] returns.
+    /// Answers a query, from memory if possible. `T` must be the type that its function in
+    /// [`Self::compute`] returns.
     pub fn ask<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
         self.remembered(query).map_or_else(|| self.compute(query), Ok).map(cast)
     }
@@ -208,26 +230,40 @@ impl<'p> Tables<'p> {
         let answer = match query {
             Query::Summary { configuration } => self.summarize(configuration)?.0,
             Query::Free { configuration } => self.free_steps(configuration)?.0,
-            Query::Receive { configuration, messages, sending } => self.receive(configuration, messages, sending)?.0,
-            Query::WithCounters { configuration, counters } => self.with_counters(configuration, counters)?.0,
+            Query::Receive { configuration, messages, sending } => {
+                self.receive(configuration, messages, sending)?.0
+            }
+            Query::WithCounters { configuration, counters } => {
+                self.with_counters(configuration, counters)?.0
+            }
             Query::Crashed { configuration } => self.crashed(configuration).0,
             Query::Variants { adversary, step } => self.variants(adversary, step)?.0,
             Query::Inputs { adversary } => self.inputs(adversary).0,
             Query::Record { step, history, adversary } => self.record(step, history, adversary)?,
             Query::Available { configuration, without } => self.available(configuration, without).0,
-            Query::Union(one, other) => self.steps.set([self.steps.list(one), self.steps.list(other)].concat()).0,
+            Query::Union(one, other) => {
+                self.steps.set([self.steps.list(one), self.steps.list(other)].concat()).0
+            }
             Query::MustMove { configuration } => self.must_move(configuration)?.into(),
             Query::Rests { configuration } => self.rests(configuration)?.0,
             Query::Consequences { component, message } => self.consequences(component, message).0,
-            Query::Accepts { local, counters, messages } => self.accepts(local, counters, messages)?.into(),
-            Query::MaySend { local, counters, available } => self.may_send(local, counters, available)?.0,
+            Query::Accepts { local, counters, messages } => {
+                self.accepts(local, counters, messages)?.into()
+            }
+            Query::MaySend { local, counters, available } => {
+                self.may_send(local, counters, available)?.0
+            }
             Query::EverSends { node, clock } => self.ever_sends(node, clock).0,
-            Query::Matters { configuration, messages } => self.matters(configuration, messages)?.into(),
+            Query::Matters { configuration, messages } => {
+                self.matters(configuration, messages)?.into()
+            }
             Query::Candidates { configuration } => self.eager_candidates(configuration)?.0,
             Query::Commutes(question) => self.commutes(question)?.0,
         };
         match query {
-            Query::Summary { configuration } => self.cache.entries[configuration].summary = Some(answer),
+            Query::Summary { configuration } => {
+                self.cache.entries[configuration].summary = Some(answer)
+            }
             Query::Free { configuration } => self.cache.entries[configuration].free = Some(answer),
             _ if query.is_guess() => drop(self.cache.guesses.insert(query, answer)),
             _ => drop(self.cache.answers.insert(query, answer)),
@@ -254,7 +290,8 @@ impl<'p> std::ops::Deref for Access<'_, 'p> {
 }
 
 impl<'p> Access<'_, 'p> {
-    /// Returns the tables for a computation. A reader may do no work at all, so it gets the error for too much work.
+    /// Returns the tables for a computation. A reader may do no work at all, so it gets the error
+    /// for too much work.
     pub fn write(&mut self) -> Result<&mut Tables<'p>, Bound> {
         match self {
             Access::Read(_) => Err(Bound::Transitions),

@@ -1,5 +1,5 @@
-//! Random runs that fill the table of steps. Without them, a search would guess that every message is dead whose time has not yet
-//! come, and would start over once for each phase of the protocol.
+//! Random runs that fill the table of steps. Without them, a search would guess that every message
+//! is dead whose time has not yet come, and would start over once for each phase of the protocol.
 
 use super::configurations::Sending;
 use super::moves::{Kind, Transition};
@@ -38,9 +38,12 @@ impl Tables<'_> {
             let known = self.steps.table.known.len();
             Access::Write(self).saturate(&mut state, &mut done, None)?;
             let chosen = self.random_transition(&state, seed, time)?;
-            let Some(transition) = chosen.filter(|_| time < last_news + MAX_KNOWN_STEPS) else { break };
+            let Some(transition) = chosen.filter(|_| time < last_news + MAX_KNOWN_STEPS) else {
+                break;
+            };
             let mut access = Access::Write(self);
-            let variant = access.variant(&state, access.transition(transition).step, 0)?.unwrap_or_default();
+            let variant =
+                access.variant(&state, access.transition(transition).step, 0)?.unwrap_or_default();
             access.take(&mut state, transition, variant, Sending::Once)?;
             if self.steps.table.known.len() > known {
                 last_news = time;
@@ -49,8 +52,14 @@ impl Tables<'_> {
         Ok(())
     }
 
-    /// Draws a transition that changes something. Each run has its own fast and slow nodes and relations.
-    fn random_transition(&mut self, state: &State, seed: u64, time: u64) -> Result<Option<u32>, Bound> {
+    /// Draws a transition that changes something. Each run has its own fast and slow nodes and
+    /// relations.
+    fn random_transition(
+        &mut self,
+        state: &State,
+        seed: u64,
+        time: u64,
+    ) -> Result<Option<u32>, Bound> {
         let mut total = 0;
         let mut chosen = None;
         for (node, &configuration) in NodeId::enumerate(&state.nodes) {
@@ -59,9 +68,15 @@ impl Tables<'_> {
                 if kind == Kind::Failing || to == from && kind != Kind::Visible {
                     continue;
                 }
-                let first = self.steps.list(received).first().map(|&message| self.steps.message(message).fact);
-                let relation = first.map_or(0, |fact| 1 + u64::from(self.steps.fact(fact).relation.0));
-                let weight = 1 << (random([seed, 0, node.0.into()]) % 4 + random([seed, 1, relation]) % 6);
+                let first = self
+                    .steps
+                    .list(received)
+                    .first()
+                    .map(|&message| self.steps.message(message).fact);
+                let relation =
+                    first.map_or(0, |fact| 1 + u64::from(self.steps.fact(fact).relation.0));
+                let weight =
+                    1 << (random([seed, 0, node.0.into()]) % 4 + random([seed, 1, relation]) % 6);
                 total += weight;
                 if random([seed, time, total]) % total < weight {
                     chosen = Some(index);

@@ -1,5 +1,5 @@
-//! Runs of the program for what the search has found. The search has more runs than the program, so each function here returns
-//! `None` unless the reference evaluator confirms its result.
+//! Runs of the program for what the search has found. The search has more runs than the program, so
+//! each function here returns `None` unless the reference evaluator confirms its result.
 
 use super::execution::{Accept, Execution};
 use super::loops::{Edge, Loops};
@@ -20,16 +20,21 @@ fn unless_impossible<T>(result: Result<T, Bound>) -> Result<Option<T>, Bound> {
     }
 }
 
-/// Returns the part of a run that violates the property with this index, or that ends with a runtime error.
+/// Returns the part of a run that violates the property with this index, or that ends with a
+/// runtime error.
 pub fn violating(program: &Program, goal: u32, run: Schedule, budget: &Budget) -> Option<Schedule> {
     if goal != FAILURE {
         return violating_part(program, &run, &program.properties[goal as usize], budget).ok()?;
     }
     let failing = failing_step(program, &run).filter(|step| step.why.bound().is_none())?;
-    Some(Schedule { stem: run.steps().take(failing.index + 1).cloned().collect(), cycle: Vec::new() })
+    Some(Schedule {
+        stem: run.steps().take(failing.index + 1).cloned().collect(),
+        cycle: Vec::new(),
+    })
 }
 
-/// Returns a finite run for a goal that the search has found violated after the silent paths of a state.
+/// Returns a finite run for a goal that the search has found violated after the silent paths of a
+/// state.
 pub fn finite_run(
     tables: &mut Tables<'_>,
     paths: &mut Paths<'_>,
@@ -40,20 +45,26 @@ pub fn finite_run(
         return Err(Bound::Copies);
     }
     let mut planner = Planner::to_state(tables, paths, state)?;
-    let violates =
-        |tables: &Tables<'_>, one: Transition| tables.steps.contains(tables.steps[one.step].effect.violated, goal);
-    let mut steps = planner.state.nodes.iter().map(|&start| planner.tables.find_transition(start, &violates));
+    let violates = |tables: &Tables<'_>, one: Transition| {
+        tables.steps.contains(tables.steps[one.step].effect.violated, goal)
+    };
+    let mut steps =
+        planner.state.nodes.iter().map(|&start| planner.tables.find_transition(start, &violates));
     if let Some(transition) = steps.find_map(Result::transpose) {
         planner.add_move(transition?, Variant::default())?;
     } else if let Some((_, snapshots)) =
         planner.tables.observe(&planner.state)?.into_iter().find(|found| found.0 == goal)
     {
         for (node, snapshot) in NodeId::enumerate(snapshots) {
-            planner.add_silent_path(node, &|tables, configuration| tables[configuration].snapshot == snapshot)?;
+            planner.add_silent_path(node, &|tables, configuration| {
+                tables[configuration].snapshot == snapshot
+            })?;
         }
     }
     let Some(plan) = unless_impossible(planner.finish(&[]))? else { return Ok(None) };
-    let Some(stem) = unless_impossible(Execution::of(tables, &plan))?.map(|run| run.steps) else { return Ok(None) };
+    let Some(stem) = unless_impossible(Execution::of(tables, &plan))?.map(|run| run.steps) else {
+        return Ok(None);
+    };
     let budget = tables.steps.budget.with_grace_period();
     Ok(violating(tables.steps.program, goal, Schedule { stem, cycle: Vec::new() }, &budget))
 }
@@ -66,11 +77,15 @@ pub fn lasso(
     walk: &[Edge],
     accept: &mut Accept<'_>,
 ) -> Result<Option<Schedule>, Bound> {
-    // The copies that the walk receives before it sends them. A loop without them is easier to read, so we try that first.
+    // The copies that the walk receives before it sends them. A loop without them is easier to
+    // read, so we try that first.
     let mut sent = Vec::new();
     let mut needed = Vec::new();
-    for Transition { step, received, .. } in walk.iter().map(|edge| tables.transition(edge.transition)) {
-        needed.extend(tables.steps.list(received).iter().filter(|message| !sent.contains(*message)));
+    for Transition { step, received, .. } in
+        walk.iter().map(|edge| tables.transition(edge.transition))
+    {
+        needed
+            .extend(tables.steps.list(received).iter().filter(|message| !sent.contains(*message)));
         sent.extend(tables.steps.posted(step));
     }
     let mut tried = None;

@@ -1,25 +1,29 @@
 //! Dead messages: messages that can no longer have an effect, such as those of an earlier term.
 //!
-//! A message is *quiet* in a local state if the step that delivers it has the same result as the idle step: the same next
-//! local state, messages, snapshot and violations. It is *dead* there if it is quiet in this local state and in all that
-//! follow it. A search drops dead messages.
+//! A message is *quiet* in a local state if the step that delivers it has the same result as the
+//! idle step: the same next local state, messages, snapshot and violations. It is *dead* there if
+//! it is quiet in this local state and in all that follow it. A search drops dead messages.
 //!
-//! **Guess and check.** Which local states follow is known only after the search. So the search guesses from the steps
-//! that it has seen so far, and notes each message that it drops. Then [`DeadMessages::confirm`] tests them again with all
-//! steps of the search. If one is not dead after all, the search starts over, and knows more steps.
+//! **Guess and check.** Which local states follow is known only after the search. So the search
+//! guesses from the steps that it has seen so far, and notes each message that it drops. Then
+//! [`DeadMessages::confirm`] tests them again with all steps of the search. If one is not dead
+//! after all, the search starts over, and knows more steps.
 //!
-//! **Why a confirmed search misses nothing.** By induction, each run of the program has a run of the search with the same
-//! local steps, whose buffers lack only dead messages. If the program delivers a message that the search still has, the
-//! search takes the same step. Otherwise, the search takes the idle step, which has the same result, and can have the same
-//! faults. In both cases, it has seen the step. So the messages that were dead before the step are dead after it.
+//! **Why a confirmed search misses nothing.** By induction, each run of the program has a run of
+//! the search with the same local steps, whose buffers lack only dead messages. If the program
+//! delivers a message that the search still has, the search takes the same step. Otherwise, the
+//! search takes the idle step, which has the same result, and can have the same faults. In both
+//! cases, it has seen the step. So the messages that were dead before the step are dead after it.
 //!
-//! **Why it adds no finite run**, confirmed or not: the dropped messages stay in flight in the run of the program.
+//! **Why it adds no finite run**, confirmed or not: the dropped messages stay in flight in the run
+//! of the program.
 //!
-//! A message that is quiet by itself may matter together with another one. So only `serial` nodes drop messages.
+//! A message that is quiet by itself may matter together with another one. So only `serial` nodes
+//! drop messages.
 //!
-//! **Ordered channels.** There, a dead message holds up others, so the program must deliver it. The first argument still
-//! applies. But a run of the search is one of the program only if the steps that deliver the dropped messages can be added
-//! to it. So a search must test its runs.
+//! **Ordered channels.** There, a dead message holds up others, so the program must deliver it. The
+//! first argument still applies. But a run of the search is one of the program only if the steps
+//! that deliver the dropped messages can be added to it. So a search must test its runs.
 
 use super::Mutation;
 use crate::eval::store::FactId;
@@ -38,7 +42,8 @@ type Pair = (NodeId, LocalId, FactId);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
-    /// Some known steps lead to a local state in which the message is not quiet. More steps do not change that.
+    /// Some known steps lead to a local state in which the message is not quiet. More steps do not
+    /// change that.
     Alive,
     /// The message is quiet here. It was last visited by the test with this number.
     Quiet(u32),
@@ -72,7 +77,8 @@ pub struct DeadMessages {
 impl DeadMessages {
     /// Creates the tables for a program, or returns `None` if none of its nodes can drop messages.
     pub fn new(program: &Program, budget: &Budget, mutation: Option<Mutation>) -> Option<Self> {
-        let drops = |node: NodeId| program.is_serial(node) || is_planted(mutation, Mutation::DeadInBatch);
+        let drops =
+            |node: NodeId| program.is_serial(node) || is_planted(mutation, Mutation::DeadInBatch);
         let drops: Vec<bool> = program.node_ids().map(drops).collect();
         drops.contains(&true).then(|| DeadMessages {
             next: vec![Vec::new(); drops.len()],
@@ -90,7 +96,8 @@ impl DeadMessages {
         })
     }
 
-    /// Notes that a step of a node, with its faults, leads from one local state to another. Returns whether that is new.
+    /// Notes that a step of a node, with its faults, leads from one local state to another. Returns
+    /// whether that is new.
     pub fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> bool {
         let is_new = from != to && self.drops[node] && self.steps.insert((node, from, to));
         if is_new {
@@ -106,8 +113,8 @@ impl DeadMessages {
         self.steps.len()
     }
 
-    /// Returns a buffer without the messages that seem dead in a local state. The result stays the same until
-    /// [`Self::confirm`] fails.
+    /// Returns a buffer without the messages that seem dead in a local state. The result stays the
+    /// same until [`Self::confirm`] fails.
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
@@ -138,15 +145,17 @@ impl DeadMessages {
         Ok(pruned)
     }
 
-    /// Returns whether all dropped messages are dead with the steps that are known now. If not, they are forgotten, and the
-    /// search must start over.
+    /// Returns whether all dropped messages are dead with the steps that are known now. If not,
+    /// they are forgotten, and the search must start over.
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
     pub fn confirm(&mut self, steps: &mut LocalSteps) -> Result<bool, Bound> {
         self.epoch += 1;
         for at in 0..self.dropped.len() {
-            if !self.is_dead(steps, self.dropped[at])? && !is_planted(self.mutation, Mutation::Unconfirmed) {
+            if !self.is_dead(steps, self.dropped[at])?
+                && !is_planted(self.mutation, Mutation::Unconfirmed)
+            {
                 self.dropped.clear();
                 self.is_dropped.clear();
                 self.pruned.clear();
@@ -167,9 +176,14 @@ impl DeadMessages {
     }
 
     /// Searches the known steps depth first for a local state in which the message is not quiet.
-    fn is_dead(&mut self, steps: &mut LocalSteps, (node, local, fact): Pair) -> Result<bool, Bound> {
+    fn is_dead(
+        &mut self,
+        steps: &mut LocalSteps,
+        (node, local, fact): Pair,
+    ) -> Result<bool, Bound> {
         self.tests += 1;
-        // Each entry has a local state, the number of its successors that were tried, and whether all of these are dead.
+        // Each entry has a local state, the number of its successors that were tried, and whether
+        // all of these are dead.
         let mut path: Vec<(LocalId, usize, bool)> = Vec::new();
         let mut undecided = Vec::new();
         let mut entered = Some(local);
@@ -190,8 +204,11 @@ impl DeadMessages {
                 }
             }
             let Some((local, tried, is_closed)) = path.pop() else {
-                self.statuses
-                    .extend(undecided.into_iter().map(|local| ((node, local, fact), Status::Dead(self.epoch))));
+                self.statuses.extend(
+                    undecided
+                        .into_iter()
+                        .map(|local| ((node, local, fact), Status::Dead(self.epoch))),
+                );
                 return Ok(true);
             };
             entered = self.next[node].get(local.index()).and_then(|next| next.get(tried).copied());
@@ -206,12 +223,18 @@ impl DeadMessages {
                 }
             }
         }
-        self.statuses.extend(path.into_iter().map(|(local, ..)| ((node, local, fact), Status::Alive)));
+        self.statuses
+            .extend(path.into_iter().map(|(local, ..)| ((node, local, fact), Status::Alive)));
         Ok(false)
     }
 
-    /// Returns what is known about a pair. The first time, this compares its step with the idle step.
-    fn status(&mut self, steps: &mut LocalSteps, pair @ (node, local, fact): Pair) -> Result<Status, Bound> {
+    /// Returns what is known about a pair. The first time, this compares its step with the idle
+    /// step.
+    fn status(
+        &mut self,
+        steps: &mut LocalSteps,
+        pair @ (node, local, fact): Pair,
+    ) -> Result<Status, Bound> {
         if let Some(&status) = self.statuses.get(&pair) {
             return Ok(status);
         }
@@ -220,14 +243,15 @@ impl DeadMessages {
             self.budget.check()?;
         }
         // No run may have this step, so an error in it is no error of the program.
-        let is_quiet = match (steps.moved(node, local, 0, &[]), steps.moved_anew(node, local, &[fact])) {
-            (Ok(idle), Ok(moved)) if is_planted(self.mutation, Mutation::DeadUnseen) => {
-                (idle.next, idle.sent) == (moved.next, moved.sent)
-            }
-            // Steps that violate properties may violate different ones.
-            (Ok(idle), Ok(moved)) => idle == moved && !moved.violates_invariant,
-            _ => false,
-        };
+        let is_quiet =
+            match (steps.moved(node, local, 0, &[]), steps.moved_anew(node, local, &[fact])) {
+                (Ok(idle), Ok(moved)) if is_planted(self.mutation, Mutation::DeadUnseen) => {
+                    (idle.next, idle.sent) == (moved.next, moved.sent)
+                }
+                // Steps that violate properties may violate different ones.
+                (Ok(idle), Ok(moved)) => idle == moved && !moved.violates_invariant,
+                _ => false,
+            };
         let status = if is_quiet { Status::Quiet(0) } else { Status::Alive };
         self.statuses.insert(pair, status);
         Ok(status)

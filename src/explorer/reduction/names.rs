@@ -1,4 +1,5 @@
-//! What both kinds of search need for symmetry: the images of steps, and colors by which values are sorted.
+//! What both kinds of search need for symmetry: the images of steps, and colors by which values are
+//! sorted.
 
 use crate::reduction::symmetry::renamed;
 use crate::system::asynchronous::parts::{Item, Part, Parts};
@@ -32,7 +33,10 @@ impl Names<'_> {
 
     /// Returns the image of a fact.
     pub fn fact(&self, fact: &Fact) -> Fact {
-        Fact { relation: fact.relation, values: fact.values.iter().map(|&value| self.value(value)).collect() }
+        Fact {
+            relation: fact.relation,
+            values: fact.values.iter().map(|&value| self.value(value)).collect(),
+        }
     }
 
     /// Returns the image of a fact at a node.
@@ -45,8 +49,10 @@ impl Names<'_> {
         let affected = |affected| match affected {
             Affected::All => Affected::All,
             Affected::Only(messages) => {
-                let mut images: Vec<_> =
-                    messages.iter().map(|message| self.located(message.node, &message.fact)).collect();
+                let mut images: Vec<_> = messages
+                    .iter()
+                    .map(|message| self.located(message.node, &message.fact))
+                    .collect();
                 images.shared_sort();
                 Affected::Only(images)
             }
@@ -66,7 +72,8 @@ impl Names<'_> {
             from: from.map(|from| self.node(from)),
             copies: *copies,
         });
-        let mut faults: Vec<Fault> = step.faults.into_iter().map(|fault| self.fault(fault)).collect();
+        let mut faults: Vec<Fault> =
+            step.faults.into_iter().map(|fault| self.fault(fault)).collect();
         faults.shared_sort();
         let input = step.input.map(|offer| self.fact(&offer));
         ScheduledStep::of(self.node(step.node), deliver).with_input(input).with_faults(faults)
@@ -77,8 +84,8 @@ impl Names<'_> {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Palette(pub FxHashMap<Value, (u32, u32)>);
 
-/// Indices of values, each with a part of its *color*: a hash of what a state says about the value, without the names of
-/// such values. The color is the sum of its parts.
+/// Indices of values, each with a part of its *color*: a hash of what a state says about the value,
+/// without the names of such values. The color is the sum of its parts.
 pub(crate) type Colors = Box<[(u32, u64)]>;
 
 fn mix(hash: u64, word: u64) -> u64 {
@@ -94,7 +101,12 @@ impl Palette {
         let mut open = Vec::new();
         system.visit(part, word, &mut |item: Item<'_>| {
             values.clear();
-            values.extend([item.node, item.sender].into_iter().flatten().map(|node| system.program().nodes[node]));
+            values.extend(
+                [item.node, item.sender]
+                    .into_iter()
+                    .flatten()
+                    .map(|node| system.program().nodes[node]),
+            );
             values.extend(item.fact.iter().flat_map(|fact| fact.values.iter().copied()));
             let kind = matches!(part, Part::Snapshot(_));
             let relation = item.fact.map_or(0, |fact| fact.relation.0 + 1);
@@ -103,7 +115,8 @@ impl Palette {
             while let Some(about) = open.pop() {
                 open.extend(about.compound().iter().flat_map(|compound| compound.parts()));
                 let Some(&(index, _)) = self.0.get(&about) else { continue };
-                let color = values.iter().fold(start, |hash, &value| mix(hash, self.shape(value, about)));
+                let color =
+                    values.iter().fold(start, |hash, &value| mix(hash, self.shape(value, about)));
                 // Values are sorted by their number of messages before their other differences.
                 let color = (color >> 24) + (1 << 48);
                 match colors.iter_mut().find(|known| known.0 == index) {
@@ -129,7 +142,9 @@ impl Palette {
             Shape::Set => 1,
             Shape::Map => 2,
         };
-        let hash = |group: &[Value]| group.iter().fold(4, |hash, &part| mix(hash, self.shape(part, about)));
+        let hash = |group: &[Value]| {
+            group.iter().fold(4, |hash, &part| mix(hash, self.shape(part, about)))
+        };
         compound.parts().chunks(size).map(hash).fold(5, u64::wrapping_add)
     }
 }

@@ -1,4 +1,5 @@
-//! How `never` properties across nodes read the relations of nodes, which tells when one snapshot can stand for another.
+//! How `never` properties across nodes read the relations of nodes, which tells when one snapshot
+//! can stand for another.
 
 use crate::eval::store::FactId;
 use dedalus::program::{Program, RelationId, Rule};
@@ -23,7 +24,9 @@ fn looked_up(program: &Program) -> impl Iterator<Item = RelationId> + '_ {
 /// runtime error counts like a violation of `never`, because a single snapshot can show it.
 fn deciding(program: &Program) -> Vec<&Rule> {
     let mut open: Vec<RelationId> = looked_up(program).collect();
-    open.extend(program.observers.iter().filter(|rule| rule.can_err).map(|rule| rule.head.relation));
+    open.extend(
+        program.observers.iter().filter(|rule| rule.can_err).map(|rule| rule.head.relation),
+    );
     let mut known = vec![false; program.relations.len()];
     let mut rules = Vec::new();
     while let Some(relation) = open.pop() {
@@ -37,8 +40,9 @@ fn deciding(program: &Program) -> Vec<&Rule> {
     rules
 }
 
-/// Returns how `never` properties and their observer rules read each relation, by relation number. If one of these rules
-/// negates an observer relation, aggregates, or names a round, all that they read counts as both needed and forbidden.
+/// Returns how `never` properties and their observer rules read each relation, by relation number.
+/// If one of these rules negates an observer relation, aggregates, or names a round, all that they
+/// read counts as both needed and forbidden.
 pub fn readings(program: &Program) -> Vec<Reading> {
     let mut readings = vec![Reading::default(); program.relations.len()];
     for relation in looked_up(program) {
@@ -48,7 +52,10 @@ pub fn readings(program: &Program) -> Vec<Reading> {
     let twisted = rules.iter().any(|rule| {
         rule.head.is_aggregated()
             || rule.positive.iter().any(|atom| atom.time.is_some())
-            || rule.negative.iter().any(|atom| atom.time.is_some() || program.relation(atom.relation).observer)
+            || rule
+                .negative
+                .iter()
+                .any(|atom| atom.time.is_some() || program.relation(atom.relation).observer)
     });
     for rule in rules {
         for atom in &rule.positive {
@@ -65,15 +72,16 @@ pub fn readings(program: &Program) -> Vec<Reading> {
     readings
 }
 
-/// Whether observers may find less if a node shows the facts `after` instead of the facts `before`. `relation` returns
-/// the relation of a fact. Both lists must be sorted.
+/// Whether observers may find less if a node shows the facts `after` instead of the facts `before`.
+/// `relation` returns the relation of a fact. Both lists must be sorted.
 pub fn is_seen_early(
     readings: &[Reading],
     before: &[FactId],
     after: &[FactId],
     relation: impl Fn(FactId) -> RelationId,
 ) -> bool {
-    let reading = |&fact: &FactId| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
+    let reading =
+        |&fact: &FactId| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
     let lost = before.iter().any(|fact| reading(fact).needed && after.binary_search(fact).is_err());
     lost || after.iter().any(|fact| reading(fact).forbidden && before.binary_search(fact).is_err())
 }

@@ -1,7 +1,9 @@
-//! Replaces a state by a renaming of it, so that the search meets few of the states that differ only in names.
+//! Replaces a state by a renaming of it, so that the search meets few of the states that differ
+//! only in names.
 //!
-//! Each permutation within the [`classes`](super::symmetry::classes) maps runs to runs, and keeps what they violate. So
-//! the search may continue from any image of a state. Which one it takes affects only how many states there are.
+//! Each permutation within the [`classes`](super::symmetry::classes) maps runs to runs, and keeps
+//! what they violate. So the search may continue from any image of a state. Which one it takes
+//! affects only how many states there are.
 //!
 //! The values of a class are sorted by their [`Colors`].
 //! Local states count first, so that a state and one that covers it mostly get the same
@@ -68,7 +70,8 @@ pub struct Renaming {
 impl Renaming {
     /// Returns `None` if there is no class.
     pub fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
-        // Some members of a class are symmetric too. Nodes come first, because they have the most variants.
+        // Some members of a class are symmetric too. Nodes come first, because they have the most
+        // variants.
         let mut classes = classes.to_vec();
         let mut left = MAX_VALUES;
         classes.shared_sort_by_key(|class| system.program().node_of(class[0]).is_none());
@@ -92,7 +95,9 @@ impl Renaming {
         renaming.add_permutation(system.program(), identity.clone());
         for (class, values) in (0..).zip(&classes) {
             let start = renaming.indices.0.len();
-            renaming.indices.0.extend((start as u32..).zip(values).map(|(index, &value)| (value, (index, class))));
+            renaming.indices.0.extend(
+                (start as u32..).zip(values).map(|(index, &value)| (value, (index, class))),
+            );
             renaming.classes.push(start..start + values.len());
             for index in start + 1..start + values.len() {
                 let mut swap = identity.clone();
@@ -110,7 +115,8 @@ impl Renaming {
             image.expect("internal error: a symmetry takes a node to none")
         };
         let nodes: Box<[NodeId]> = program.nodes.iter().map(image).collect();
-        let words = self.parts.iter().enumerate().map(|(at, part)| part.moved(at, &nodes) as u32).collect();
+        let words =
+            self.parts.iter().enumerate().map(|(at, part)| part.moved(at, &nodes) as u32).collect();
         self.numbers.insert(values.clone(), number(self.permutations.len()));
         self.permutations.push(Permutation { values, nodes, words });
     }
@@ -118,8 +124,12 @@ impl Renaming {
     /// Returns the image of a value under the permutation with this number.
     pub fn value(&self, permutation: u32, value: Value) -> Value {
         let images = &self.permutations[permutation as usize].values;
-        let image =
-            |value| self.indices.0.get(&value).map_or(value, |&(at, _)| self.values[images[at as usize] as usize]);
+        let image = |value| {
+            self.indices
+                .0
+                .get(&value)
+                .map_or(value, |&(at, _)| self.values[images[at as usize] as usize])
+        };
         renamed(value, &image)
     }
 
@@ -151,7 +161,8 @@ impl Renaming {
         &self.values
     }
 
-    /// Returns the images of a node and two of its local states under the swaps that generate all permutations.
+    /// Returns the images of a node and two of its local states under the swaps that generate all
+    /// permutations.
     pub fn swapped_steps(
         &mut self,
         system: &mut dyn Parts,
@@ -161,19 +172,26 @@ impl Renaming {
     ) -> Vec<(NodeId, LocalId, LocalId)> {
         let swaps = self.swaps();
         let swapped = |swap: u32| {
-            let [from, to] = [from, to].map(|local| LocalId(self.image(system, [swap, 2 * node.0, local.0])));
+            let [from, to] =
+                [from, to].map(|local| LocalId(self.image(system, [swap, 2 * node.0, local.0])));
             (self.nodes(swap)[node], from, to)
         };
         swaps.map(swapped).collect()
     }
 
     /// Returns the image under a permutation of the word at an index of a state.
-    pub fn image(&mut self, system: &mut dyn Parts, key @ [permutation, at, word]: [u32; 3]) -> u32 {
+    pub fn image(
+        &mut self,
+        system: &mut dyn Parts,
+        key @ [permutation, at, word]: [u32; 3],
+    ) -> u32 {
         if let Some(&image) = self.images.get(&key) {
             return image;
         }
-        let image = system
-            .renamed(self.parts[at as usize], word, self.nodes(permutation), &|fact| self.fact(permutation, fact));
+        let image =
+            system.renamed(self.parts[at as usize], word, self.nodes(permutation), &|fact| {
+                self.fact(permutation, fact)
+            });
         self.images.insert(key, image);
         image
     }
@@ -188,7 +206,11 @@ impl Renaming {
         colors.extend((0..self.values.len() as u32).map(|index| ([0; 2], index)));
         for (at, (&word, known)) in state.iter().zip(&self.colors).enumerate() {
             let rank = usize::from(matches!(self.parts[at], Part::Buffer(_) | Part::Snapshot(_)));
-            for &(index, color) in known.get(word as usize).and_then(Option::as_ref).ok_or(Missing::Colors(at, word))? {
+            for &(index, color) in known
+                .get(word as usize)
+                .and_then(Option::as_ref)
+                .ok_or(Missing::Colors(at, word))?
+            {
                 let sum = &mut colors[index as usize].0[rank];
                 *sum = sum.wrapping_add(color);
             }
@@ -203,11 +225,18 @@ impl Renaming {
         for (image, &(_, index)) in (0..).zip(&*colors) {
             images[index as usize] = image;
         }
-        let permutation = *self.numbers.get(&images[..]).ok_or_else(|| Missing::Permutation(images[..].into()))?;
+        let permutation = *self
+            .numbers
+            .get(&images[..])
+            .ok_or_else(|| Missing::Permutation(images[..].into()))?;
         next.resize(state.len(), 0);
-        for ((at, &word), &to) in (0..).zip(&*state).zip(&self.permutations[permutation as usize].words) {
-            next[to as usize] =
-                *self.images.get(&[permutation, at, word]).ok_or(Missing::Image([permutation, at, word]))?;
+        for ((at, &word), &to) in
+            (0..).zip(&*state).zip(&self.permutations[permutation as usize].words)
+        {
+            next[to as usize] = *self
+                .images
+                .get(&[permutation, at, word])
+                .ok_or(Missing::Image([permutation, at, word]))?;
         }
         state.copy_from_slice(next);
         Ok(permutation)

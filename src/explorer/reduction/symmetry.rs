@@ -1,25 +1,29 @@
 //! Finds symbols that no rule and no fact distinguishes.
 //!
-//! A *renaming* permutes symbols everywhere: as locations, in columns, and inside tuples, sets and maps. The symbols of
-//! a *class* meet three conditions:
+//! A *renaming* permutes symbols everywhere: as locations, in columns, and inside tuples, sets and
+//! maps. The symbols of a *class* meet three conditions:
 //!
-//! 1. Exchanging two of them maps the instance onto itself: the network, the facts with their nodes and steps, the
-//!    `serial` nodes, and the nodes and channels that can fail ([`facts`]).
+//! 1. Exchanging two of them maps the instance onto itself: the network, the facts with their nodes
+//!    and steps, the `serial` nodes, and the nodes and channels that can fail ([`facts`]).
 //! 2. No rule, type or declared function names one of them ([`names`]).
-//! 3. No value that contains one of them is ever ordered, or passed to a declared join or function ([`flow`]).
+//! 3. No value that contains one of them is ever ordered, or passed to a declared join or function
+//!    ([`flow`]).
 //!
-//! **Why a renaming within classes is a symmetry.** Take a binding of a rule, and rename its values. By 2, the constants
-//! of the rule stay the same. A renaming is a bijection on values, so atoms, negated atoms, patterns, `==` and `!=` match
-//! the renamed facts exactly if they matched before. It keeps integers and the kind of each value, so arithmetic gives
-//! the same result or fails in both cases. Building and reading tuples, sets and maps, unions, `size` and `count` commute
-//! with it. All other operations get values that it does not change, by 3. So each rule derives the renamed facts from
-//! the renamed facts, and fails on both or on neither. By induction over the strata, the same is true of a local step,
-//! of the history rules, and of the observer rules. Like all evaluators, this assumes that declared joins obey their
-//! laws, so that the order of evaluation does not matter.
+//! **Why a renaming within classes is a symmetry.** Take a binding of a rule, and rename its
+//! values. By 2, the constants of the rule stay the same. A renaming is a bijection on values, so
+//! atoms, negated atoms, patterns, `==` and `!=` match the renamed facts exactly if they matched
+//! before. It keeps integers and the kind of each value, so arithmetic gives the same result or
+//! fails in both cases. Building and reading tuples, sets and maps, unions, `size` and `count`
+//! commute with it. All other operations get values that it does not change, by 3. So each rule
+//! derives the renamed facts from the renamed facts, and fails on both or on neither. By induction
+//! over the strata, the same is true of a local step, of the history rules, and of the observer
+//! rules. Like all evaluators, this assumes that declared joins obey their laws, so that the order
+//! of evaluation does not matter.
 //!
-//! All else that defines runs speaks of relations, which are not renamed, or is covered by 1. So a renaming maps the
-//! initial state to itself, runs to runs, and fair runs to fair runs. A property asks only whether a relation has a
-//! fact, so it says the same about a run and its image. The ultimate model of the image is the renamed ultimate model.
+//! All else that defines runs speaks of relations, which are not renamed, or is covered by 1. So a
+//! renaming maps the initial state to itself, runs to runs, and fair runs to fair runs. A property
+//! asks only whether a relation has a fact, so it says the same about a run and its image. The
+//! ultimate model of the image is the renamed ultimate model.
 
 mod facts;
 mod flow;
@@ -90,20 +94,25 @@ impl Obstacle {
             Difference::Applied => "passes them to a function that can distinguish them",
             Difference::Merged => "merges them with a type that can distinguish them",
             Difference::Compared | Difference::Selected => "orders them",
-            Difference::Facts | Difference::Network | Difference::Serial | Difference::Faulty => "distinguishes them",
+            Difference::Facts | Difference::Network | Difference::Serial | Difference::Faulty => {
+                "distinguishes them"
+            }
         }
     }
 }
 
-/// Returns disjoint classes of symbols, such that each permutation within the classes is a symmetry.
+/// Returns disjoint classes of symbols, such that each permutation within the classes is a
+/// symmetry.
 ///
-/// The classes and their members are sorted. A class has at least two members, and has either only nodes or none. The
-/// time is about linear in the size of the program, so some symmetries of very large programs are not found.
+/// The classes and their members are sorted. A class has at least two members, and has either only
+/// nodes or none. The time is about linear in the size of the program, so some symmetries of very
+/// large programs are not found.
 pub fn classes(program: &Program, mutation: Option<Mutation>) -> Vec<Vec<Value>> {
     analyze(program, mutation).0
 }
 
-/// Returns why nodes with symmetric facts are not in one class: one place for each set of such nodes.
+/// Returns why nodes with symmetric facts are not in one class: one place for each set of such
+/// nodes.
 pub fn obstacles(program: &Program) -> Vec<Obstacle> {
     analyze(program, None).1
 }
@@ -126,7 +135,8 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
         Shape::Tuple => Value::tuple(parts),
         Shape::Set => Value::set(parts),
         Shape::Map => {
-            let mut entries: Vec<(Value, Value)> = parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
+            let mut entries: Vec<(Value, Value)> =
+                parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
             entries.shared_sort();
             Value::map(entries)
         }
@@ -138,13 +148,20 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, V
     if !program.is_within(supports) || !program.synchronous.is_empty() {
         return (Vec::new(), Vec::new());
     }
-    let overlooked = if let Some(Mutation::Overlooked(difference)) = mutation { Some(difference) } else { None };
+    let overlooked =
+        if let Some(Mutation::Overlooked(difference)) = mutation { Some(difference) } else { None };
     let is_node = |class: &[Value]| program.node_of(class[0]).is_some();
-    let named = if is_planted(overlooked, Difference::Named) { Default::default() } else { names::named(program) };
+    let named = if is_planted(overlooked, Difference::Named) {
+        Default::default()
+    } else {
+        names::named(program)
+    };
     let mut obstacles = Vec::new();
     let mut classes = facts::classes(program, overlooked);
     for class in &mut classes {
-        if let Some(&span) = class.iter().find_map(|member| named.get(member)).filter(|_| is_node(class)) {
+        if let Some(&span) =
+            class.iter().find_map(|member| named.get(member)).filter(|_| is_node(class))
+        {
             obstacles.push(Obstacle { nodes: class.clone(), difference: Difference::Named, span });
         }
         class.retain(|member| !named.contains_key(member));
@@ -157,7 +174,9 @@ fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, V
     for (class, first_use) in classes.into_iter().zip(uses) {
         match first_use {
             None => symmetric.push(class),
-            Some((difference, span)) if is_node(&class) => obstacles.push(Obstacle { nodes: class, difference, span }),
+            Some((difference, span)) if is_node(&class) => {
+                obstacles.push(Obstacle { nodes: class, difference, span })
+            }
             Some(_) => {}
         }
     }

@@ -1,29 +1,32 @@
 //! What one node can do by itself: its silent steps, and the moves that follow them.
 //!
-//! A *node state* is all that the steps of a node depend on: its local state, its buffer, the history and the adversary. A
-//! step is *silent* if it sends nothing to other nodes, leaves the history and the adversary as they are, and would also
-//! leave a later history as it is. A *move* is a path of silent steps, and then one other step.
+//! A *node state* is all that the steps of a node depend on: its local state, its buffer, the
+//! history and the adversary. A step is *silent* if it sends nothing to other nodes, leaves the
+//! history and the adversary as they are, and would also leave a later history as it is. A *move*
+//! is a path of silent steps, and then one other step.
 //!
-//! **Silent steps can wait.** Let a silent step of x be followed by a step of another node y. Neither reads what the other
-//! writes, except that y may add messages to the buffer of x, at the end of their channels. So both orders lead to the same
-//! state, with the same two local steps. Hence each finite run can be reordered into moves, followed by a silent path of
-//! each node. It has the same local steps, and the same last snapshot. The search takes the moves, and tests the
+//! **Silent steps can wait.** Let a silent step of x be followed by a step of another node y.
+//! Neither reads what the other writes, except that y may add messages to the buffer of x, at the
+//! end of their channels. So both orders lead to the same state, with the same two local steps.
+//! Hence each finite run can be reordered into moves, followed by a silent path of each node. It
+//! has the same local steps, and the same last snapshot. The search takes the moves, and tests the
 //! properties on all ways to combine the snapshots on silent paths.
 //!
-//! **Snapshots.** The state after a move has the snapshot of its last step, because the node may never take another. If
-//! some silent path from there has the same snapshot, the state needs none.
+//! **Snapshots.** The state after a move has the snapshot of its last step, because the node may
+//! never take another. If some silent path from there has the same snapshot, the state needs none.
 //!
-//! A snapshot also stands for each one that shows *less*: it has no more facts that observers need, and no fewer that they
-//! forbid. Whatever observers find with that one, they find with this one.
+//! A snapshot also stands for each one that shows *less*: it has no more facts that observers need,
+//! and no fewer that they forbid. Whatever observers find with that one, they find with this one.
 //!
-//! **Moves that are left out.** Let two moves send the same, and let a silent path lead from the end of the first to the
-//! end of the second. Then the second is needed only for its snapshot, and is left out if the first or a silent path after
-//! it has this snapshot too.
+//! **Moves that are left out.** Let two moves send the same, and let a silent path lead from the
+//! end of the first to the end of the second. Then the second is needed only for its snapshot, and
+//! is left out if the first or a silent path after it has this snapshot too.
 //!
-//! **Long silent paths.** A silent step is also taken as a move if it leaves the first [`MAX_NODE_STATES`] node states, if
-//! the steps before it have too many snapshots, or if it adds to several copies of a message, so that the search can
-//! accelerate its loop. Such a move keeps its snapshot, and is never left out. It shortens the rest of a silent path, so
-//! the search reaches each end of one.
+//! **Long silent paths.** A silent step is also taken as a move if it leaves the first
+//! [`MAX_NODE_STATES`] node states, if the steps before it have too many snapshots, or if it adds
+//! to several copies of a message, so that the search can accelerate its loop. Such a move keeps
+//! its snapshot, and is never left out. It shortens the rest of a silent path, so the search
+//! reaches each end of one.
 
 use crate::reduction::Mutation;
 use crate::reduction::dead::DeadMessages;
@@ -53,7 +56,8 @@ const MAX_NODE_STATES: usize = 1 << 10;
 /// The silent paths of all nodes have about this many combinations of snapshots at most.
 const MAX_COMBINATIONS: usize = 1 << 15;
 
-/// The maximum number of equal entries in an ordered channel. Loops that add such entries are not accelerated.
+/// The maximum number of equal entries in an ordered channel. Loops that add such entries are not
+/// accelerated.
 const MAX_ORDERED_COPIES: u32 = 4;
 
 /// With more distinct steps between local states, finding dead messages costs more than it saves.
@@ -131,7 +135,8 @@ pub struct Summary {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Entry {
     node_state: NodeState,
-    /// The indices of its steps, if they are known, and the number of the set of goals that they violate.
+    /// The indices of its steps, if they are known, and the number of the set of goals that they
+    /// violate.
     steps: Option<Range<u32>>,
     violated: u32,
     summary: Option<Summary>,
@@ -156,7 +161,8 @@ pub struct NodeStates<'p> {
     pub budget: Budget,
     /// The number of steps in the table, and of the snapshots that were tested.
     pub work: usize,
-    /// How observers read each relation. `None` if they may find less although a snapshot shows more.
+    /// How observers read each relation. `None` if they may find less although a snapshot shows
+    /// more.
     readings: Option<Vec<Reading>>,
     /// For sets of snapshots, the set of those that no other one stands for.
     greatest: FxHashMap<u32, u32>,
@@ -181,11 +187,13 @@ impl<'p> NodeStates<'p> {
         let index = |wanted: Part| parts.iter().position(|&part| part == wanted);
         lists.intern(&[]);
         let program = system.program();
-        let fits =
-            |&count: &usize| count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS);
+        let fits = |&count: &usize| {
+            count.checked_pow(program.nodes.len() as u32).is_some_and(|all| all <= MAX_COMBINATIONS)
+        };
         let max_shown = (2..=MAX_NODE_STATES / 4).take_while(fits).last().unwrap_or(2);
         // An error must not be missed, and `exact` can read a column that merges.
-        let is_plain = |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
+        let is_plain =
+            |rule: &Rule| !rule.can_err && program.relation(rule.head.relation).lattice.is_none();
         NodeStates {
             readings: program.observers.iter().all(is_plain).then(|| readings(program)),
             greatest: FxHashMap::default(),
@@ -226,8 +234,8 @@ impl<'p> NodeStates<'p> {
             + tables
     }
 
-    /// Checks the limits with `more` work. An unreduced search would have at least a state for each node state of a node, and
-    /// about a transition for each unit of work.
+    /// Checks the limits with `more` work. An unreduced search would have at least a state for each
+    /// node state of a node, and about a transition for each unit of work.
     pub fn check_limits(&self, more: usize) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
             return Err(Bound::States);
@@ -254,7 +262,9 @@ impl<'p> NodeStates<'p> {
         self.system.restore(from)?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves) = from.get()?;
         self.set_budget(&self.budget.clone());
-        self.numbers = NodeStateId::enumerate(&self.entries).map(|(id, entry)| (entry.node_state, id)).collect();
+        self.numbers = NodeStateId::enumerate(&self.entries)
+            .map(|(id, entry)| (entry.node_state, id))
+            .collect();
         Ok(())
     }
 
@@ -262,13 +272,20 @@ impl<'p> NodeStates<'p> {
     #[inline]
     pub fn of(&self, state: &[u32], node: NodeId) -> NodeState {
         let [history, adversary] = self.shared.map(|at| at.map_or(0, |at| state[at]));
-        NodeState { node, local: local(state, node), buffer: buffer(state, node), history, adversary }
+        NodeState {
+            node,
+            local: local(state, node),
+            buffer: buffer(state, node),
+            history,
+            adversary,
+        }
     }
 
     /// Writes a node state into a state.
     #[inline]
     pub fn write(&self, node_state: NodeStateId, state: &mut [u32]) {
-        let NodeState { node, local, buffer, history, adversary } = self.entries[node_state].node_state;
+        let NodeState { node, local, buffer, history, adversary } =
+            self.entries[node_state].node_state;
         set_local(state, node, local);
         set_buffer(state, node, buffer);
         for (at, word) in self.shared.into_iter().zip([history, adversary]) {
@@ -319,14 +336,23 @@ impl<'p> NodeStates<'p> {
         let mut state = vec![0; self.system.width()];
         let mut choices = Vec::new();
         self.write(node_state, &mut state);
-        match self.system.add_choices(&state, self.entries[node_state].node_state.node, &mut choices) {
+        match self.system.add_choices(
+            &state,
+            self.entries[node_state].node_state.node,
+            &mut choices,
+        ) {
             Err(Stop::Bound(Bound::Transitions)) => Err(Bound::Copies.into()),
             listed => listed.map(|_| (state, choices)),
         }
     }
 
     /// Takes a step. Returns the goals that it violates, without those of observers.
-    pub fn take(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<Vec<u32>, Stop> {
+    pub fn take(
+        &mut self,
+        state: &[u32],
+        choice: Choice,
+        next: &mut Vec<u32>,
+    ) -> Result<Vec<u32>, Stop> {
         match self.system.step(state, choice, next) {
             Ok(false) => Ok(Vec::new()),
             Ok(true) => self.system.violated_invariants(state, choice),
@@ -336,30 +362,38 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Returns a buffer without the messages that are dead in a local state.
-    pub fn prune(&mut self, node: NodeId, local: LocalId, buffer: BufferId) -> Result<BufferId, Stop> {
+    pub fn prune(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        buffer: BufferId,
+    ) -> Result<BufferId, Stop> {
         let buffer = match &mut self.dead {
             Some(dead) => dead.prune(self.system.tables_mut(), node, local, buffer)?,
             None => buffer,
         };
-        let piles_up = self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES;
+        let piles_up =
+            self.system.is_ordered() && self.system.traffic().most(buffer) > MAX_ORDERED_COPIES;
         if piles_up { Err(Bound::Copies.into()) } else { Ok(buffer) }
     }
 
-    /// With more distinct steps between local states, no message counts as dead. Many symmetric values give each step very
-    /// many images.
+    /// With more distinct steps between local states, no message counts as dead. Many symmetric
+    /// values give each step very many images.
     pub fn max_steps(&self) -> usize {
         let values = self.renaming.as_ref().map_or(0, |renaming| renaming.values().len());
         MAX_STEPS / (values * values / 32).max(1)
     }
 
-    /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of them.
+    /// Notes a step for [`DeadMessages`], with all its images. A run of the program may take any of
+    /// them.
     fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> Result<(), Stop> {
         let max_steps = self.max_steps();
         let NodeStates { dead: Some(dead), renaming, system, .. } = self else { return Ok(()) };
         let mut open = vec![(node, from, to)];
         while let Some((node, from, to)) = open.pop() {
             if dead.note_step(node, from, to)
-                && let Some(renaming) = renaming.as_mut().filter(|_| !is_planted(self.mutation, Mutation::DeadImages))
+                && let Some(renaming) =
+                    renaming.as_mut().filter(|_| !is_planted(self.mutation, Mutation::DeadImages))
             {
                 open.extend(renaming.swapped_steps(system, node, from, to));
                 if dead.known_steps() > max_steps {
@@ -392,16 +426,19 @@ impl<'p> NodeStates<'p> {
                 continue;
             }
             let mut after = self.of(&next, node);
-            let is_hidden = is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.injections != 0;
+            let is_hidden =
+                is_planted(self.mutation, Mutation::DeadAfterRestart) && choice.injections != 0;
             if !self.system.has_stopped(&next, node) && !is_hidden {
                 self.note_step(node, local, after.local)?;
             }
             after.buffer = self.prune(node, after.local, after.buffer)?;
             sent.clear();
-            let others = NodeId::range(self.system.nodes()).filter(|&to| to != node && buffer(&next, to) != EMPTY);
+            let others = NodeId::range(self.system.nodes())
+                .filter(|&to| to != node && buffer(&next, to) != EMPTY);
             sent.extend(others.map(|to| Sent { to, messages: buffer(&next, to) }));
             let most = |buffer| self.system.traffic().most(buffer);
-            let grows = after.buffer != before.buffer && most(after.buffer) > most(before.buffer).max(1);
+            let grows =
+                after.buffer != before.buffer && most(after.buffer) > most(before.buffer).max(1);
             let is_visible = !sent.is_empty()
                 || after.history != before.history
                 || after.adversary != before.adversary
@@ -433,7 +470,8 @@ impl<'p> NodeStates<'p> {
         self.lists.intern(&members)
     }
 
-    /// Returns the first node states on the silent paths from `start`, breadth first, each with the step that leads to it.
+    /// Returns the first node states on the silent paths from `start`, breadth first, each with the
+    /// step that leads to it.
     pub fn walk(&mut self, start: NodeStateId) -> Result<Vec<(NodeStateId, Option<Step>)>, Stop> {
         self.walks += 1;
         self.shown.clear();
@@ -469,24 +507,32 @@ impl<'p> NodeStates<'p> {
         self.entries[node_state].walk == self.walks
     }
 
-    /// Whether observers find with one snapshot of a node all that they find with another. With 0, they find nothing.
+    /// Whether observers find with one snapshot of a node all that they find with another. With 0,
+    /// they find nothing.
     pub fn stands_for(&self, snapshot: u32, other: u32) -> bool {
         let steps = self.system.local_steps();
         let mutation = self.mutation;
         let shows_more = |readings: &Vec<Reading>| {
             let more = steps.snapshot(snapshot - 1);
             let less = steps.snapshot(other - 1);
-            let ignores_negation =
-                is_planted(mutation, Mutation::ShowsMore) && less.iter().all(|fact| more.contains(fact));
-            ignores_negation || !is_seen_early(readings, less, more, |fact| steps.fact(fact).relation)
+            let ignores_negation = is_planted(mutation, Mutation::ShowsMore)
+                && less.iter().all(|fact| more.contains(fact));
+            ignores_negation
+                || !is_seen_early(readings, less, more, |fact| steps.fact(fact).relation)
         };
-        other == 0 || snapshot == other || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
+        other == 0
+            || snapshot == other
+            || snapshot != 0 && self.readings.as_ref().is_some_and(shows_more)
     }
 
     /// Returns the number of a set of snapshots that stand for all those of the latest walk.
     fn silent_snapshots(&mut self) -> u32 {
         let mut snapshots = self.shown.clone();
-        snapshots.truncate(if is_planted(self.mutation, Mutation::SilentUnseen) { 1 } else { usize::MAX });
+        snapshots.truncate(if is_planted(self.mutation, Mutation::SilentUnseen) {
+            1
+        } else {
+            usize::MAX
+        });
         let all = self.set_of(snapshots);
         if self.readings.is_none() || self.lists.get(all).len() < 2 {
             return all;
@@ -512,13 +558,21 @@ impl<'p> NodeStates<'p> {
         let start = self.number(node_state);
         let node_states = self.walk(start)?;
         let snapshots = self.silent_snapshots();
-        let violated = node_states.iter().flat_map(|&(node_state, _)| self.violated(node_state)).copied().collect();
+        let violated = node_states
+            .iter()
+            .flat_map(|&(node_state, _)| self.violated(node_state))
+            .copied()
+            .collect();
         let mut moves = Vec::new();
         let mut visible = Vec::new();
         let mut seen = FxHashSet::default();
         for step in node_states.iter().flat_map(|&(node_state, _)| self.steps(node_state)) {
-            let is_move = !(step.is_silent() && self.was_walked(step.to) && self.shown.contains(&step.snapshot));
-            if is_move && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Visible)) {
+            let is_move = !(step.is_silent()
+                && self.was_walked(step.to)
+                && self.shown.contains(&step.snapshot));
+            if is_move
+                && seen.insert((step.to, step.snapshot, step.sent, step.kind == Kind::Visible))
+            {
                 if step.kind == Kind::Visible { visible.push(*step) } else { moves.push(*step) }
             }
         }
@@ -547,16 +601,22 @@ impl<'p> NodeStates<'p> {
             }
             self.walk(step.to)?;
             let later = self.silent_snapshots();
-            let is_shown =
-                |snapshot| snapshot == 0 || self.lists.get(later).iter().any(|&one| self.stands_for(one, snapshot));
+            let is_shown = |snapshot| {
+                snapshot == 0
+                    || self.lists.get(later).iter().any(|&one| self.stands_for(one, snapshot))
+            };
             let ignores = is_planted(self.mutation, Mutation::MoveUnseen);
             let is_needed = |other: &Step| {
-                let is_seen = || self.stands_for(step.snapshot, other.snapshot) || is_shown(other.snapshot);
+                let is_seen =
+                    || self.stands_for(step.snapshot, other.snapshot) || is_shown(other.snapshot);
                 !(self.was_walked(other.to) && (ignores || is_seen()))
             };
             open.retain(is_needed);
             kept.retain(is_needed);
-            kept.push(Step { snapshot: if is_shown(step.snapshot) { 0 } else { step.snapshot }, ..step });
+            kept.push(Step {
+                snapshot: if is_shown(step.snapshot) { 0 } else { step.snapshot },
+                ..step
+            });
         }
         moves.extend(kept);
         Ok(())

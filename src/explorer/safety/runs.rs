@@ -1,10 +1,11 @@
 //! Turns a path of the search into a run of the program.
 //!
-//! The run is built from its end. Each state of the path is a renaming of what the move before it leads to, so the steps
-//! before it are renamed in the same way. The initial state is its own image.
+//! The run is built from its end. Each state of the path is a renaming of what the move before it
+//! leads to, so the steps before it are renamed in the same way. The initial state is its own
+//! image.
 //!
-//! A state with ω stands for enough copies. Going backward shows how many the rest of the run needs, and the loop that was
-//! accelerated is repeated until there are as many.
+//! A state with ω stands for enough copies. Going backward shows how many the rest of the run
+//! needs, and the loop that was accelerated is repeated until there are as many.
 
 use super::node_states::{FAILURE, NodeStateId, Step};
 use super::system::Tables;
@@ -75,9 +76,15 @@ impl Builder<'_, '_> {
                 continue;
             };
             let (alone, choices) = node_states.choices(node_state)?;
-            let violates =
-                |&choice| node_states.take(&alone, choice, &mut Vec::new()).is_ok_and(|goals| goals.contains(&goal));
-            let choice = choices.iter().position(violates).expect("internal error: no step violates the goal");
+            let violates = |&choice| {
+                node_states
+                    .take(&alone, choice, &mut Vec::new())
+                    .is_ok_and(|goals| goals.contains(&goal))
+            };
+            let choice = choices
+                .iter()
+                .position(violates)
+                .expect("internal error: no step violates the goal");
             self.add_step(node_state, choice as u32, goal == FAILURE)?;
             return self.add_silent_path(start, node_state);
         }
@@ -87,13 +94,17 @@ impl Builder<'_, '_> {
             shown = shown.take().or_else(|| goals.contains(&goal).then(|| snapshots.to_vec()));
         })?;
         let shown = shown.expect("internal error: no snapshot violates the goal");
-        for node in NodeId::range(nodes).rev().filter(|&node| shown[node] != view[nodes + node.index()]) {
+        for node in
+            NodeId::range(nodes).rev().filter(|&node| shown[node] != view[nodes + node.index()])
+        {
             let node_states = &mut self.tables.node_states;
             let start = node_states.number(node_states.of(state, node));
             let walked = node_states.walk(start)?;
-            let mut steps = walked.iter().flat_map(|&(node_state, _)| node_states.steps(node_state));
+            let mut steps =
+                walked.iter().flat_map(|&(node_state, _)| node_states.steps(node_state));
             let last = steps.find(|step| step.is_silent() && step.snapshot == shown[node]);
-            let Step { from, choice, .. } = *last.expect("internal error: no silent step has the snapshot");
+            let Step { from, choice, .. } =
+                *last.expect("internal error: no silent step has the snapshot");
             self.add_step(from, choice, false)?;
             self.add_silent_path(start, from)?;
         }
@@ -101,7 +112,13 @@ impl Builder<'_, '_> {
     }
 
     /// Adds the path from an ancestor to `state`, as it was after its first `loops` accelerations.
-    fn add_path(&mut self, ancestor: u32, mut state: u32, mut loops: usize, depth: usize) -> Result<(), Stop> {
+    fn add_path(
+        &mut self,
+        ancestor: u32,
+        mut state: u32,
+        mut loops: usize,
+        depth: usize,
+    ) -> Result<(), Stop> {
         while state != ancestor {
             let arrival = self.cover.arrival(state);
             let before = &self.words[&arrival.parent];
@@ -109,17 +126,23 @@ impl Builder<'_, '_> {
                 let mut moves = Vec::new();
                 for node in NodeId::range(tables.node_states.system.nodes()) {
                     moves.extend(
-                        tables.node_states.moves(tables.summary(before, node)?).iter().map(|&last| (node, last)),
+                        tables
+                            .node_states
+                            .moves(tables.summary(before, node)?)
+                            .iter()
+                            .map(|&last| (node, last)),
                     );
                 }
                 Ok(moves[arrival.successor as usize])
             })?;
             let mut next = before.to_vec();
-            let permutation =
-                self.tables.retry(|tables| tables.follow(before, (node, &last), &mut next, &mut Scratch::default()))?;
+            let permutation = self.tables.retry(|tables| {
+                tables.follow(before, (node, &last), &mut next, &mut Scratch::default())
+            })?;
             self.add_loops(state, next, loops, depth)?;
             if let Some(renaming) = &self.tables.node_states.renaming {
-                let image = |&value: &Value| (value, self.names.value(renaming.value(permutation, value)));
+                let image =
+                    |&value: &Value| (value, self.names.value(renaming.value(permutation, value)));
                 self.names.images = renaming.values().iter().map(image).insert_all();
             }
             self.add_step(last.from, last.choice, false)?;
@@ -131,8 +154,15 @@ impl Builder<'_, '_> {
         Ok(())
     }
 
-    /// Repeats the first `count` loops of a state as often as needed. `words` is the state before its accelerations.
-    fn add_loops(&mut self, state: u32, mut words: Vec<u32>, count: usize, depth: usize) -> Result<(), Stop> {
+    /// Repeats the first `count` loops of a state as often as needed. `words` is the state before
+    /// its accelerations.
+    fn add_loops(
+        &mut self,
+        state: u32,
+        mut words: Vec<u32>,
+        count: usize,
+        depth: usize,
+    ) -> Result<(), Stop> {
         let cover = self.cover;
         let mut stages = Vec::new();
         for &start in cover.loops(state).iter().take(count) {
@@ -151,7 +181,8 @@ impl Builder<'_, '_> {
         Ok(())
     }
 
-    /// Whether the run needs more copies than `before` has of a message whose count is ω in `after`.
+    /// Whether the run needs more copies than `before` has of a message whose count is ω in
+    /// `after`.
     fn lacks_copies(&self, before: &[u32], after: &[u32]) -> bool {
         let system = &self.tables.node_states.system;
         let mut lacks = false;
@@ -171,7 +202,11 @@ impl Builder<'_, '_> {
         lacks
     }
 
-    fn add_silent_path(&mut self, start: NodeStateId, mut node_state: NodeStateId) -> Result<(), Stop> {
+    fn add_silent_path(
+        &mut self,
+        start: NodeStateId,
+        mut node_state: NodeStateId,
+    ) -> Result<(), Stop> {
         let arrivals: BTreeMap<NodeStateId, Option<Step>> =
             self.tables.node_states.walk(start)?.into_iter().insert_all();
         while let Some(step) = arrivals[&node_state] {
@@ -189,14 +224,20 @@ impl Builder<'_, '_> {
         let names = &self.names;
         let choice = choices[choice as usize];
         for (to, fact) in if fails { Vec::new() } else { system.posted(&state, choice)? } {
-            self.needed.entry(names.located(to, &fact)).and_modify(|copies| *copies = copies.saturating_sub(1));
+            self.needed
+                .entry(names.located(to, &fact))
+                .and_modify(|copies| *copies = copies.saturating_sub(1));
         }
         let (input, faults) = system.injections(&state, choice);
-        let delivered = system.delivered_copies(&state, choice).into_iter().filter(|_| input.is_none());
-        let deliver: Vec<Delivered> = delivered.map(|(fact, from, copies)| Delivered { fact, from, copies }).collect();
-        let step = names.step(ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults));
+        let delivered =
+            system.delivered_copies(&state, choice).into_iter().filter(|_| input.is_none());
+        let deliver: Vec<Delivered> =
+            delivered.map(|(fact, from, copies)| Delivered { fact, from, copies }).collect();
+        let step = names
+            .step(ScheduledStep::of(choice.node, deliver).with_input(input).with_faults(faults));
         for Delivered { fact, copies, .. } in &step.deliver {
-            *self.needed.entry(LocatedFact { node: step.node, fact: fact.clone() }).or_default() += *copies as u32;
+            *self.needed.entry(LocatedFact { node: step.node, fact: fact.clone() }).or_default() +=
+                *copies as u32;
         }
         self.steps.push(step);
         Ok(())

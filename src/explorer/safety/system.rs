@@ -1,14 +1,16 @@
 //! A program as a monotone system, whose transitions are the moves of its nodes.
 //!
-//! States have the words of [`Asynchronous`](crate::system::asynchronous::Asynchronous). A snapshot is 0 if the node
-//! needs none beside those of its silent paths.
+//! States have the words of [`Asynchronous`](crate::system::asynchronous::Asynchronous). A snapshot
+//! is 0 if the node needs none beside those of its silent paths.
 //!
-//! **Covering.** A state covers another if both have the same local states, history, crashes and ordered channels, and if
-//! it has at least their snapshots, messages, timers, and faults and inputs that are left. No step needs a message or a
-//! timer to be absent, and no message has to be delivered. So it can take the same local steps, and covers their results.
+//! **Covering.** A state covers another if both have the same local states, history, crashes and
+//! ordered channels, and if it has at least their snapshots, messages, timers, and faults and
+//! inputs that are left. No step needs a message or a timer to be absent, and no message has to be
+//! delivered. So it can take the same local steps, and covers their results.
 //!
-//! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames the state, a multiple
-//! of it does not, and adds these copies and their images. A timer has one copy at most, and is never accelerated.
+//! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames
+//! the state, a multiple of it does not, and adds these copies and their images. A timer has one
+//! copy at most, and is never accelerated.
 
 use super::node_states::{FAILURE, NodeState, NodeStates, Sent, Step, Summary};
 use crate::eval::store::FactId;
@@ -103,7 +105,10 @@ impl<'p> Tables<'p> {
     }
 
     /// Calls `attempt` until it has all that it needs.
-    pub fn retry<T>(&mut self, mut attempt: impl FnMut(&Self) -> Result<T, Need>) -> Result<T, Stop> {
+    pub fn retry<T>(
+        &mut self,
+        mut attempt: impl FnMut(&Self) -> Result<T, Need>,
+    ) -> Result<T, Stop> {
         loop {
             match attempt(self) {
                 Ok(result) => return Ok(result),
@@ -142,8 +147,8 @@ impl<'p> Tables<'p> {
         self.node_states.summary(&node_state).ok_or(Need::Summary(node_state))
     }
 
-    /// Returns all that observers can see in a state: for each node its set of silent snapshots, and then the words of the
-    /// state from its snapshots on.
+    /// Returns all that observers can see in a state: for each node its set of silent snapshots,
+    /// and then the words of the state from its snapshots on.
     pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, Need> {
         let mut view = Vec::with_capacity(state.len());
         for node in NodeId::range(self.nodes) {
@@ -153,22 +158,32 @@ impl<'p> Tables<'p> {
         Ok(view)
     }
 
-    /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the number of all
-    /// combinations.
-    pub fn observe(&mut self, view: &[u32], mut found: impl FnMut(&[u32], Vec<u32>)) -> Result<usize, Stop> {
+    /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the
+    /// number of all combinations.
+    pub fn observe(
+        &mut self,
+        view: &[u32],
+        mut found: impl FnMut(&[u32], Vec<u32>),
+    ) -> Result<usize, Stop> {
         let node_states = &mut self.node_states;
         let nodes = self.nodes;
         let shown = |node: usize| {
             let silent = node_states.lists.get(view[node]);
-            let is_needed = |&own: &u32| !silent.iter().any(|&other| node_states.stands_for(other, own));
+            let is_needed =
+                |&own: &u32| !silent.iter().any(|&other| node_states.stands_for(other, own));
             let own = Some(view[nodes + node]).filter(is_needed);
-            own.into_iter().chain(silent.iter().copied()).filter(|&snapshot| snapshot != 0).collect()
+            own.into_iter()
+                .chain(silent.iter().copied())
+                .filter(|&snapshot| snapshot != 0)
+                .collect()
         };
         let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
         if options.iter().any(Vec::is_empty) {
             return Ok(0);
         }
-        if options.iter().fold(1usize, |all, shown| all.saturating_mul(shown.len())) > MAX_COMBINATIONS {
+        if options.iter().fold(1usize, |all, shown| all.saturating_mul(shown.len()))
+            > MAX_COMBINATIONS
+        {
             return Err(Bound::Copies.into());
         }
         let mut state = [&vec![0; 2 * nodes], &view[nodes..]].concat();
@@ -181,14 +196,18 @@ impl<'p> Tables<'p> {
             match node_states.system.observed_violations(&state) {
                 Ok(goals) if goals.is_empty() => {}
                 Ok(goals) => found(&state[2 * nodes..3 * nodes], goals),
-                Err(Stop::RuntimeError { .. }) => found(&state[2 * nodes..3 * nodes], vec![FAILURE]),
+                Err(Stop::RuntimeError { .. }) => {
+                    found(&state[2 * nodes..3 * nodes], vec![FAILURE])
+                }
                 Err(bound) => return Err(bound),
             }
             count += 1;
             if count.is_multiple_of(256) {
                 node_states.check_limits(count)?;
             }
-            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else { return Ok(count) };
+            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else {
+                return Ok(count);
+            };
             digits[node] += 1;
             digits[..node].fill(0);
         }
@@ -202,13 +221,15 @@ impl<'p> Tables<'p> {
         }
         if self.node_states.snapshots.is_some() {
             let view = self.view(state)?;
-            let goals = self.verdicts.get(&view[..]).ok_or_else(|| Need::Verdict(view[..].into()))?;
+            let goals =
+                self.verdicts.get(&view[..]).ok_or_else(|| Need::Verdict(view[..].into()))?;
             violated.extend(self.node_states.lists.get(*goals));
         }
         Ok(())
     }
 
-    /// Writes the state after a move into `next`. Returns the number of the permutation that has renamed it.
+    /// Writes the state after a move into `next`. Returns the number of the permutation that has
+    /// renamed it.
     #[inline]
     pub fn follow(
         &self,
@@ -223,7 +244,12 @@ impl<'p> Tables<'p> {
             next[first + node.index()] = last.snapshot;
         }
         for &Sent { to, messages } in self.node_states.sent(last) {
-            let key = Reception { node: to, local: local(next, to), buffer: buffer(next, to), sent: messages };
+            let key = Reception {
+                node: to,
+                local: local(next, to),
+                buffer: buffer(next, to),
+                sent: messages,
+            };
             set_buffer(next, to, *self.receptions.get(&key).ok_or(Need::Reception(key))?);
         }
         self.node_states
@@ -233,7 +259,12 @@ impl<'p> Tables<'p> {
     }
 
     /// Appends the successors of a state that are not in `successors` yet.
-    fn add_successors(&self, state: &[u32], successors: &mut Vec<u32>, scratch: &mut Scratch) -> Result<(), Need> {
+    fn add_successors(
+        &self,
+        state: &[u32],
+        successors: &mut Vec<u32>,
+        scratch: &mut Scratch,
+    ) -> Result<(), Need> {
         let mut known = successors.len() / state.len();
         for node in NodeId::range(self.nodes) {
             let moves = self.node_states.moves(self.summary(state, node)?);
@@ -279,16 +310,24 @@ impl Monotone for Tables<'_> {
         match (kind, system.traffic(), &system.adversary) {
             (BUFFER, Traffic::Any(buffers), _) => {
                 let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
-                buffers.contents(BufferId(word)).map(|(fact, copies)| [fact.0, copies.min(max_copies)]).collect()
+                buffers
+                    .contents(BufferId(word))
+                    .map(|(fact, copies)| [fact.0, copies.min(max_copies)])
+                    .collect()
             }
             (SNAPSHOT, ..) if word != 0 && !is(Mutation::CoverUnseen) => vec![[word, 1]],
             (ADVERSARY, _, Some(adversary)) => {
-                // A number and its complement are both at least those of another number only if the two are equal.
-                let status = |node| (0..2).map(move |half| (node, half, adversary.node_status(word, node)));
-                let statuses = NodeId::range(self.nodes)
-                    .flat_map(status)
-                    .map(|(node, half, status)| [2 * node.0 + half, if half == 0 { status } else { !status }]);
-                let left = (2 * self.nodes as u32..).zip(adversary.left(word)).filter(|_| !is(Mutation::CoverFaults));
+                // A number and its complement are both at least those of another number only if the
+                // two are equal.
+                let status =
+                    |node| (0..2).map(move |half| (node, half, adversary.node_status(word, node)));
+                let statuses =
+                    NodeId::range(self.nodes).flat_map(status).map(|(node, half, status)| {
+                        [2 * node.0 + half, if half == 0 { status } else { !status }]
+                    });
+                let left = (2 * self.nodes as u32..)
+                    .zip(adversary.left(word))
+                    .filter(|_| !is(Mutation::CoverFaults));
                 statuses.chain(left.map(<[u32; 2]>::from)).filter(|&[_, count]| count > 0).collect()
             }
             _ => Vec::new(),
@@ -298,13 +337,17 @@ impl Monotone for Tables<'_> {
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
         let program = self.node_states.system.program();
         let is_careless = is_planted(self.node_states.mutation, Mutation::Accelerated);
-        let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else { return false };
+        let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else {
+            return false;
+        };
         let mut is_changed = false;
         for node in program.node_ids() {
             let exact = buffer(later, node);
             let grown = buffers.covered(buffer(earlier, node), exact).unwrap_or_default();
-            let is_pumped =
-                |fact: FactId| (grown.contains(&fact) || is_careless) && !program.is_timer(steps.fact(fact).relation);
+            let is_pumped = |fact: FactId| {
+                (grown.contains(&fact) || is_careless)
+                    && !program.is_timer(steps.fact(fact).relation)
+            };
             let limit = |(fact, copies)| (fact, if is_pumped(fact) { OMEGA } else { copies });
             let accelerated = buffers.number_of(buffers.contents(exact).map(limit).collect());
             set_buffer(later, node, accelerated);

@@ -1,12 +1,14 @@
 //! Draws the steps of a random run.
 //!
-//! Uniform choices rarely let one message overtake a whole exchange, and they use up all timeouts and requests at the
-//! start. So each run first draws its *bias*: a speed for each relation and for each pair of nodes, how slow timers and
-//! inputs are, and how often messages are delayed, arrive together, or meet a fault. A step is chosen with a probability
-//! that is proportional to its speed. Speeds are powers of two, and the numbers here are their exponents.
+//! Uniform choices rarely let one message overtake a whole exchange, and they use up all timeouts
+//! and requests at the start. So each run first draws its *bias*: a speed for each relation and for
+//! each pair of nodes, how slow timers and inputs are, and how often messages are delayed, arrive
+//! together, or meet a fault. A step is chosen with a probability that is proportional to its
+//! speed. Speeds are powers of two, and the numbers here are their exponents.
 //!
-//! No step is spent on a timer that only sets itself again, or on an idle step that changes nothing. While a run only
-//! repeats its local steps, as heartbeats do, what these steps send becomes slower. So the slow messages get their turn.
+//! No step is spent on a timer that only sets itself again, or on an idle step that changes
+//! nothing. While a run only repeats its local steps, as heartbeats do, what these steps send
+//! becomes slower. So the slow messages get their turn.
 
 use super::run::{Envelope, Event, Run};
 use crate::eval::store::FactId;
@@ -55,7 +57,8 @@ impl Random {
     }
 }
 
-/// A message that arrives after all others, or before all others to its addressee. Most races need no more than that.
+/// A message that arrives after all others, or before all others to its addressee. Most races need
+/// no more than that.
 #[derive(Debug, Clone, Copy)]
 pub struct Focus {
     pub to: NodeId,
@@ -74,7 +77,8 @@ pub struct Bias {
     pub focus: Option<Focus>,
     /// Whether unordered messages stay in flight for as long as they would have no effect.
     pub defers_no_ops: bool,
-    /// Determines the speeds of relations and of pairs of nodes, which differ by less than these spreads.
+    /// Determines the speeds of relations and of pairs of nodes, which differ by less than these
+    /// spreads.
     seed: u64,
     relation_spread: u32,
     link_spread: u32,
@@ -140,7 +144,8 @@ pub struct Walk<'w, 'p> {
     run: &'w mut Run<'p>,
     random: &'w mut Random,
     bias: Bias,
-    /// The weights of the idle step and of the inputs of each node. They are 0 while these have no effect.
+    /// The weights of the idle step and of the inputs of each node. They are 0 while these have no
+    /// effect.
     own: Vec<[u64; 2]>,
     /// What observers and history rules have read of the latest step of each node.
     shown: Vec<Option<[u32; 2]>>,
@@ -184,14 +189,22 @@ impl<'w, 'p> Walk<'w, 'p> {
     fn wake(&mut self, node: NodeId) {
         let bias = &self.bias;
         let has_inputs = !self.run.system.program.environment.inputs.is_empty();
-        let input = if has_inputs { self.weight(bias.delay(Slowed::Inputs(node)) + bias.timer_delay) } else { 0 };
+        let input = if has_inputs {
+            self.weight(bias.delay(Slowed::Inputs(node)) + bias.timer_delay)
+        } else {
+            0
+        };
         self.own[node] = [self.weight(bias.delay(Slowed::Idle(node))), input];
     }
 
     fn weigh(&mut self, envelope: &Envelope) -> u64 {
         let bias = &self.bias;
         if let Some(Focus { to, fact, is_last }) = bias.focus {
-            return if envelope.to == to && (envelope.fact == fact) == is_last { 1 } else { self.weight(0) };
+            return if envelope.to == to && (envelope.fact == fact) == is_last {
+                1
+            } else {
+                self.weight(0)
+            };
         }
         let way = if envelope.from == envelope.to {
             bias.timer_delay
@@ -240,14 +253,15 @@ impl<'w, 'p> Walk<'w, 'p> {
         })
     }
 
-    /// Gives the next step what it receives, and returns its node. If the action would have no effect, puts it to sleep.
+    /// Gives the next step what it receives, and returns its node. If the action would have no
+    /// effect, puts it to sleep.
     fn prepare(&mut self, action: Action) -> Result<Option<NodeId>, Stop> {
         let program = self.run.system.program;
         match action {
             Action::Idle(node) => {
                 let idle = self.run.preview(node, None)?;
-                let is_shown =
-                    self.shown[node] == Some([idle.1.snapshot, idle.1.recorded]) && !self.is_new_violation(idle);
+                let is_shown = self.shown[node] == Some([idle.1.snapshot, idle.1.recorded])
+                    && !self.is_new_violation(idle);
                 if is_shown && program.delivery.drift.is_none() && self.run.rests(node)? {
                     self.own[node][0] = 0;
                     return Ok(None);
@@ -307,22 +321,32 @@ impl<'w, 'p> Walk<'w, 'p> {
         if self.is_new_violation(step) {
             return Ok(false);
         }
-        let others = |sent| self.run.sent(sent).iter().filter(|&&message| message != Addressed { to, fact });
-        let is_idle = (moved.next, moved.snapshot, moved.recorded) == (idle.next, idle.snapshot, idle.recorded)
+        let others =
+            |sent| self.run.sent(sent).iter().filter(|&&message| message != Addressed { to, fact });
+        let is_idle = (moved.next, moved.snapshot, moved.recorded)
+            == (idle.next, idle.snapshot, idle.recorded)
             && others(moved.sent).eq(others(idle.sent));
-        let no_op = self.run.no_ops.put(key, [is_idle, self.run.sent(moved.sent).contains(&Addressed { to, fact })]);
+        let no_op = self
+            .run
+            .no_ops
+            .put(key, [is_idle, self.run.sent(moved.sent).contains(&Addressed { to, fact })]);
         Ok(self.sleeps(at, no_op))
     }
 
-    /// Lets an envelope without effect stay in flight until its addressee changes, unless it holds up others. Returns whether
-    /// it does.
+    /// Lets an envelope without effect stay in flight until its addressee changes, unless it holds
+    /// up others. Returns whether it does.
     fn sleeps(&mut self, at: usize, [is_idle, is_resent]: [bool; 2]) -> bool {
         let envelope = &self.run.envelopes[at];
         let sleeps = is_idle
             && match envelope.channel() {
                 None => is_resent || self.bias.defers_no_ops,
                 channel => {
-                    is_resent && !self.run.envelopes.iter().any(|other| other.waits && other.channel() == channel)
+                    is_resent
+                        && !self
+                            .run
+                            .envelopes
+                            .iter()
+                            .any(|other| other.waits && other.channel() == channel)
                 }
             };
         if sleeps {
@@ -333,7 +357,8 @@ impl<'w, 'p> Walk<'w, 'p> {
 
     fn step(&mut self, node: NodeId) -> Result<(), Stop> {
         let step @ (key, moved) = self.run.evaluate(node)?;
-        let faults = if self.bias.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
+        let faults =
+            if self.bias.fault_odds > 0 { self.draw_faults(node, moved.sent) } else { Vec::new() };
         let first_step = self.run.steps - self.run.clock as usize;
         let is_repeated = self.run.taken.get(key) == Some(first_step);
         self.run.taken.put(key, first_step);

@@ -1,7 +1,8 @@
 //! One run on remembered local steps.
 //!
-//! [`Asynchronous::write_successor`] keeps everything but the messages: local states, snapshots, history, inputs, crashes and
-//! drift. The messages are in a plain list with exact counts, so a run lists no deliveries and stores no buffers.
+//! [`Asynchronous::write_successor`] keeps everything but the messages: local states, snapshots,
+//! history, inputs, crashes and drift. The messages are in a plain list with exact counts, so a run
+//! lists no deliveries and stores no buffers.
 
 use crate::eval::store::FactId;
 use crate::system::asynchronous::adversary::{Injections, Input};
@@ -26,7 +27,8 @@ const MAX_ENVELOPES: usize = 1 << 11;
 /// A part of what a step sends. Bit i stands for the sent facts whose index is i modulo 32.
 pub type Mask = u32;
 
-/// An entry in the log of a run. A step consists of what it receives, its faults, and then [`Event::Step`].
+/// An entry in the log of a run. A step consists of what it receives, its faults, and then
+/// [`Event::Step`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Event {
     /// The sender is known on ordered channels only.
@@ -66,7 +68,13 @@ impl Event {
     }
 
     pub fn is_fault(&self) -> bool {
-        matches!(self, Event::Omission { .. } | Event::Duplication { .. } | Event::Restart | Event::Crash { .. })
+        matches!(
+            self,
+            Event::Omission { .. }
+                | Event::Duplication { .. }
+                | Event::Restart
+                | Event::Crash { .. }
+        )
     }
 
     /// Whether this fault affects the sent fact with this index and addressee.
@@ -100,7 +108,8 @@ pub struct Envelope {
     pub relation: RelationId,
     pub connection: Option<u32>,
     pub copies: u32,
-    /// Twice the number of the step that sent it or last delivered a copy of it, plus 1 for an ordered duplicate.
+    /// Twice the number of the step that sent it or last delivered a copy of it, plus 1 for an
+    /// ordered duplicate.
     pub stamp: u32,
     /// Whether an older message is ahead of it on its channel.
     pub waits: bool,
@@ -134,7 +143,8 @@ pub struct Run<'p> {
     pub violated: Vec<bool>,
     /// For each local step in which a `never` relation holds, these relations of its node.
     pub violations: FxHashMap<StepKey, Vec<u32>>,
-    /// For each `never` property that some run violates, the number of distinct local steps that do.
+    /// For each `never` property that some run violates, the number of distinct local steps that
+    /// do.
     pub hits: Vec<Option<usize>>,
     /// The number of steps of all runs. Each start counts as a step.
     pub steps: usize,
@@ -144,10 +154,11 @@ pub struct Run<'p> {
     pub taken: Cache<StepKey, usize>,
     /// For local steps, the number of their set of output facts.
     pub outputs: Cache<StepKey, u32>,
-    /// For steps with one message, whether they are like the idle step, and whether they send the message again.
+    /// For steps with one message, whether they are like the idle step, and whether they send the
+    /// message again.
     pub no_ops: Cache<(NodeId, LocalId, FactId), [bool; 2]>,
-    /// The lengths of the log after the steps that have led to a new snapshot, or without observers to a new
-    /// local state.
+    /// The lengths of the log after the steps that have led to a new snapshot, or without observers
+    /// to a new local state.
     pub news: Vec<usize>,
     /// The nodes with the local states that steps have led to.
     reached: FxHashSet<(NodeId, LocalId)>,
@@ -164,7 +175,9 @@ impl<'p> Run<'p> {
         let role = |relation| match program.input_rule(relation) {
             Some(rule) => Role::Offer { rule },
             None if program.is_timer(relation) => Role::Timer,
-            None if program.is_message(relation) => Role::Message { connection: program.connection(relation) },
+            None if program.is_message(relation) => {
+                Role::Message { connection: program.connection(relation) }
+            }
             None => Role::Cancellation,
         };
         Run {
@@ -246,9 +259,18 @@ impl<'p> Run<'p> {
         }
     }
 
-    /// Returns the next step of a node if it receives only this fact, or nothing. The step is not taken.
-    pub fn preview(&mut self, node: NodeId, fact: Option<FactId>) -> Result<(StepKey, Moved), Stop> {
-        let key = StepKey { node, local: local(&self.state, node), inbox: fact.map_or(0, |fact| 2 * fact.0 + 1) };
+    /// Returns the next step of a node if it receives only this fact, or nothing. The step is not
+    /// taken.
+    pub fn preview(
+        &mut self,
+        node: NodeId,
+        fact: Option<FactId>,
+    ) -> Result<(StepKey, Moved), Stop> {
+        let key = StepKey {
+            node,
+            local: local(&self.state, node),
+            inbox: fact.map_or(0, |fact| 2 * fact.0 + 1),
+        };
         Ok((key, self.system.steps.moved(node, key.local, key.inbox, fact.as_slice())?))
     }
 
@@ -264,11 +286,19 @@ impl<'p> Run<'p> {
     /// Returns the inputs that a node can take in its next step.
     pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, Stop> {
         let (_, idle) = self.preview(node, None)?;
-        let is_allowed = |&fact: &FactId| match (self.role(fact), &self.system.adversary, self.state.last()) {
-            (Role::Offer { rule }, Some(adversary), Some(&entry)) => adversary.allows_input(entry, rule),
-            _ => false,
-        };
-        Ok(self.sent(idle.sent).iter().map(|&Addressed { fact, .. }| fact).filter(is_allowed).collect())
+        let is_allowed =
+            |&fact: &FactId| match (self.role(fact), &self.system.adversary, self.state.last()) {
+                (Role::Offer { rule }, Some(adversary), Some(&entry)) => {
+                    adversary.allows_input(entry, rule)
+                }
+                _ => false,
+            };
+        Ok(self
+            .sent(idle.sent)
+            .iter()
+            .map(|&Addressed { fact, .. }| fact)
+            .filter(is_allowed)
+            .collect())
     }
 
     /// Gives one of [`Self::offers`] to the next step, which must receive nothing else.
@@ -284,13 +314,22 @@ impl<'p> Run<'p> {
         envelope.copies -= copies;
         envelope.stamp = 2 * self.clock;
         self.delivered.push(envelope.fact);
-        self.log.push(Event::Receive { fact: envelope.fact, from: envelope.connection.map(|_| envelope.from), copies });
+        self.log.push(Event::Receive {
+            fact: envelope.fact,
+            from: envelope.connection.map(|_| envelope.from),
+            copies,
+        });
         if envelope.copies > 0 {
             return;
         }
         if let channel @ Some(_) = self.envelopes.remove(at).channel() {
             let is_on = |envelope: &Envelope| envelope.channel() == channel;
-            let first = self.envelopes.iter().filter(|envelope| is_on(envelope)).map(|envelope| envelope.stamp).min();
+            let first = self
+                .envelopes
+                .iter()
+                .filter(|envelope| is_on(envelope))
+                .map(|envelope| envelope.stamp)
+                .min();
             for envelope in self.envelopes.iter_mut().filter(|envelope| is_on(envelope)) {
                 envelope.waits = Some(envelope.stamp) != first;
             }
@@ -305,14 +344,25 @@ impl<'p> Run<'p> {
         if self.delivered.len() < 2 {
             return self.preview(node, self.delivered.first().copied());
         }
-        let key = StepKey { node, local: local(&self.state, node), inbox: 2 * self.batches.intern(&self.delivered) };
+        let key = StepKey {
+            node,
+            local: local(&self.state, node),
+            inbox: 2 * self.batches.intern(&self.delivered),
+        };
         Ok((key, self.system.steps.moved(node, key.local, key.inbox, &self.delivered)?))
     }
 
-    /// Takes a step with these faults. Omissions and duplications that affect no message are left out.
-    pub fn complete(&mut self, (key, moved): (StepKey, Moved), faults: &[Event]) -> Result<(), Stop> {
+    /// Takes a step with these faults. Omissions and duplications that affect no message are left
+    /// out.
+    pub fn complete(
+        &mut self,
+        (key, moved): (StepKey, Moved),
+        faults: &[Event],
+    ) -> Result<(), Stop> {
         let node = key.node;
-        if self.clock >= self.max_clock || self.envelopes.len() + self.sent(moved.sent).len() > MAX_ENVELOPES {
+        if self.clock >= self.max_clock
+            || self.envelopes.len() + self.sent(moved.sent).len() > MAX_ENVELOPES
+        {
             return Err(Stop::Bound(Bound::Transitions));
         }
         if self.steps.is_multiple_of(64) {
@@ -321,7 +371,9 @@ impl<'p> Run<'p> {
         let injections = self.injections(faults);
         for &fault in faults {
             if matches!(fault, Event::Restart | Event::Crash { .. })
-                || self.exposed(node, moved.sent).any(|(index, Addressed { to, .. })| fault.affects(index, to))
+                || self
+                    .exposed(node, moved.sent)
+                    .any(|(index, Addressed { to, .. })| fault.affects(index, to))
             {
                 self.log.push(fault);
             }
@@ -334,13 +386,19 @@ impl<'p> Run<'p> {
         } else if faults.contains(&Event::Restart) {
             let roles = &self.roles;
             let program = self.system.program;
-            let is_volatile = |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
-            self.envelopes.retain(|envelope| envelope.to != node || !is_volatile(envelope.relation));
+            let is_volatile =
+                |of: RelationId| roles[of.0 as usize] == Role::Timer && !program.is_durable(of);
+            self.envelopes
+                .retain(|envelope| envelope.to != node || !is_volatile(envelope.relation));
         }
         let observing = self.system.observing;
         let choice = Choice { node, inbox: 0, rest: EMPTY, injections };
-        let violates_invariant =
-            self.system.write_successor(&self.state, choice, Moved { sent: 0, ..moved }, &mut self.next)?;
+        let violates_invariant = self.system.write_successor(
+            &self.state,
+            choice,
+            Moved { sent: 0, ..moved },
+            &mut self.next,
+        )?;
         std::mem::swap(&mut self.state, &mut self.next);
         let is_new = match self.system.observers {
             true => self.system.observing > observing,
@@ -367,7 +425,8 @@ impl<'p> Run<'p> {
 
     /// Returns the number of the injections of the next step that do not concern messages.
     fn injections(&mut self, faults: &[Event]) -> u32 {
-        let offer = if let Some(&Event::Input { offer }) = self.log.last() { Some(offer) } else { None };
+        let offer =
+            if let Some(&Event::Input { offer }) = self.log.last() { Some(offer) } else { None };
         if offer.is_none() && faults.is_empty() {
             return 0;
         }
@@ -377,14 +436,22 @@ impl<'p> Run<'p> {
             Some(Input { rule: rule as u32, offer, fact: self.system.steps.fact_id(&input) })
         });
         let crashes = faults.iter().any(|fault| matches!(fault, Event::Crash { .. }));
-        let injections =
-            Injections { input, restarts: faults.contains(&Event::Restart), crashes, ..Injections::default() };
+        let injections = Injections {
+            input,
+            restarts: faults.contains(&Event::Restart),
+            crashes,
+            ..Injections::default()
+        };
         self.system.adversary.as_mut().map_or(0, |adversary| adversary.number(&injections))
     }
 
     /// Iterates over the sent facts that faults can affect, each with its index.
     pub fn exposed(&self, node: NodeId, sent: u32) -> impl Iterator<Item = (usize, Addressed)> {
-        self.sent(sent).iter().copied().enumerate().filter(move |&(_, Addressed { to, .. })| to != node)
+        self.sent(sent)
+            .iter()
+            .copied()
+            .enumerate()
+            .filter(move |&(_, Addressed { to, .. })| to != node)
     }
 
     fn send(&mut self, from: NodeId, sent: u32, faults: &[Event]) {
@@ -430,10 +497,15 @@ impl<'p> Run<'p> {
 
     fn post(&mut self, envelope: Envelope) {
         if envelope.connection.is_some() {
-            let is_ahead = |other: &Envelope| other.channel() == envelope.channel() && other.stamp < envelope.stamp;
-            self.envelopes.push(Envelope { waits: self.envelopes.iter().any(is_ahead), ..envelope });
-        } else if let Some(same) =
-            self.envelopes.iter_mut().find(|other| (other.to, other.fact) == (envelope.to, envelope.fact))
+            let is_ahead = |other: &Envelope| {
+                other.channel() == envelope.channel() && other.stamp < envelope.stamp
+            };
+            self.envelopes
+                .push(Envelope { waits: self.envelopes.iter().any(is_ahead), ..envelope });
+        } else if let Some(same) = self
+            .envelopes
+            .iter_mut()
+            .find(|other| (other.to, other.fact) == (envelope.to, envelope.fact))
         {
             same.copies += 1;
         } else {
@@ -447,34 +519,45 @@ impl<'p> Run<'p> {
 
     /// Whether a step that sends these facts cancels a timer.
     fn cancels(&self, sent: u32, timer: FactId) -> bool {
-        self.sent(sent)
-            .iter()
-            .any(|&Addressed { fact: helper, .. }| self.system.program.cancels(self.fact(helper), self.fact(timer)))
+        self.sent(sent).iter().any(|&Addressed { fact: helper, .. }| {
+            self.system.program.cancels(self.fact(helper), self.fact(timer))
+        })
     }
 
-    /// Whether the idle step of a node sends no message, and changes neither its local state nor its timers.
+    /// Whether the idle step of a node sends no message, and changes neither its local state nor
+    /// its timers.
     pub fn rests(&mut self, node: NodeId) -> Result<bool, Stop> {
         let (StepKey { local, .. }, idle) = self.preview(node, None)?;
         let changes = |&Addressed { fact, .. }: &Addressed| match self.role(fact) {
             Role::Message { .. } => true,
             Role::Timer => !self.is_in_flight(node, fact) && !self.cancels(idle.sent, fact),
-            Role::Cancellation => {
-                self.envelopes.iter().any(|timer| timer.to == node && self.cancels(idle.sent, timer.fact))
-            }
+            Role::Cancellation => self
+                .envelopes
+                .iter()
+                .any(|timer| timer.to == node && self.cancels(idle.sent, timer.fact)),
             Role::Offer { .. } => false,
         };
         Ok(idle.next == local && !self.sent(idle.sent).iter().any(changes))
     }
 
     #[cold]
-    fn note_violations(&mut self, key @ StepKey { node, local, .. }: StepKey, moved: Moved) -> Result<(), Stop> {
+    fn note_violations(
+        &mut self,
+        key @ StepKey { node, local, .. }: StepKey,
+        moved: Moved,
+    ) -> Result<(), Stop> {
         let is_new = !self.violations.contains_key(&key);
         if is_new {
-            let own =
-                moved.violates_invariant.then(|| self.system.own_violated_invariants(node, local, &self.delivered));
+            let own = moved
+                .violates_invariant
+                .then(|| self.system.own_violated_invariants(node, local, &self.delivered));
             self.violations.insert(key, own.transpose()?.unwrap_or_default());
         }
-        let observed = if self.system.observers { self.system.observed_violations(&self.state)? } else { Vec::new() };
+        let observed = if self.system.observers {
+            self.system.observed_violations(&self.state)?
+        } else {
+            Vec::new()
+        };
         for &index in self.violations.get(&key).into_iter().flatten().chain(&observed) {
             self.violated[index as usize] = true;
             *self.hits[index as usize].get_or_insert(0) += usize::from(is_new);
@@ -488,7 +571,9 @@ impl<'p> Run<'p> {
         let mut all: Vec<ScheduledStep> = Vec::new();
         for events in log.split_inclusive(Event::is_step) {
             let loops = match events[0] {
-                Event::Waited { steps } if all.len() >= start => vec![all[all.len() - steps as usize..].to_vec()],
+                Event::Waited { steps } if all.len() >= start => {
+                    vec![all[all.len() - steps as usize..].to_vec()]
+                }
                 _ => Vec::new(),
             };
             all.extend(self.scheduled_step(events).map(|step| step.with_waiting_loops(loops)));
@@ -499,8 +584,9 @@ impl<'p> Run<'p> {
     fn scheduled_step(&self, events: &[Event]) -> Option<ScheduledStep> {
         let &Event::Step { key: StepKey { node, .. }, sent } = events.last()? else { return None };
         let affected = |fault: &Event, addressee: Option<NodeId>| {
-            let exposed =
-                self.exposed(node, sent).filter(|(_, Addressed { to, .. })| addressee.is_none_or(|only| only == *to));
+            let exposed = self
+                .exposed(node, sent)
+                .filter(|(_, Addressed { to, .. })| addressee.is_none_or(|only| only == *to));
             let (hit, spared): (Vec<_>, Vec<_>) =
                 exposed.partition(|&(index, Addressed { to, .. })| fault.affects(index, to));
             let located = |(_, Addressed { to, fact }): (usize, Addressed)| LocatedFact {
@@ -517,11 +603,19 @@ impl<'p> Run<'p> {
         for event in events {
             match *event {
                 Event::Receive { fact, from, copies } => {
-                    deliver.push(Delivered { fact: self.fact(fact).clone(), from, copies: copies.into() });
+                    deliver.push(Delivered {
+                        fact: self.fact(fact).clone(),
+                        from,
+                        copies: copies.into(),
+                    });
                 }
                 Event::Input { offer } => input = Some(self.fact(offer).clone()),
-                Event::Omission { to, .. } => faults.push(Fault::Omission(to, affected(event, Some(to)))),
-                Event::Duplication { to, .. } => faults.push(Fault::Duplication(to, affected(event, Some(to)))),
+                Event::Omission { to, .. } => {
+                    faults.push(Fault::Omission(to, affected(event, Some(to))))
+                }
+                Event::Duplication { to, .. } => {
+                    faults.push(Fault::Duplication(to, affected(event, Some(to))))
+                }
                 Event::Restart => faults.push(Fault::Restart),
                 Event::Crash { .. } => faults.push(Fault::Crash(affected(event, None))),
                 Event::Waited { .. } | Event::Step { .. } => {}

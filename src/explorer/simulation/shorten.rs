@@ -1,6 +1,8 @@
-//! Shortens a run: drops steps, and then single deliveries and faults, as long as the run still shows what it showed.
+//! Shortens a run: drops steps, and then single deliveries and faults, as long as the run still
+//! shows what it showed.
 //!
-//! A replay skips what has become impossible. So dropping a step also drops the steps that depend on it.
+//! A replay skips what has become impossible. So dropping a step also drops the steps that depend
+//! on it.
 
 use super::rounds::Loop;
 use super::run::{Event, Run};
@@ -12,11 +14,14 @@ use search::system::Stop;
 const MAX_WORK: usize = 1 << 22;
 
 impl Run<'_> {
-    /// Starts over, and takes those steps of a log that are possible. Stops after a violation of the property `until`.
+    /// Starts over, and takes those steps of a log that are possible. Stops after a violation of
+    /// the property `until`.
     pub fn replay(&mut self, log: &[Event], until: Option<usize>) -> Result<(), Stop> {
         self.reset();
         for events in log.split_inclusive(Event::is_step) {
-            let Some(&Event::Step { key: StepKey { node, .. }, .. }) = events.last() else { continue };
+            let Some(&Event::Step { key: StepKey { node, .. }, .. }) = events.last() else {
+                continue;
+            };
             if !self.may_step(node) {
                 continue;
             }
@@ -32,7 +37,9 @@ impl Run<'_> {
                         });
                         is_missing |= found.map(|at| self.receive(at, copies)).is_none();
                     }
-                    Event::Input { offer } if self.offers(node)?.contains(&offer) => self.accept(offer),
+                    Event::Input { offer } if self.offers(node)?.contains(&offer) => {
+                        self.accept(offer)
+                    }
                     Event::Input { .. } => is_missing = true,
                     _ => faults.extend(event.is_fault().then_some(event)),
                 }
@@ -48,8 +55,9 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Replays a log and ends the run fairly. Returns the number of events before the loop, if the run `shows` what is
-    /// wanted. Rounds with a step for each message are longer, so they are tried last, and only with `apart`.
+    /// Replays a log and ends the run fairly. Returns the number of events before the loop, if the
+    /// run `shows` what is wanted. Rounds with a step for each message are longer, so they are
+    /// tried last, and only with `apart`.
     pub fn replay_fairly(
         &mut self,
         log: &[Event],
@@ -62,8 +70,9 @@ impl Run<'_> {
         })
     }
 
-    /// Returns a short schedule for a log whose loop starts at `stem`. `shows` takes a run that begins with some events.
-    /// If the run shows what is wanted, it returns the number of events before the loop.
+    /// Returns a short schedule for a log whose loop starts at `stem`. `shows` takes a run that
+    /// begins with some events. If the run shows what is wanted, it returns the number of events
+    /// before the loop.
     pub fn shorten(
         &mut self,
         mut log: Vec<Event>,
@@ -71,17 +80,22 @@ impl Run<'_> {
         shows: &mut dyn FnMut(&mut Self, &[Event]) -> Option<usize>,
     ) -> Schedule {
         let end = self.all_work() + MAX_WORK;
-        let mut try_without = |run: &mut Self, log: &mut Vec<Event>, stem: &mut usize, from: usize, to: usize| {
-            if to <= *stem && run.all_work() < end && run.budget.check().is_ok() {
-                let candidate = [&log[..from], &log[to..*stem]].concat();
-                if let Some(shorter) = shows(run, &candidate).filter(|_| run.log.len() < log.len()) {
-                    *log = run.log.clone();
-                    *stem = shorter;
+        let mut try_without =
+            |run: &mut Self, log: &mut Vec<Event>, stem: &mut usize, from: usize, to: usize| {
+                if to <= *stem && run.all_work() < end && run.budget.check().is_ok() {
+                    let candidate = [&log[..from], &log[to..*stem]].concat();
+                    if let Some(shorter) =
+                        shows(run, &candidate).filter(|_| run.log.len() < log.len())
+                    {
+                        *log = run.log.clone();
+                        *stem = shorter;
+                    }
                 }
-            }
-        };
+            };
         let starts = |events: &[Event]| -> Vec<usize> {
-            std::iter::once(0).chain((1..=events.len()).filter(|&at| events[at - 1].is_step())).collect()
+            std::iter::once(0)
+                .chain((1..=events.len()).filter(|&at| events[at - 1].is_step()))
+                .collect()
         };
         loop {
             let before = log.len();

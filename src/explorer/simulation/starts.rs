@@ -1,7 +1,8 @@
 //! Beginnings of earlier runs, from which new runs go on.
 //!
-//! A distant violation needs several unlikely steps in one run. A run that has shown the observers something new has
-//! taken some of them. So most runs start from such a point, with other speeds, as in coverage-guided fuzzing.
+//! A distant violation needs several unlikely steps in one run. A run that has shown the observers
+//! something new has taken some of them. So most runs start from such a point, with other speeds,
+//! as in coverage-guided fuzzing.
 
 use super::draw::Random;
 use super::run::Event;
@@ -33,6 +34,8 @@ impl Starts {
 
     /// Returns one of the beginnings, or no events if there is none.
     pub fn pick(&self, random: &mut Random) -> &[Event] {
-        self.0.get(random.below(self.0.len() as u64) as usize).map_or(&[], |(log, end)| &log[..*end])
+        self.0
+            .get(random.below(self.0.len() as u64) as usize)
+            .map_or(&[], |(log, end)| &log[..*end])
     }
 }

@@ -1,9 +1,11 @@
-//! The transition system of one program on its network (semantics §2), as an implementation of [`System`].
+//! The transition system of one program on its network (semantics §2), as an implementation of
+//! [`System`].
 //!
-//! A state contains, for each node, the number of its local state and the number of its buffer. If a property is about
-//! global snapshots ([`snapshots`]), the state also contains what each node shows, and the [`history`] if there is one.
-//! With faults, `may` or `drift`, it ends with a state of the [`adversary`]. Two global states are equal exactly if these
-//! numbers are equal, because the future of a node depends on nothing else.
+//! A state contains, for each node, the number of its local state and the number of its buffer. If
+//! a property is about global snapshots ([`snapshots`]), the state also contains what each node
+//! shows, and the [`history`] if there is one. With faults, `may` or `drift`, it ends with a state
+//! of the [`adversary`]. Two global states are equal exactly if these numbers are equal, because
+//! the future of a node depends on nothing else.
 
 pub(crate) mod adversary;
 mod history;
@@ -28,7 +30,9 @@ pub use pumping::Counting;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{BufferId, Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System};
+use search::system::{
+    BufferId, Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System,
+};
 use semantics::budget::Budget;
 use snapshots::Contradictions;
 use std::io;
@@ -53,7 +57,8 @@ pub struct Asynchronous<'p> {
     histories: Option<Histories>,
     pub(crate) adversary: Option<Adversary>,
     contradictions: Contradictions,
-    /// The number of observer rules and facts that were evaluated, summed over all snapshots and histories.
+    /// The number of observer rules and facts that were evaluated, summed over all snapshots and
+    /// histories.
     pub(crate) observing: usize,
     caches: Caches,
 }
@@ -76,11 +81,15 @@ impl<'p> Asynchronous<'p> {
             Order::Any => Traffic::Any(Buffers::new(counting.cap, budget).with_serial(serial)),
             Order::Fifo => {
                 let pumped = numbered.iter().copied().collect();
-                Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, budget).with_serial(serial), lanes)
+                Traffic::Fifo(
+                    FifoBuffers::new(counting.cap, pumped, budget).with_serial(serial),
+                    lanes,
+                )
             }
         };
         let link = |lane, addressee| traffic.link(addressee, |_| lane);
-        let pumped = numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
+        let pumped =
+            numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
         let adversary = Adversary::new(program);
         Asynchronous {
             program,
@@ -119,9 +128,14 @@ impl<'p> Asynchronous<'p> {
         LocatedFact { node, fact: self.steps.fact(fact).clone() }
     }
 
-    /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender on ordered
-    /// channels, and the number of copies. If the buffer contains ω copies, the number is 1.
-    pub fn delivered_copies(&self, state: &[u32], choice: Choice) -> Vec<(Fact, Option<NodeId>, u64)> {
+    /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender
+    /// on ordered channels, and the number of copies. If the buffer contains ω copies, the number
+    /// is 1.
+    pub fn delivered_copies(
+        &self,
+        state: &[u32],
+        choice: Choice,
+    ) -> Vec<(Fact, Option<NodeId>, u64)> {
         let delivery = Delivery { inbox: choice.inbox, rest: choice.rest };
         let taken = self.traffic.taken(buffer(state, choice.node), delivery);
         let fact = |fact| self.steps.fact(fact).clone();
@@ -129,14 +143,20 @@ impl<'p> Asynchronous<'p> {
         copies.map(|(sender, id, copies)| (fact(id), sender, u64::from(copies))).collect()
     }
 
-    /// Whether a state has no choices because an ordered channel has too many entries ([`crate::system::network::fifo`]).
+    /// Whether a state has no choices because an ordered channel has too many entries
+    /// ([`crate::system::network::fifo`]).
     pub fn overflows(&self, state: &[u32]) -> bool {
         self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node)))
     }
 
     /// Appends the choices of one node. Returns `false` if its buffer overflows.
     #[inline(always)]
-    pub(crate) fn add_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) -> Result<bool, Stop> {
+    pub(crate) fn add_choices(
+        &mut self,
+        state: &[u32],
+        node: NodeId,
+        choices: &mut Vec<Choice>,
+    ) -> Result<bool, Stop> {
         if let (Some(adversary), Some(&entry)) = (&self.adversary, state.last())
             && !adversary.may_step(entry, node)
         {
@@ -145,7 +165,12 @@ impl<'p> Asynchronous<'p> {
         let listed = self.traffic.deliveries(buffer(state, node), node)?;
         let first = choices.len();
         let overflows = listed.is_empty();
-        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice { node, inbox, rest, injections: 0 }));
+        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice {
+            node,
+            inbox,
+            rest,
+            injections: 0,
+        }));
         if self.adversary.is_some() && !overflows {
             self.add_injections(state, first, choices)?;
         }
@@ -170,7 +195,9 @@ impl<'p> Asynchronous<'p> {
         Ok((0u32..)
             .zip(&self.program.properties)
             .filter(|(_, property)| property.kind == PropertyKind::Never)
-            .filter(|(_, property)| !self.program.relation(property.relation).observer && holds(property.relation))
+            .filter(|(_, property)| {
+                !self.program.relation(property.relation).observer && holds(property.relation)
+            })
             .map(|(index, _)| index)
             .collect())
     }
@@ -229,7 +256,8 @@ impl System for Asynchronous<'_> {
             state.extend([self.steps.initial(node).0, EMPTY.0]);
         }
         for node in NodeId::range(self.nodes()).filter(|_| self.observers) {
-            // This fails only if the budget is exhausted, and then the search ends at its first step.
+            // This fails only if the budget is exhausted, and then the search ends at its first
+            // step.
             state.push(self.steps.idle_snapshot(node, local(state, node)).unwrap_or(0));
         }
         state.resize(self.width(), 0);
@@ -258,7 +286,8 @@ impl System for Asynchronous<'_> {
 
     fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop> {
         let delivered = self.traffic.inbox(choice.inbox).to_vec();
-        let mut held = self.own_violated_invariants(choice.node, local(state, choice.node), &delivered)?;
+        let mut held =
+            self.own_violated_invariants(choice.node, local(state, choice.node), &delivered)?;
         if self.observers {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
@@ -291,8 +320,12 @@ impl Stored for Asynchronous<'_> {
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.steps.restore(from)?;
         self.traffic.restore(from)?;
-        self.histories.iter_mut().try_for_each(|histories| from.get().map(|table| histories.table = table))?;
-        self.adversary.iter_mut().try_for_each(|adversary| from.get().map(|entries| adversary.entries = entries))
+        self.histories
+            .iter_mut()
+            .try_for_each(|histories| from.get().map(|table| histories.table = table))?;
+        self.adversary
+            .iter_mut()
+            .try_for_each(|adversary| from.get().map(|entries| adversary.entries = entries))
     }
 }
 

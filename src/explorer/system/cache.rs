@@ -1,8 +1,8 @@
-//! Remembers the results of a function, and forgets some of them. The table is direct-mapped, so a new result may
-//! replace an old one.
+//! Remembers the results of a function, and forgets some of them. The table is direct-mapped, so a
+//! new result may replace an old one.
 //!
-//! Computing a result again must give the same value, so forgetting only costs time. The table doubles while many
-//! results are replaced, up to a fixed size.
+//! Computing a result again must give the same value, so forgetting only costs time. The table
+//! doubles while many results are replaced, up to a fixed size.
 
 use std::hash::{Hash, Hasher};
 

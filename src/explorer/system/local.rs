@@ -1,13 +1,13 @@
 //! Local steps: what a node does when some facts are delivered to it.
 //!
-//! The input of a local step is a local state and a set of delivered facts. The result is the next local state, the
-//! facts sent, and D: the set of all facts that hold in the step (semantics §2). Results are remembered. Nodes
-//! interact only through messages, so there are far fewer local steps than transitions, and most are needed more than
-//! once.
+//! The input of a local step is a local state and a set of delivered facts. The result is the next
+//! local state, the facts sent, and D: the set of all facts that hold in the step (semantics §2).
+//! Results are remembered. Nodes interact only through messages, so there are far fewer local steps
+//! than transitions, and most are needed more than once.
 //!
-//! A local state contains the facts that the node carries to its next step. While events are still due, it also
-//! contains a clock: the number of the next step, up to one past the last event. Static facts are the same in all
-//! local states, so they are stored separately.
+//! A local state contains the facts that the node carries to its next step. While events are still
+//! due, it also contains a clock: the number of the next step, up to one past the last event.
+//! Static facts are the same in all local states, so they are stored separately.
 
 mod relational;
 mod shown;
@@ -48,7 +48,8 @@ pub struct Moved {
     pub next: LocalId,
     /// The number of the set of sent facts. 0 is the empty set. See [`LocalSteps::sent`].
     pub sent: u32,
-    /// What snapshots show of the node after the step, as a snapshot word ([`shown`]). 0 if there are no observers.
+    /// What snapshots show of the node after the step, as a snapshot word ([`shown`]). 0 if there
+    /// are no observers.
     pub snapshot: u32,
     /// The number of the set of facts that history rules read in the step.
     pub recorded: u32,
@@ -93,7 +94,8 @@ pub struct LocalSteps {
     observation: Observation,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: Cache<(NodeId, LocalId), u32>,
-    /// Recent idle steps that were evaluated for a snapshot, by node and local state. A search is about to take them.
+    /// Recent idle steps that were evaluated for a snapshot, by node and local state. A search is
+    /// about to take them.
     idle_steps: FxHashMap<(NodeId, LocalId), Taken>,
     /// The results of [`Self::moved`].
     memo: Cache<StepKey, Moved>,
@@ -141,15 +143,15 @@ impl LocalSteps {
         }
     }
 
-    /// Returns the number of the local state in which a node starts: it carries no facts, and takes its first step
-    /// next.
+    /// Returns the number of the local state in which a node starts: it carries no facts, and takes
+    /// its first step next.
     pub fn initial(&mut self, node: NodeId) -> LocalId {
         self.steps.initial(node)
     }
 
-    /// Returns the local state in which a node takes its next step if it restarts after a step that led to `local`
-    /// (semantics §5). The node keeps only durable facts. In the next step, its `@1` facts of derived relations hold
-    /// again, except those of durable relations.
+    /// Returns the local state in which a node takes its next step if it restarts after a step that
+    /// led to `local` (semantics §5). The node keeps only durable facts. In the next step, its `@1`
+    /// facts of derived relations hold again, except those of durable relations.
     pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
         self.steps.restarted(node, local)
     }
@@ -204,13 +206,19 @@ impl LocalSteps {
         self.snapshots.get(snapshot)
     }
 
-    /// Takes the step of `node` from the local state `local`, with the facts `delivered`. `inbox` is the number of
-    /// this set of facts. The result may be remembered from an earlier call.
+    /// Takes the step of `node` from the local state `local`, with the facts `delivered`. `inbox`
+    /// is the number of this set of facts. The result may be remembered from an earlier call.
     ///
     /// # Errors
     /// Returns an error if the step fails.
     #[inline(always)]
-    pub fn moved(&mut self, node: NodeId, local: LocalId, inbox: u32, delivered: &[FactId]) -> Result<Moved, Stop> {
+    pub fn moved(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        inbox: u32,
+        delivered: &[FactId],
+    ) -> Result<Moved, Stop> {
         if let Some(moved) = self.memo.get(StepKey { node, local, inbox }) {
             return Ok(moved);
         }
@@ -219,13 +227,18 @@ impl LocalSteps {
         Ok(self.memo.put(StepKey { node, local, inbox }, moved))
     }
 
-    /// Like [`Self::moved`], but always evaluates the step. The step is neither remembered nor counted in the
-    /// statistics.
+    /// Like [`Self::moved`], but always evaluates the step. The step is neither remembered nor
+    /// counted in the statistics.
     ///
     /// # Errors
     /// Returns an error if the step fails.
     #[inline(always)]
-    pub fn moved_anew(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<Moved, Stop> {
+    pub fn moved_anew(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<Moved, Stop> {
         match delivered.is_empty().then(|| self.idle_steps.remove(&(node, local))).flatten() {
             Some(idle) => self.taken = idle,
             None => self.steps.take(node, local, delivered, &mut self.taken)?,
@@ -245,8 +258,11 @@ impl LocalSteps {
     fn check_timers(&self, node: NodeId) -> Result<(), Stop> {
         let to_others = self.taken.sent.iter().filter(|&&Addressed { to, .. }| to != node);
         let mut relations = to_others.map(|&Addressed { fact, .. }| self.fact(fact).relation);
-        let found = relations.find_map(|relation| self.misplaced.iter().find(|(timer, _)| *timer == relation));
-        found.map_or(Ok(()), |&(_, rule)| Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere }))
+        let found = relations
+            .find_map(|relation| self.misplaced.iter().find(|(timer, _)| *timer == relation));
+        found.map_or(Ok(()), |&(_, rule)| {
+            Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere })
+        })
     }
 
     /// Returns the number of a set of sent facts. They must be as [`Self::sent`] returns them.
@@ -257,26 +273,41 @@ impl LocalSteps {
     #[inline(always)]
     fn number_taken(&mut self) -> Moved {
         let sent = if self.taken.sent.is_empty() { 0 } else { self.sends.intern(&self.taken.sent) };
-        Moved { next: self.taken.next, sent, violates_invariant: self.taken.violates_invariant, ..Moved::default() }
+        Moved {
+            next: self.taken.next,
+            sent,
+            violates_invariant: self.taken.violates_invariant,
+            ..Moved::default()
+        }
     }
 
-    /// Returns D of a step, sorted. The step is always evaluated, because only the analysis after a search needs
-    /// this.
+    /// Returns D of a step, sorted. The step is always evaluated, because only the analysis after a
+    /// search needs this.
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn derived(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<Vec<FactId>, Stop> {
+    pub fn derived(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<Vec<FactId>, Stop> {
         let mut facts = Vec::new();
         self.steps.derived(node, local, delivered, &mut facts)?;
         Ok(facts)
     }
 
-    /// Returns the set of output facts that hold in a step. Each node has its own numbering of these sets. The step
-    /// is always evaluated.
+    /// Returns the set of output facts that hold in a step. Each node has its own numbering of
+    /// these sets. The step is always evaluated.
     ///
     /// # Errors
     /// Returns an error if the step fails.
-    pub fn outputs(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<OutputSet, Stop> {
+    pub fn outputs(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<OutputSet, Stop> {
         self.steps.outputs(node, local, delivered)
     }
 
@@ -285,7 +316,8 @@ impl LocalSteps {
         self.steps.members(node, set, facts);
     }
 
-    /// Returns the intersection and the union of sets of output facts. There must be at least one set.
+    /// Returns the intersection and the union of sets of output facts. There must be at least one
+    /// set.
     pub fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         self.steps.output_bounds(node, sets)
     }
@@ -300,12 +332,16 @@ impl LocalSteps {
         &self.taken.outputs
     }
 
-    /// Like [`Self::common_outputs`], with sorted facts instead of numbers. Returns the intersection and the union.
+    /// Like [`Self::common_outputs`], with sorted facts instead of numbers. Returns the
+    /// intersection and the union.
     pub(crate) fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> [Vec<FactId>; 2] {
-        let sets: Vec<OutputSet> =
-            sets.iter().map(|facts| self.steps.output_sets(node).intern(cast_slice(facts))).collect();
+        let sets: Vec<OutputSet> = sets
+            .iter()
+            .map(|facts| self.steps.output_sets(node).intern(cast_slice(facts)))
+            .collect();
         let OutputBounds { intersection, union } = self.common_outputs(node, &sets);
-        [intersection, union].map(|set| self.steps.output_sets(node).members(set).into_iter().map(FactId).collect())
+        [intersection, union]
+            .map(|set| self.steps.output_sets(node).members(set).into_iter().map(FactId).collect())
     }
 
     /// Saves the tables whose numbers occur in states.
@@ -317,7 +353,8 @@ impl LocalSteps {
         to.put(&self.snapshots)
     }
 
-    /// Restores what [`Self::save`] wrote. These local steps must be new, and belong to the same program.
+    /// Restores what [`Self::save`] wrote. These local steps must be new, and belong to the same
+    /// program.
     ///
     /// # Errors
     /// Returns an error if reading fails.

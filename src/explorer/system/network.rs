@@ -1,20 +1,23 @@
-//! Buffers: the messages in flight to one node, and the ways to deliver some of them (semantics §2, §3).
+//! Buffers: the messages in flight to one node, and the ways to deliver some of them (semantics §2,
+//! §3).
 //!
-//! A buffer is a multiset of facts. Each distinct buffer is stored once and identified by a number. A step may
-//! deliver any sub-multiset. Copies are counted exactly, with one exception: messages that were found to be *pumped*.
-//! A message is pumped if some loop returns to the same local states with more copies of it in flight. For pumped
-//! messages, all counts above a cap K become ω ([`OMEGA`]).
+//! A buffer is a multiset of facts. Each distinct buffer is stored once and identified by a number.
+//! A step may deliver any sub-multiset. Copies are counted exactly, with one exception: messages
+//! that were found to be *pumped*. A message is pumped if some loop returns to the same local
+//! states with more copies of it in flight. For pumped messages, all counts above a cap K become ω
+//! ([`OMEGA`]).
 //!
-//! **Why this is an over-approximation.** Let α replace each count above K by ω, for pumped messages only. Every
-//! transition of the exact system from a buffer b to a buffer b' is also a transition from α(b) to α(b') here:
+//! **Why this is an over-approximation.** Let α replace each count above K by ω, for pumped
+//! messages only. Every transition of the exact system from a buffer b to a buffer b' is also a
+//! transition from α(b) to α(b') here:
 //!
 //! - Sending adds one copy: ω stays ω, and K + 1 becomes ω.
-//! - A delivery of some of n > K copies leaves any number from 0 to n − 1. Under α, that is a number from 0 to K, or
-//!   ω. This system offers all of these.
+//! - A delivery of some of n > K copies leaves any number from 0 to n − 1. Under α, that is a
+//!   number from 0 to K, or ω. This system offers all of these.
 //!
-//! So this system contains every exact run, with the same local steps. A message is in flight here exactly if it is
-//! in flight in the exact run. Conversely, a run of this system that never reaches ω is a run of the exact system,
-//! step by step.
+//! So this system contains every exact run, with the same local steps. A message is in flight here
+//! exactly if it is in flight in the exact run. Conversely, a run of this system that never reaches
+//! ω is a run of the exact system, step by step.
 
 pub(crate) mod fifo;
 pub(crate) mod traffic;
@@ -28,8 +31,8 @@ use search::words::{Lists, growth_of, number};
 use semantics::budget::{Bound, Budget};
 use std::io;
 
-/// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search ends with
-/// [`Bound::Transitions`].
+/// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search
+/// ends with [`Bound::Transitions`].
 pub const MAX_DELIVERIES: u64 = 1 << 20;
 
 /// All buffers that the search has met. Facts are numbers here; the caller knows their meaning.
@@ -38,18 +41,19 @@ pub struct Buffers {
     /// For each buffer, its entries, sorted by fact.
     slices: Lists<Entry, BufferId>,
     inboxes: Lists<FactId>,
-    /// All deliveries listed so far, and the range of each buffer in this list, by node. A range is `None`
-    /// until it is needed.
+    /// All deliveries listed so far, and the range of each buffer in this list, by node. A range is
+    /// `None` until it is needed.
     deliveries: Vec<Delivery>,
     listed: Vec<Vec<Option<(usize, usize)>>>,
     /// Whether at most one copy is delivered at a time, by node.
     serial: Vec<bool>,
     cap: Copies,
     budget: Budget,
-    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is
+    /// [`MAX_DELIVERIES`].
     pub(crate) max_deliveries: u64,
-    /// Whether a delivery takes only one copy of each message, and leaves ω as it is. Other deliveries of the same facts
-    /// leave fewer messages in flight.
+    /// Whether a delivery takes only one copy of each message, and leaves ω as it is. Other
+    /// deliveries of the same facts leave fewer messages in flight.
     pub(crate) takes_single_copies: bool,
 }
 
@@ -84,7 +88,8 @@ struct Entry {
 }
 
 impl Buffers {
-    /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to `cap`.
+    /// Creates a collection that contains only the empty buffer. Pumped messages are counted up to
+    /// `cap`.
     pub fn new(cap: Copies, budget: &Budget) -> Self {
         Buffers {
             slices: Lists::default(),
@@ -109,15 +114,21 @@ impl Buffers {
         self.slices.get(buffer).iter().map(|entry| (entry.fact, entry.copies))
     }
 
-    /// Returns the number of the buffer with these facts and numbers of copies, which must be sorted by fact.
+    /// Returns the number of the buffer with these facts and numbers of copies, which must be
+    /// sorted by fact.
     pub fn number_of(&mut self, contents: Vec<(FactId, Copies)>) -> BufferId {
-        let entries: Vec<Entry> = contents.into_iter().map(|(fact, copies)| Entry { fact, copies }).collect();
+        let entries: Vec<Entry> =
+            contents.into_iter().map(|(fact, copies)| Entry { fact, copies }).collect();
         self.slices.intern(&entries)
     }
 
     /// The greatest count in a buffer, apart from ω.
     pub fn most(&self, buffer: BufferId) -> Copies {
-        self.contents(buffer).map(|(_, copies)| copies).filter(|&copies| copies != OMEGA).max().unwrap_or(0)
+        self.contents(buffer)
+            .map(|(_, copies)| copies)
+            .filter(|&copies| copies != OMEGA)
+            .max()
+            .unwrap_or(0)
     }
 
     /// Whether a count in the buffer is ω.
@@ -157,13 +168,20 @@ impl Buffers {
         self.slices.growth() + self.inboxes.growth() + growth_of(&self.deliveries)
     }
 
-    /// Returns the buffer with one more copy of each of `facts`, which must be sorted. Pumped facts are counted up to
-    /// the cap.
-    pub fn add(&mut self, buffer: BufferId, facts: &[FactId], is_pumped: impl Fn(FactId) -> bool) -> BufferId {
+    /// Returns the buffer with one more copy of each of `facts`, which must be sorted. Pumped facts
+    /// are counted up to the cap.
+    pub fn add(
+        &mut self,
+        buffer: BufferId,
+        facts: &[FactId],
+        is_pumped: impl Fn(FactId) -> bool,
+    ) -> BufferId {
         let mut entries = self.slices.get(buffer).to_vec();
         for &fact in facts {
             let at = entries.partition_point(|entry| entry.fact < fact);
-            if let Some(Entry { copies, .. }) = entries.get_mut(at).filter(|entry| entry.fact == fact) {
+            if let Some(Entry { copies, .. }) =
+                entries.get_mut(at).filter(|entry| entry.fact == fact)
+            {
                 *copies = match (*copies, is_pumped(fact)) {
                     (OMEGA, _) => OMEGA,
                     (n, true) if n >= self.cap => OMEGA,
@@ -176,14 +194,18 @@ impl Buffers {
         self.slices.intern(&entries)
     }
 
-    /// Returns all deliveries from a buffer of a node. The order is always the same, and starts with the smallest delivery.
+    /// Returns all deliveries from a buffer of a node. The order is always the same, and starts
+    /// with the smallest delivery.
     ///
     /// # Errors
-    /// Returns [`Bound::Transitions`] if there are more than [`MAX_DELIVERIES`] deliveries, or another limit that is
-    /// reached.
+    /// Returns [`Bound::Transitions`] if there are more than [`MAX_DELIVERIES`] deliveries, or
+    /// another limit that is reached.
     #[inline]
     pub fn deliveries(&mut self, buffer: BufferId, node: NodeId) -> Result<&[Delivery], Stop> {
-        let known = self.listed.get(node.index()).and_then(|listed| listed.get(buffer.index()).copied().flatten());
+        let known = self
+            .listed
+            .get(node.index())
+            .and_then(|listed| listed.get(buffer.index()).copied().flatten());
         let (start, end) = match known {
             Some(range) => range,
             None => self.list(buffer, node)?,
@@ -197,7 +219,8 @@ impl Buffers {
             return Ok(self.list_single(buffer, node));
         }
         let facts: Vec<FactId> = self.contents(buffer).map(|(fact, _)| fact).collect();
-        let options: Vec<Vec<(bool, Copies)>> = self.contents(buffer).map(|(_, copies)| self.options(copies)).collect();
+        let options: Vec<Vec<(bool, Copies)>> =
+            self.contents(buffer).map(|(_, copies)| self.options(copies)).collect();
         let total = options.iter().try_fold(1u64, |product, o| product.checked_mul(o.len() as u64));
         if total.is_none_or(|total| total > self.max_deliveries) {
             return Err(Stop::Bound(Bound::Transitions));
@@ -218,7 +241,8 @@ impl Buffers {
                     rest.push(Entry { fact, copies: left });
                 }
             }
-            let delivery = Delivery { inbox: self.inboxes.intern(&inbox), rest: self.slices.intern(&rest) };
+            let delivery =
+                Delivery { inbox: self.inboxes.intern(&inbox), rest: self.slices.intern(&rest) };
             self.deliveries.push(delivery);
             if self.deliveries.len().is_multiple_of(4096) {
                 self.budget.check()?;
@@ -244,7 +268,8 @@ impl Buffers {
                 let mut rest = contents.clone();
                 rest[at].1 = left;
                 rest.retain(|&(_, copies)| copies > 0);
-                let delivery = Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.number_of(rest) };
+                let delivery =
+                    Delivery { inbox: self.inboxes.intern(&[fact]), rest: self.number_of(rest) };
                 self.deliveries.push(delivery);
             }
         }
@@ -265,8 +290,8 @@ impl Buffers {
         range
     }
 
-    /// For each way to deliver `count` copies: whether any copy is delivered, and how many are left. The first way
-    /// delivers nothing, and each further way delivers more.
+    /// For each way to deliver `count` copies: whether any copy is delivered, and how many are
+    /// left. The first way delivers nothing, and each further way delivers more.
     fn options(&self, count: Copies) -> Vec<(bool, Copies)> {
         let delivered = |left| (true, left);
         if self.takes_single_copies {
@@ -279,8 +304,8 @@ impl Buffers {
         }
     }
 
-    /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later` covers `earlier` if
-    /// it has at least as many copies of each fact.
+    /// If `later` covers `earlier`, returns the facts of which `later` has more copies. `later`
+    /// covers `earlier` if it has at least as many copies of each fact.
     pub fn covered(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
         let mut more = Vec::new();
         let mut old = self.contents(earlier).peekable();
@@ -303,8 +328,8 @@ impl Buffers {
     }
 }
 
-/// Numbers for pairs of a node or a link and a fact, in order of first appearance. Messages and output facts are numbered in
-/// this way.
+/// Numbers for pairs of a node or a link and a fact, in order of first appearance. Messages and
+/// output facts are numbered in this way.
 #[derive(Debug, Clone, Default)]
 pub struct Pairs<K> {
     list: Vec<(K, FactId)>,
@@ -368,7 +393,10 @@ mod tests {
         let listed = buffers.deliveries(two, NodeId(0)).expect("few").to_vec();
         let rests: Vec<_> = listed.iter().map(|d| contents(&buffers, d.rest)).collect();
         assert_eq!(rests, [vec![(7, OMEGA)], vec![(7, OMEGA)], vec![(7, 1)], vec![]]);
-        assert!(buffers.inbox(listed[0].inbox).is_empty() && buffers.inbox(listed[1].inbox) == [FactId(7)]);
+        assert!(
+            buffers.inbox(listed[0].inbox).is_empty()
+                && buffers.inbox(listed[1].inbox) == [FactId(7)]
+        );
     }
 
     #[test]

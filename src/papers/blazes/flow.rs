@@ -1,14 +1,17 @@
 //! Finds where a graph of components needs coordination (`watershed flow`).
 //!
-//! The method follows Alvaro, Conway, Hellerstein, Maier, *Blazes: Coordination analysis for distributed programs*
-//! (ICDE 2014). Components are boxes, and streams connect them. Each path through a component is annotated. The
-//! annotation says whether the order of its inputs matters, and whether it writes state. [`mod@derive`] computes the
-//! annotations from the rules of a program.
+//! The method follows Alvaro, Conway, Hellerstein, Maier, *Blazes: Coordination analysis for
+//! distributed programs* (ICDE 2014). Components are boxes, and streams connect them. Each path
+//! through a component is annotated. The annotation says whether the order of its inputs matters,
+//! and whether it writes state. [`mod@derive`] computes the annotations from the rules of a
+//! program.
 //!
-//! Each stream gets a label from `Seal` to `Diverge`, which [`mod@infer`] computes. [`strategy`] proposes where to seal
-//! streams and where to order messages. It infers the labels again to check that each proposal helps.
+//! Each stream gets a label from `Seal` to `Diverge`, which [`mod@infer`] computes. [`strategy`]
+//! proposes where to seal streams and where to order messages. It infers the labels again to check
+//! that each proposal helps.
 //!
-//! The paper's rules miss some races. Each correction is explained in [`mod@infer`], and `docs/flow.md` lists them all.
+//! The paper's rules miss some races. Each correction is explained in [`mod@infer`], and
+//! `docs/flow.md` lists them all.
 
 pub mod contents;
 pub mod derive;

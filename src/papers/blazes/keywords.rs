@@ -1,4 +1,5 @@
-//! The closed sets of words in the answers of this crate (see [`watershed::keywords`](mod@watershed::keywords)).
+//! The closed sets of words in the answers of this crate (see
+//! [`watershed::keywords`](mod@watershed::keywords)).
 
 watershed::keywords! {
     /// The verdict of `coordinate`.

@@ -1,7 +1,10 @@
-//! Rules as `reclaim` reads and changes them. In both spellings, the location of an atom is apart from its columns.
+//! Rules as `reclaim` reads and changes them. In both spellings, the location of an atom is apart
+//! from its columns.
 
 use dedalus::program::Spelling;
-use dedalus::syntax::ast::{self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time};
+use dedalus::syntax::ast::{
+    self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A column of an atom, or its location.
@@ -53,7 +56,10 @@ impl Column {
             Argument::Expr(expr) => Column::Computed(argument.to_string(), variables(expr)),
             Argument::Aggregate(aggregate) => {
                 let names = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-                Column::Computed(argument.to_string(), names.map(|name| name.text.clone()).collect())
+                Column::Computed(
+                    argument.to_string(),
+                    names.map(|name| name.text.clone()).collect(),
+                )
             }
         }
     }
@@ -121,7 +127,8 @@ impl Atom {
     /// Returns whether the columns are different variables.
     pub fn is_general(&self) -> bool {
         let names: BTreeSet<&Column> = self.columns.iter().collect();
-        names.len() == self.columns.len() && self.columns.iter().all(|column| matches!(column, Column::Variable(_)))
+        names.len() == self.columns.len()
+            && self.columns.iter().all(|column| matches!(column, Column::Variable(_)))
     }
 
     /// Returns whether an expression occurs in the columns.
@@ -132,17 +139,22 @@ impl Atom {
     /// Returns the atom with other names for its variables.
     pub fn renamed(&self, names: &BTreeMap<&String, &Column>) -> Atom {
         let renamed = |column: &Column| match column {
-            Column::Variable(name) => names.get(name).map_or_else(|| column.clone(), |&new| new.clone()),
+            Column::Variable(name) => {
+                names.get(name).map_or_else(|| column.clone(), |&new| new.clone())
+            }
             _ => column.clone(),
         };
         Atom { columns: self.columns.iter().map(renamed).collect(), ..self.clone() }
     }
 
-    /// Returns the atom with a variable for each `_` and each expression. The variables are not in `names`.
+    /// Returns the atom with a variable for each `_` and each expression. The variables are not in
+    /// `names`.
     pub fn without_gaps(&self, names: &BTreeSet<String>) -> Atom {
         let names: BTreeSet<String> = names.iter().chain(self.names()).cloned().collect();
         let columns = self.columns.iter().enumerate().map(|(at, column)| match column {
-            Column::Any | Column::Computed(..) => Column::Variable(unused(&format!("X{}", at + 1), &names)),
+            Column::Any | Column::Computed(..) => {
+                Column::Variable(unused(&format!("X{}", at + 1), &names))
+            }
             _ => column.clone(),
         });
         Atom { columns: columns.collect(), ..self.clone() }
@@ -157,11 +169,20 @@ impl Atom {
         let location = match (spelling, &self.location) {
             (Spelling::Hash, None) => None,
             (Spelling::Hash, Some(location)) => Some(format!("#{}", location.text())),
-            (Spelling::FirstColumn, location) => Some(location.as_ref().unwrap_or(here).text().to_string()),
+            (Spelling::FirstColumn, location) => {
+                Some(location.as_ref().unwrap_or(here).text().to_string())
+            }
         };
-        let columns: Vec<String> =
-            location.into_iter().chain(self.columns.iter().map(|column| column.text().to_string())).collect();
-        format!("{}{}({})", if self.exact { "exact " } else { "" }, self.relation, columns.join(", "))
+        let columns: Vec<String> = location
+            .into_iter()
+            .chain(self.columns.iter().map(|column| column.text().to_string()))
+            .collect();
+        format!(
+            "{}{}({})",
+            if self.exact { "exact " } else { "" },
+            self.relation,
+            columns.join(", ")
+        )
     }
 }
 
@@ -196,7 +217,8 @@ impl Literal {
         }
     }
 
-    /// Returns whether the literal can fail with a runtime error, if other literals do not prevent it.
+    /// Returns whether the literal can fail with a runtime error, if other literals do not prevent
+    /// it.
     pub fn can_fail(&self) -> bool {
         match self {
             Literal::Holds(atom) | Literal::Fails(atom) => atom.is_computed(),
@@ -245,14 +267,18 @@ impl Clause {
             LiteralKind::Negative(atom) => Literal::Fails(Atom::read(atom, spelling)),
             LiteralKind::Comparison(left, comparator, right) => {
                 let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
-                let is_total = matches!(comparator, Comparator::Eq | Comparator::Ne) && is_term(left) && is_term(right);
+                let is_total = matches!(comparator, Comparator::Eq | Comparator::Ne)
+                    && is_term(left)
+                    && is_term(right);
                 Literal::Test(Test {
                     text: literal.to_string(),
                     names: [variables(left), variables(right)].concat(),
                     can_fail: !is_total,
                 })
             }
-            LiteralKind::Forall(..) => unreachable!("internal error: a `forall` is not written out"),
+            LiteralKind::Forall(..) => {
+                unreachable!("internal error: a `forall` is not written out")
+            }
             LiteralKind::Member(left, right) => Literal::Test(Test {
                 text: literal.to_string(),
                 names: [variables(left), variables(right)].concat(),
@@ -267,23 +293,32 @@ impl Clause {
                 _ => When::Now,
             },
             body: rule.body.iter().map(literal).collect(),
-            is_aggregated: rule.head.arguments.iter().any(|argument| matches!(argument, Argument::Aggregate(_))),
+            is_aggregated: rule
+                .head
+                .arguments
+                .iter()
+                .any(|argument| matches!(argument, Argument::Aggregate(_))),
         }
     }
 
     /// Returns the atoms that must hold.
     pub fn positive(&self) -> impl Iterator<Item = &Atom> {
-        self.body.iter().filter_map(|literal| if let Literal::Holds(atom) = literal { Some(atom) } else { None })
+        self.body.iter().filter_map(|literal| {
+            if let Literal::Holds(atom) = literal { Some(atom) } else { None }
+        })
     }
 
     /// Returns the atoms that must not hold.
     pub fn negative(&self) -> impl Iterator<Item = &Atom> {
-        self.body.iter().filter_map(|literal| if let Literal::Fails(atom) = literal { Some(atom) } else { None })
+        self.body.iter().filter_map(|literal| {
+            if let Literal::Fails(atom) = literal { Some(atom) } else { None }
+        })
     }
 
     /// Returns the location of the body, if an atom names it.
     pub fn here(&self) -> Option<&Column> {
-        let written = self.positive().chain(self.negative()).filter_map(|atom| atom.location.as_ref());
+        let written =
+            self.positive().chain(self.negative()).filter_map(|atom| atom.location.as_ref());
         written.max_by_key(|location| **location != Column::Any)
     }
 
@@ -300,7 +335,12 @@ impl Clause {
     /// Returns the names of all variables.
     pub fn names(&self) -> BTreeSet<String> {
         let atoms = self.positive().chain(self.negative()).chain([&self.head]);
-        self.body.iter().flat_map(Literal::variables).chain(atoms.flat_map(Atom::names)).cloned().collect()
+        self.body
+            .iter()
+            .flat_map(Literal::variables)
+            .chain(atoms.flat_map(Atom::names))
+            .cloned()
+            .collect()
     }
 
     /// Returns the rule as text, with its end mark.
@@ -312,7 +352,8 @@ impl Clause {
             When::Next => "@next",
             When::Async => "@async",
         };
-        let body: Vec<String> = self.body.iter().map(|literal| literal.text(here, spelling)).collect();
+        let body: Vec<String> =
+            self.body.iter().map(|literal| literal.text(here, spelling)).collect();
         format!("{}{suffix} :- {};", self.head.text(here, spelling), body.join(", "))
     }
 }

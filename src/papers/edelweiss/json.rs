@@ -16,8 +16,8 @@ use watershed::json::{DiagnosticObject, SpanObject, Statistics, nodes, outputs};
 pub struct ReclaimObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `derived` if some logs lose entries, `nothing` if none can, `violated` if the program does not keep a declared
-    /// `key` or `seal`, or `inconclusive` if a limit stopped a check.
+    /// `derived` if some logs lose entries, `nothing` if none can, `violated` if the program does
+    /// not keep a declared `key` or `seal`, or `inconclusive` if a limit stopped a check.
     pub verdict: ReclaimVerdict,
     /// `bound:` and the limit that stopped a check. `null` if there is none.
     pub basis: Option<String>,
@@ -43,7 +43,8 @@ pub struct ReclaimObject {
     pub declarations: Vec<DeclarationObject>,
     /// The number of stored facts. `null` if it was not measured.
     pub storage: Option<StorageObject>,
-    /// The relations of the new program that only grow, besides outputs. If there is none, live data bounds the storage.
+    /// The relations of the new program that only grow, besides outputs. If there is none, live
+    /// data bounds the storage.
     pub grows: Vec<String>,
     /// The comparison of the programs. `null` if there was none.
     pub recheck: Option<ReclaimCheckObject>,
@@ -106,7 +107,8 @@ pub struct DeclarationObject {
 /// The number of stored facts.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct StorageObject {
-    /// In the program before. `null` if it has too many states, and no simulated run repeats itself.
+    /// In the program before. `null` if it has too many states, and no simulated run repeats
+    /// itself.
     pub before: Option<StoredObject>,
     /// In the new program.
     pub after: Option<StoredObject>,
@@ -132,14 +134,18 @@ pub struct ReclaimCheckObject {
     pub outputs: &'static str,
     /// The number of ultimate models of the new program.
     pub models: usize,
-    /// `same` if the new program has no other outcomes with the requested faults, or `inconclusive`. `null` if this was not
-    /// checked.
+    /// `same` if the new program has no other outcomes with the requested faults, or
+    /// `inconclusive`. `null` if this was not checked.
     pub faults: Option<&'static str>,
 }
 
 impl ReclaimObject {
     /// Creates the object for an answer of `reclaim`.
-    pub fn new(case: &ReclaimCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        case: &ReclaimCase<'_>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let (answer, written) = (case.answer, &case.answer.written);
         let stored = |stored: &Stored| StoredObject {
             end: stored.end,
@@ -160,12 +166,15 @@ impl ReclaimObject {
             ranges: written.ranges.iter().any(|name| name.starts_with(&format!("{relation}_"))),
         });
         let declaration = |property: &Property| {
-            let broken = answer.broken.iter().find(|found| found.property.relation == property.relation);
+            let broken =
+                answer.broken.iter().find(|found| found.property.relation == property.relation);
             DeclarationObject {
                 text: case.program.show_property(property),
                 holds: match broken {
                     Some(_) => Some(false),
-                    None => (answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing).then_some(true),
+                    None => (answer.checks.is_some()
+                        || answer.verdict() == ReclaimVerdict::Nothing)
+                        .then_some(true),
                 },
                 schedule: broken.map(|found| found.schedule.show(case.program)),
             }
@@ -201,17 +210,24 @@ impl ReclaimObject {
     }
 }
 
-/// Returns the relations of messages that read a stored relation, with whether they are acknowledged.
+/// Returns the relations of messages that read a stored relation, with whether they are
+/// acknowledged.
 fn channels(case: &ReclaimCase<'_>) -> Vec<ReclaimedChannelObject> {
     let written = &case.answer.written;
     let mut all: BTreeMap<&String, bool> = BTreeMap::new();
     for (index, rule) in written.relations.rules.iter().enumerate() {
-        let reads_log = rule.clause.positive().any(|atom| written.relations.relation(&atom.relation).carrier.is_some());
+        let reads_log = rule
+            .clause
+            .positive()
+            .any(|atom| written.relations.relation(&atom.relation).carrier.is_some());
         if rule.clause.when == When::Async && reads_log {
-            *all.entry(&rule.clause.head.relation).or_default() |= written.plan.acknowledged.contains_key(&index);
+            *all.entry(&rule.clause.head.relation).or_default() |=
+                written.plan.acknowledged.contains_key(&index);
         }
     }
-    let object =
-        |(relation, acknowledged): (&String, bool)| ReclaimedChannelObject { relation: relation.clone(), acknowledged };
+    let object = |(relation, acknowledged): (&String, bool)| ReclaimedChannelObject {
+        relation: relation.clone(),
+        acknowledged,
+    };
     all.into_iter().map(object).collect()
 }

@@ -1,44 +1,52 @@
 //! Frees storage in programs that only add facts (`reclaim`).
 //!
-//! The method is that of Conway et al., *Edelweiss: automatic storage reclamation for distributed programming* (2014). A
-//! *log* is a relation whose facts persist, and which no user or property reads. The new program has the same rules, but
-//! its logs lose entries that can no longer matter:
+//! The method is that of Conway et al., *Edelweiss: automatic storage reclamation for distributed
+//! programming* (2014). A *log* is a relation whose facts persist, and which no user or property
+//! reads. The new program has the same rules, but its logs lose entries that can no longer matter:
 //!
 //! - An entry stays as long as a rule may still derive something new from it ([`uses`]).
 //! - Messages that are sent forever name their sender, and are sent until they are acknowledged.
-//! - A fact that hides entries, such as a deletion, goes with the entry that it hides. The log then remembers which
-//!   entries it had, and refuses late copies.
+//! - A fact that hides entries, such as a deletion, goes with the entry that it hides. The log then
+//!   remembers which entries it had, and refuses late copies.
 //! - Such memories of identifiers are stored as [`ranges`].
 //!
-//! Logs that are left may still lose the entries that a later version replaces. [`replaced`] has the argument for that.
+//! Logs that are left may still lose the entries that a later version replaces. [`replaced`] has
+//! the argument for that.
 //!
-//! **Why the outputs stay the same.** Let P be the program before, and Q the new one without ranges. For each fair run of
-//! one there is a fair run of the other in which each message first arrives at each node in the same step. Compare the
-//! facts of a node in a step of both runs, by induction over the steps and strata:
+//! **Why the outputs stay the same.** Let P be the program before, and Q the new one without
+//! ranges. For each fair run of one there is a fair run of the other in which each message first
+//! arrives at each node in the same step. Compare the facts of a node in a step of both runs, by
+//! induction over the steps and strata:
 //!
-//! 1. All relations of P have the same facts, except logs and acknowledged messages. Q has no other facts of logs.
-//! 2. If Q lacks an entry of a log, the entry is *spent*: no rule derives anything new from it, in this step or later.
+//! 1. All relations of P have the same facts, except logs and acknowledged messages. Q has no other
+//!    facts of logs.
+//! 2. If Q lacks an entry of a log, the entry is *spent*: no rule derives anything new from it, in
+//!    this step or later.
 //!
-//! *An entry is spent when Q drops it.* Then all its uses are false. A use has only literals that stay false once they are
-//! false: comparisons, atoms of constant relations, and `notin r` where r only grows in P. A joined atom may still get
-//! facts, but only until its relation is complete for this entry, because of a `key` or a `seal`. Another use holds until
-//! then. So no later rule instance derives a fact from the entry, with two exceptions, and neither needs the entry: facts
+//! *An entry is spent when Q drops it.* Then all its uses are false. A use has only literals that
+//! stay false once they are false: comparisons, atoms of constant relations, and `notin r` where r
+//! only grows in P. A joined atom may still get facts, but only until its relation is complete for
+//! this entry, because of a `key` or a `seal`. Another use holds until then. So no later rule
+//! instance derives a fact from the entry, with two exceptions, and neither needs the entry: facts
 //! of a memory at the same node that are there already, and messages that were acknowledged.
 //!
-//! *An entry stays spent.* What a use reads may itself be a log that loses facts. If it is a positive atom, the dropped fact
-//! was spent, too, so the rule instance with both derives nothing. If it is negated, the fact is dropped only when the
-//! entry that it hides is gone, and the log of the entry refuses it from then on. The entry is identified by its key, which
-//! the negated atom names. So no rule instance has the entry without the fact that hides it.
+//! *An entry stays spent.* What a use reads may itself be a log that loses facts. If it is a
+//! positive atom, the dropped fact was spent, too, so the rule instance with both derives nothing.
+//! If it is negated, the fact is dropped only when the entry that it hides is gone, and the log of
+//! the entry refuses it from then on. The entry is identified by its key, which the negated atom
+//! names. So no rule instance has the entry without the fact that hides it.
 //!
-//! *Messages.* An acknowledged message is sent at each step from some step on in P, because its rule reads only relations
-//! that grow. Q sends it at the same steps until an acknowledgement arrives, and that is after the first copy arrived. All
-//! later copies change nothing: the relation of the message is a memory, or each rule that reads it derives a memory at
-//! the same node, and does so with the first copy or never.
+//! *Messages.* An acknowledged message is sent at each step from some step on in P, because its
+//! rule reads only relations that grow. Q sends it at the same steps until an acknowledgement
+//! arrives, and that is after the first copy arrived. All later copies change nothing: the relation
+//! of the message is a memory, or each rule that reads it derives a memory at the same node, and
+//! does so with the first copy or never.
 //!
 //! So both programs have the same ultimate models, and the same verdicts on `never` properties.
 //!
-//! **What is checked.** The keys and seals are checked on P, and the programs are compared on the instance
-//! ([`question`]). A difference is an internal error. Nodes that restart without their state are not covered.
+//! **What is checked.** The keys and seals are checked on P, and the programs are compared on the
+//! instance ([`question`]). A difference is an internal error. Nodes that restart without their
+//! state are not covered.
 
 pub(crate) mod clause;
 pub mod json;

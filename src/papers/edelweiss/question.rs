@@ -48,7 +48,8 @@ pub struct Written {
     pub ranges: Vec<String>,
     /// The rules and relations of the program before.
     pub relations: Relations,
-    /// The relations of the new program that only grow, besides outputs. If there is none, live data bounds the storage.
+    /// The relations of the new program that only grow, besides outputs. If there is none, live
+    /// data bounds the storage.
     pub grows: Vec<String>,
 }
 
@@ -89,12 +90,15 @@ impl Answer {
 }
 
 impl Answer {
-    /// Returns the text of the new program, if there is one. If it was not checked to the end, the first line says so.
+    /// Returns the text of the new program, if there is one. If it was not checked to the end, the
+    /// first line says so.
     pub fn text(&self) -> Option<String> {
         let text = &self.written.text;
         match self.verdict() {
             ReclaimVerdict::Derived => Some(text.clone()),
-            ReclaimVerdict::Inconclusive => Some(watershed::rewrite::laid_out(format!("// not fully checked\n{text}"))),
+            ReclaimVerdict::Inconclusive => {
+                Some(watershed::rewrite::laid_out(format!("// not fully checked\n{text}")))
+            }
             _ => None,
         }
     }
@@ -102,7 +106,8 @@ impl Answer {
     /// Returns an outcome that only one of the programs has. This is a bug of the rewrite.
     pub fn difference(&self) -> Option<&Difference> {
         let checks = self.checks.as_ref()?;
-        let compared = std::iter::once(&checks.outputs).chain(checks.faults.iter().map(|(_, compared)| compared));
+        let compared = std::iter::once(&checks.outputs)
+            .chain(checks.faults.iter().map(|(_, compared)| compared));
         compared.into_iter().find_map(|compared| match &compared.comparison {
             Comparison::Different(difference) => Some(&**difference),
             _ => None,
@@ -134,8 +139,10 @@ pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Wr
             plan.kept.remove(log);
             plan.freed.insert(log.to_string(), Vec::new());
         }
-        text =
-            laid_out(items(versions.lines(watershed::rewrite::items(&new, &trees), &|name| names.fresh(name)), &found));
+        text = laid_out(items(
+            versions.lines(watershed::rewrite::items(&new, &trees), &|name| names.fresh(name)),
+            &found,
+        ));
     }
     if plan.freed.is_empty() {
         let (grows, ranges) = (grows(&relations), Vec::new());
@@ -148,8 +155,17 @@ pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Wr
         let items = watershed::rewrite::items(&new, &trees);
         let rules = [rules_before, rules(&items)];
         let found = Relations::read(&new, &trees);
-        let Some(memory) = ranges::candidates(&found).into_iter().find(|name| !tried.contains(name)) else {
-            return Written { text, rules, plan, ranges: compressed, relations, grows: grows(&found) };
+        let Some(memory) =
+            ranges::candidates(&found).into_iter().find(|name| !tried.contains(name))
+        else {
+            return Written {
+                text,
+                rules,
+                plan,
+                ranges: compressed,
+                relations,
+                grows: grows(&found),
+            };
         };
         let names = Names::of(&new, &trees);
         let name = |part: &str| names.fresh(&format!("{memory}_{part}"));
@@ -165,12 +181,22 @@ pub fn write(program: &Program, trees: &[Ast], mutation: Option<Mutation>) -> Wr
 
 fn reread(text: &str, program: &Program) -> (Program, Vec<Ast>) {
     let (new, trees) = parsed(text, program, [0; 2]);
-    let why = new.diagnostics.iter().find(|finding| finding.is_error()).map_or("", |finding| &finding.message);
-    (new.program.unwrap_or_else(|| panic!("internal error: the new program has an error: {why}")).0, trees)
+    let why = new
+        .diagnostics
+        .iter()
+        .find(|finding| finding.is_error())
+        .map_or("", |finding| &finding.message);
+    (
+        new.program
+            .unwrap_or_else(|| panic!("internal error: the new program has an error: {why}"))
+            .0,
+        trees,
+    )
 }
 
 fn grows(relations: &Relations) -> Vec<String> {
-    let grows = relations.all.iter().filter(|(_, relation)| relation.is_memory && !relation.is_observed);
+    let grows =
+        relations.all.iter().filter(|(_, relation)| relation.is_memory && !relation.is_observed);
     grows.map(|(name, _)| name.clone()).collect()
 }
 
@@ -182,8 +208,8 @@ fn laid_out(items: Vec<Item>) -> String {
     watershed::rewrite::laid_out(print(&Ast { items, ..Ast::default() }))
 }
 
-/// Reads a program text with the deliveries of `program`, which the command line may have set. Runs can have this number
-/// of omissions and duplications.
+/// Reads a program text with the deliveries of `program`, which the command line may have set. Runs
+/// can have this number of omissions and duplications.
 fn parsed(text: &str, program: &Program, [omissions, duplications]: [u32; 2]) -> (Read, Vec<Ast>) {
     let input = Input::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
     let faults = resolve::Faults { omissions, duplications, ..resolve::Faults::default() };
@@ -202,7 +228,10 @@ impl<'p> Version<'p> {
             matches!(
                 item.kind,
                 ItemKind::Declaration(
-                    Declaration::Key(_) | Declaration::Seal(..) | Declaration::Lemma(_) | Declaration::Hint(_)
+                    Declaration::Key(_)
+                        | Declaration::Seal(..)
+                        | Declaration::Lemma(_)
+                        | Declaration::Hint(_)
                 )
             )
         };
@@ -223,7 +252,10 @@ impl<'p> Version<'p> {
 /// Returns the program before, and the one with this text.
 fn versions<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Version<'p>; 2] {
     let (_, new) = parsed(text, program, [0; 2]);
-    let items = [watershed::rewrite::items(program, trees), new.into_iter().flat_map(|tree| tree.items).collect()];
+    let items = [
+        watershed::rewrite::items(program, trees),
+        new.into_iter().flat_map(|tree| tree.items).collect(),
+    ];
     items.map(|items| Version::new(items, program))
 }
 
@@ -232,8 +264,9 @@ fn versions<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Version<'p>
 pub struct Checks {
     /// Whether the outputs are the same.
     pub outputs: Compared,
-    /// Whether each outcome with faults is one that the program before can have, with the numbers of omissions and
-    /// duplications. If a limit stopped this, there are more comparisons with fewer faults.
+    /// Whether each outcome with faults is one that the program before can have, with the numbers
+    /// of omissions and duplications. If a limit stopped this, there are more comparisons with
+    /// fewer faults.
     pub faults: Vec<([u32; 2], Compared)>,
 }
 
@@ -252,8 +285,12 @@ pub fn recheck(
     let versions = versions(program, trees, text);
     let mut compared = |faults: [u32; 2], demand| {
         let sides = versions.each_ref().map(|version| version.read(faults).0);
-        let found = compare_by(&sides, demand, budget, options.instance, watch).map_err(|(_, error)| error)?;
-        Ok::<Compared, Box<RuntimeFailure>>(Compared { comparison: found.comparison, models: found.models })
+        let found = compare_by(&sides, demand, budget, options.instance, watch)
+            .map_err(|(_, error)| error)?;
+        Ok::<Compared, Box<RuntimeFailure>>(Compared {
+            comparison: found.comparison,
+            models: found.models,
+        })
     };
     let outputs = compared([0; 2], Demand::Same)?;
     let [lost, doubled] = options.faults;
@@ -279,7 +316,8 @@ pub fn recheck(
 /// Returns an error if a rule fails with a runtime error in some reachable step.
 ///
 /// # Panics
-/// Panics if the programs differ in their outputs. That is an internal error, and better than a program that loses data.
+/// Panics if the programs differ in their outputs. That is an internal error, and better than a
+/// program that loses data.
 pub fn reclaim(
     program: &Program,
     analysis: &Analysis,
@@ -318,7 +356,9 @@ pub fn attempt(
     };
     let mut answer = Answer { written, broken: Vec::new(), storage, checks: None, bound: None };
     if program.properties.iter().any(|property| property.promise.is_some()) {
-        let promises = Problem::new(program, analysis).without_outcome().with_properties(|one| one.promise.is_some());
+        let promises = Problem::new(program, analysis)
+            .without_outcome()
+            .with_properties(|one| one.promise.is_some());
         let plan = verify::Plan::CHECK.until(Until::AllDecided).searching(options.instance);
         let checked = decide(&promises, plan, budget, watch)?;
         answer.broken = checked.violations;
@@ -334,7 +374,8 @@ pub fn attempt(
         return Ok(answer);
     }
     let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
-    let first = std::iter::once(&checks.outputs).chain(checks.faults.first().map(|(_, compared)| compared));
+    let first =
+        std::iter::once(&checks.outputs).chain(checks.faults.first().map(|(_, compared)| compared));
     answer.bound = first.into_iter().find_map(|compared| match compared.comparison {
         Comparison::Open(bound) => Some(bound),
         _ => None,

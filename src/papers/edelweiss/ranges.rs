@@ -1,18 +1,20 @@
 //! Stores the integers of a memory as ranges.
 //!
-//! A memory `r` that holds identifiers becomes two relations. All identifiers from 1 to the watermark `r_upto` were here,
-//! and `r_beyond` has those above a gap. So a gap costs a fact, and never a wrong answer. All columns but the last one
-//! are groups, and each group has its own watermark.
+//! A memory `r` that holds identifiers becomes two relations. All identifiers from 1 to the
+//! watermark `r_upto` were here, and `r_beyond` has those above a gap. So a gap costs a fact, and
+//! never a wrong answer. All columns but the last one are groups, and each group has its own
+//! watermark.
 //!
-//! **Why this is the same.** At each step, `r_had` contains `r_beyond` and the new identifiers. Those that hold in the
-//! same step are also in `r_new`, where rules can ask for them. `r_run` follows the
-//! integers of `r_had` without a gap from the watermark on, and from 1. The greatest one becomes the new watermark, and
-//! what it does not cover stays in `r_beyond`. So by induction over the steps, an identifier is in `r` if and only if it
-//! is at least 1 and at most the watermark, or in `r_beyond`. Integers below 1 always stay in `r_beyond`. The identifiers
-//! must be integers in each instance: comparing a symbol with the watermark is a runtime error.
+//! **Why this is the same.** At each step, `r_had` contains `r_beyond` and the new identifiers.
+//! Those that hold in the same step are also in `r_new`, where rules can ask for them. `r_run`
+//! follows the integers of `r_had` without a gap from the watermark on, and from 1. The greatest
+//! one becomes the new watermark, and what it does not cover stays in `r_beyond`. So by induction
+//! over the steps, an identifier is in `r` if and only if it is at least 1 and at most the
+//! watermark, or in `r_beyond`. Integers below 1 always stay in `r_beyond`. The identifiers must be
+//! integers in each instance: comparing a symbol with the watermark is a runtime error.
 //!
-//! Rules that read `r` ask for single identifiers, which other atoms of their bodies bind. Each has a relation of its own
-//! for the answers, because a shared one can close a cycle through negation.
+//! Rules that read `r` ask for single identifiers, which other atoms of their bodies bind. Each has
+//! a relation of its own for the answers, because a shared one can close a cycle through negation.
 
 use crate::clause::{Atom, Clause, Column, Literal, Test, When, unused};
 use crate::relations::Relations;
@@ -46,8 +48,8 @@ pub fn candidates(relations: &Relations) -> Vec<String> {
     all.map(|(name, _)| name.clone()).collect()
 }
 
-/// Returns the atoms that bind the columns of `atom` in a rule, without their other columns. Returns `None` if they do not
-/// bind all of them.
+/// Returns the atoms that bind the columns of `atom` in a rule, without their other columns.
+/// Returns `None` if they do not bind all of them.
 fn questions(clause: &Clause, atom: &Atom) -> Option<Vec<Literal>> {
     let mut open: BTreeSet<&String> = BTreeSet::new();
     for column in &atom.columns {
@@ -63,24 +65,35 @@ fn questions(clause: &Clause, atom: &Atom) -> Option<Vec<Literal>> {
         if open.is_empty() {
             break;
         }
-        let binds = |column: &Column| matches!(column, Column::Variable(name) if open.contains(name));
+        let binds =
+            |column: &Column| matches!(column, Column::Variable(name) if open.contains(name));
         if other.columns.iter().any(binds) {
             let keep = |column: &Column| match column {
                 Column::Variable(name) if !asked.contains(name) => Column::Any,
                 _ => column.clone(),
             };
             open.retain(|name| !other.variables().any(|bound| bound == *name));
-            binding.push(Literal::Holds(Atom { columns: other.columns.iter().map(keep).collect(), ..other.clone() }));
+            binding.push(Literal::Holds(Atom {
+                columns: other.columns.iter().map(keep).collect(),
+                ..other.clone()
+            }));
         }
     }
     open.is_empty().then_some(binding)
 }
 
-/// Returns the items of a program in which `memory` is stored as ranges. `name` returns an unused name for a relation
-/// that belongs to it.
-pub fn compress(relations: &Relations, old: Vec<Item>, memory: &str, name: &dyn Fn(&str) -> String) -> Vec<Item> {
-    let is_filled_now =
-        relations.rules.iter().any(|rule| rule.clause.when == When::Now && rule.clause.head.relation == memory);
+/// Returns the items of a program in which `memory` is stored as ranges. `name` returns an unused
+/// name for a relation that belongs to it.
+pub fn compress(
+    relations: &Relations,
+    old: Vec<Item>,
+    memory: &str,
+    name: &dyn Fn(&str) -> String,
+) -> Vec<Item> {
+    let is_filled_now = relations
+        .rules
+        .iter()
+        .any(|rule| rule.clause.when == When::Now && rule.clause.head.relation == memory);
     let mut lines: Vec<Line> = Vec::new();
     let mut asked = 0;
     for item in old {
@@ -90,10 +103,13 @@ pub fn compress(relations: &Relations, old: Vec<Item>, memory: &str, name: &dyn 
         };
         let mut rule = Clause::read(rule, relations.spelling);
         if rule.head.relation == memory && rule.is_persistence() {
-            let mut rules = ranges(rule.head.columns.len(), is_filled_now, name).into_iter().map(Line::new);
+            let mut rules =
+                ranges(rule.head.columns.len(), is_filled_now, name).into_iter().map(Line::new);
             let first = rules.next().map(|first| {
                 let upto = name("upto");
-                let note = format!("`{memory}` as ranges: all integers from 1 to `{upto}`, and those above a gap.");
+                let note = format!(
+                    "`{memory}` as ranges: all integers from 1 to `{upto}`, and those above a gap."
+                );
                 Line { item: Some(item), ..first.noted(note) }
             });
             lines.extend(first.into_iter().chain(rules));
@@ -124,20 +140,33 @@ pub fn compress(relations: &Relations, old: Vec<Item>, memory: &str, name: &dyn 
 }
 
 /// Returns the rules that answer whether an identifier was here.
-fn answer(asked: &Atom, binding: &[Literal], is_filled_now: bool, name: &dyn Fn(&str) -> String) -> Vec<Clause> {
+fn answer(
+    asked: &Atom,
+    binding: &[Literal],
+    is_filled_now: bool,
+    name: &dyn Fn(&str) -> String,
+) -> Vec<Clause> {
     let Some((last, groups)) = asked.columns.split_last() else { return Vec::new() };
-    let atoms = binding.iter().filter_map(|one| if let Literal::Holds(atom) = one { Some(atom) } else { None });
+    let atoms = binding
+        .iter()
+        .filter_map(|one| if let Literal::Holds(atom) = one { Some(atom) } else { None });
     let names: BTreeSet<String> = atoms.chain([asked]).flat_map(Atom::names).cloned().collect();
     let top = unused("N", &names);
     let text = match last {
-        Column::Variable(text) | Column::Constant(text) | Column::Computed(text, _) => text.as_str(),
+        Column::Variable(text) | Column::Constant(text) | Column::Computed(text, _) => {
+            text.as_str()
+        }
         Column::Any => "_",
     };
     let here = |relation: String, columns: Vec<Column>| {
         Literal::Holds(Atom { location: asked.location.clone(), ..Atom::here(relation, columns) })
     };
     let upto = groups.iter().cloned().chain([Column::Variable(top.clone())]).collect();
-    let below = [here(name("upto"), upto), test(format!("1 <= {text}"), last), test(format!("{text} <= {top}"), last)];
+    let below = [
+        here(name("upto"), upto),
+        test(format!("1 <= {text}"), last),
+        test(format!("{text} <= {top}"), last),
+    ];
     let beyond = vec![here(name("beyond"), asked.columns.clone())];
     let new = is_filled_now.then(|| vec![here(name("new"), asked.columns.clone())]);
     [below.to_vec(), beyond]
@@ -154,9 +183,12 @@ fn test(text: String, column: &Column) -> Literal {
 /// Returns the rules that move the watermark.
 fn ranges(arity: usize, is_filled_now: bool, name: &dyn Fn(&str) -> String) -> Vec<Clause> {
     let groups: Vec<Column> = (1..arity).map(|at| Column::Variable(format!("G{at}"))).collect();
-    let atom = |part: &str, last: Column| Atom::here(name(part), groups.iter().cloned().chain([last]).collect());
+    let atom = |part: &str, last: Column| {
+        Atom::here(name(part), groups.iter().cloned().chain([last]).collect())
+    };
     let holds = |part: &str, last: &str| Literal::Holds(atom(part, Column::variable(last)));
-    let rule = |part: &str, last: &str, when, body| clause(atom(part, Column::variable(last)), when, body);
+    let rule =
+        |part: &str, last: &str, when, body| clause(atom(part, Column::variable(last)), when, body);
     let one = Column::Constant("1".to_string());
     let compare = |text: &str| {
         let names = vec!["I".to_string(), "N".to_string()];

@@ -1,7 +1,7 @@
 //! Finds out which relations are memories, which only grow, and which may lose facts.
 //!
-//! These terms are about the rules as written. The resolver replaces a memory that has only facts `@1` by a static
-//! relation, but more facts may come to it in other instances.
+//! These terms are about the rules as written. The resolver replaces a memory that has only facts
+//! `@1` by a static relation, but more facts may come to it in other instances.
 
 use crate::clause::{Atom, Clause, Column, When};
 use dedalus::program::premises::Premise;
@@ -56,8 +56,8 @@ impl Relation {
         self.keys.first().cloned().unwrap_or_else(|| (0..self.arity).collect())
     }
 
-    /// Returns whether the identifiers of its facts take less space than the facts: they have fewer columns, or can be
-    /// stored as ranges.
+    /// Returns whether the identifiers of its facts take less space than the facts: they have fewer
+    /// columns, or can be stored as ranges.
     pub fn has_small_key(&self) -> bool {
         let key = self.key();
         key.len() < self.arity || key.last().is_some_and(|&last| self.integers[last])
@@ -76,7 +76,8 @@ pub struct Seal {
 impl Seal {
     /// Returns whether the seal is about all nodes and all facts. Others are checked, but not used.
     fn is_general(&self) -> bool {
-        let named: Vec<&Column> = self.left.columns.iter().filter(|column| **column != Column::Any).collect();
+        let named: Vec<&Column> =
+            self.left.columns.iter().filter(|column| **column != Column::Any).collect();
         let distinct: BTreeSet<&Column> = named.iter().copied().collect();
         self.left.is_anywhere()
             && self.right.is_anywhere()
@@ -102,11 +103,16 @@ impl Relations {
     /// Reads a program that was resolved from `trees`.
     pub fn read(program: &Program, trees: &[Ast]) -> Self {
         let spelling = program.spelling;
-        let mut read = Relations { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
+        let mut read =
+            Relations { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
         for relation in &program.relations {
             let integers = vec![relation.lattice.is_none(); relation.arity];
-            let known =
-                Relation { arity: relation.arity, is_builtin: relation.builtin, integers, ..Relation::default() };
+            let known = Relation {
+                arity: relation.arity,
+                is_builtin: relation.builtin,
+                integers,
+                ..Relation::default()
+            };
             read.all.insert(relation.name.clone(), known);
         }
         for item in trees.iter().flat_map(|tree| &tree.items) {
@@ -114,10 +120,15 @@ impl Relations {
                 ItemKind::Rule(rule) => read.rule(rule, item.span),
                 ItemKind::Fact(fact) => read.fact(fact),
                 ItemKind::Declaration(Declaration::Event(names)) => {
-                    names.iter().for_each(|name| read.edit(&name.text, |relation| relation.is_event = true));
+                    names.iter().for_each(|name| {
+                        read.edit(&name.text, |relation| relation.is_event = true)
+                    });
                 }
                 ItemKind::Declaration(Declaration::Seal(left, right)) => {
-                    read.seals.push(Seal { left: Atom::read(left, spelling), right: Atom::read(right, spelling) });
+                    read.seals.push(Seal {
+                        left: Atom::read(left, spelling),
+                        right: Atom::read(right, spelling),
+                    });
                 }
                 _ => {}
             }
@@ -144,7 +155,12 @@ impl Relations {
     /// Takes the last column of each relation as its key, whatever is declared. For tests.
     pub fn identify_by_last_columns(&mut self) {
         for relation in self.all.values_mut() {
-            relation.keys = relation.arity.checked_sub(1).map(|last| BTreeSet::from([last])).into_iter().collect();
+            relation.keys = relation
+                .arity
+                .checked_sub(1)
+                .map(|last| BTreeSet::from([last]))
+                .into_iter()
+                .collect();
         }
     }
 
@@ -168,7 +184,11 @@ impl Relations {
         self.edit(&atom.relation, |relation| {
             relation.is_event |= is_event;
             relation.is_static |= !is_event;
-            relation.integers.iter_mut().zip(&atom.columns).for_each(|(all, column)| *all &= is_integer(column));
+            relation
+                .integers
+                .iter_mut()
+                .zip(&atom.columns)
+                .for_each(|(all, column)| *all &= is_integer(column));
         });
     }
 
@@ -187,12 +207,13 @@ impl Relations {
         }
     }
 
-    /// Relations are observed if they are outputs, or if a property, a lemma, an assumption, a fault specification or an observer is about them
-    /// or reads them.
+    /// Relations are observed if they are outputs, or if a property, a lemma, an assumption, a
+    /// fault specification or an observer is about them or reads them.
     fn find_observed(&mut self, program: &Program) {
         let is_judge = |id: RelationId| {
             let relation = program.relation(id);
-            let mut properties = program.properties.iter().filter(|property| property.promise.is_none());
+            let mut properties =
+                program.properties.iter().filter(|property| property.promise.is_none());
             relation.observer
                 || matches!(relation.name.as_str(), "pre" | "post")
                 || program.choices.contains(&id)
@@ -201,10 +222,9 @@ impl Relations {
         let ids = (0..program.relations.len() as u32).map(RelationId);
         let judges: BTreeSet<String> =
             ids.filter(|&id| is_judge(id)).map(|id| program.relation(id).name.clone()).collect();
-        program
-            .outputs
-            .iter()
-            .for_each(|&id| self.edit(&program.relation(id).name, |relation| relation.is_output = true));
+        program.outputs.iter().for_each(|&id| {
+            self.edit(&program.relation(id).name, |relation| relation.is_output = true)
+        });
         let mut observed = judges.clone();
         observed.extend(program.outputs.iter().map(|&id| program.relation(id).name.clone()));
         let assumed = program.premises.assumptions.iter().flat_map(|(premise, _)| match premise {
@@ -219,13 +239,18 @@ impl Relations {
         });
         let of_lemmas = program.premises.seen.iter().flat_map(|&(helper, read)| [helper, read]);
         observed.extend(assumed.chain(of_lemmas).map(|id| program.relation(id).name.clone()));
-        for Placed { clause, .. } in self.rules.iter().filter(|rule| judges.contains(&rule.clause.head.relation)) {
-            observed.extend(clause.positive().chain(clause.negative()).map(|atom| atom.relation.clone()));
+        for Placed { clause, .. } in
+            self.rules.iter().filter(|rule| judges.contains(&rule.clause.head.relation))
+        {
+            observed.extend(
+                clause.positive().chain(clause.negative()).map(|atom| atom.relation.clone()),
+            );
         }
         observed.iter().for_each(|name| self.edit(name, |relation| relation.is_observed = true));
     }
 
-    /// Both properties are greatest fixpoints: a relation has them unless a rule or a fact contradicts it.
+    /// Both properties are greatest fixpoints: a relation has them unless a rule or a fact
+    /// contradicts it.
     fn find_growing(&mut self, program: &Program) {
         for relation in &program.relations {
             let is_possible = relation.lattice.is_none() && !relation.observer;
@@ -237,12 +262,17 @@ impl Relations {
         }
         loop {
             let before = self.all.clone();
-            let is = |atom: &Atom, what: fn(&Relation) -> bool| before.get(&atom.relation).is_some_and(what);
+            let is = |atom: &Atom, what: fn(&Relation) -> bool| {
+                before.get(&atom.relation).is_some_and(what)
+            };
             for Placed { clause, .. } in &self.rules {
-                let is_fixed = clause.when == When::Now && clause.negative().all(|atom| is(atom, |r| r.is_constant));
-                let is_constant = is_fixed && clause.positive().all(|atom| is(atom, |r| r.is_constant));
-                let grows =
-                    is_fixed && !clause.is_aggregated && clause.positive().all(|atom| is(atom, |r| r.is_growing));
+                let is_fixed = clause.when == When::Now
+                    && clause.negative().all(|atom| is(atom, |r| r.is_constant));
+                let is_constant =
+                    is_fixed && clause.positive().all(|atom| is(atom, |r| r.is_constant));
+                let grows = is_fixed
+                    && !clause.is_aggregated
+                    && clause.positive().all(|atom| is(atom, |r| r.is_growing));
                 let Some(head) = self.all.get_mut(&clause.head.relation) else { continue };
                 head.is_constant &= is_constant;
                 head.is_growing &= grows || head.is_memory;
@@ -271,21 +301,29 @@ impl Relations {
                 let is_integer = |column: &Column| match column {
                     Column::Any => false,
                     Column::Constant(text) => text.parse::<i64>().is_ok(),
-                    Column::Computed(text, names) => !text.contains(['(', '{', '"']) && names.iter().all(binds_integer),
+                    Column::Computed(text, names) => {
+                        !text.contains(['(', '{', '"']) && names.iter().all(binds_integer)
+                    }
                     Column::Variable(name) => binds_integer(name),
                 };
                 let found: Vec<bool> = clause.head.columns.iter().map(is_integer).collect();
-                let head = self.all.get_mut(&clause.head.relation).into_iter().flat_map(|head| &mut head.integers);
+                let head = self
+                    .all
+                    .get_mut(&clause.head.relation)
+                    .into_iter()
+                    .flat_map(|head| &mut head.integers);
                 head.zip(found).for_each(|(all, found)| *all &= found);
             }
-            if before.values().zip(self.all.values()).all(|(old, new)| old.integers == new.integers) {
+            if before.values().zip(self.all.values()).all(|(old, new)| old.integers == new.integers)
+            {
                 break;
             }
         }
     }
 
-    /// Returns the condition under which no more facts match `atom` at a node where `bound` variables have values: an
-    /// atom that then holds. Returns `None` if more facts may always come.
+    /// Returns the condition under which no more facts match `atom` at a node where `bound`
+    /// variables have values: an atom that then holds. Returns `None` if more facts may always
+    /// come.
     ///
     /// A key says that there is only one match, and a seal names the condition itself.
     pub fn completion(&self, atom: &Atom, bound: &BTreeSet<String>) -> Option<Atom> {
@@ -298,12 +336,19 @@ impl Relations {
         if !relation.is_growing || atom.is_computed() {
             return None;
         }
-        let known: BTreeSet<usize> = (0..relation.arity).filter(|&at| is_bound(&atom.columns[at])).collect();
+        let known: BTreeSet<usize> =
+            (0..relation.arity).filter(|&at| is_bound(&atom.columns[at])).collect();
         if known.len() == relation.arity || relation.keys.iter().any(|key| key.is_subset(&known)) {
-            let columns = atom.columns.iter().map(|column| if is_bound(column) { column.clone() } else { Column::Any });
+            let columns = atom
+                .columns
+                .iter()
+                .map(|column| if is_bound(column) { column.clone() } else { Column::Any });
             return Some(Atom { columns: columns.collect(), ..atom.clone() });
         }
-        let seals = self.seals.iter().filter(|seal| seal.left.relation == atom.relation && seal.is_general());
+        let seals = self
+            .seals
+            .iter()
+            .filter(|seal| seal.left.relation == atom.relation && seal.is_general());
         seals.into_iter().find_map(|seal| {
             let values: BTreeMap<&String, &Column> = (seal.left.columns.iter().zip(&atom.columns))
                 .filter_map(|(column, value)| match column {
@@ -312,11 +357,13 @@ impl Relations {
                 })
                 .collect();
             let is_named = seal.right.variables().all(|name| values.contains_key(name));
-            is_named.then(|| Atom { location: atom.location.clone(), ..seal.right.renamed(&values) })
+            is_named
+                .then(|| Atom { location: atom.location.clone(), ..seal.right.renamed(&values) })
         })
     }
 
-    /// Returns whether an atom that does not hold now can never hold later, or the reverse: its relation only grows.
+    /// Returns whether an atom that does not hold now can never hold later, or the reverse: its
+    /// relation only grows.
     pub fn grows(&self, atom: &Atom) -> bool {
         !atom.exact && self.all.get(&atom.relation).is_some_and(|relation| relation.is_growing)
     }

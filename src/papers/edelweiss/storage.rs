@@ -46,20 +46,22 @@ impl Stored {
         self.end = self.end.max(all);
         for relation in nodes.iter().flat_map(|counts| counts.keys()).collect::<BTreeSet<_>>() {
             let count: usize = nodes.iter().filter_map(|counts| counts.get(relation)).sum();
-            let greatest = self.relations.entry(program.relation(*relation).name.clone()).or_default();
+            let greatest =
+                self.relations.entry(program.relation(*relation).name.clone()).or_default();
             *greatest = count.max(*greatest);
         }
     }
 }
 
-/// Counts the facts that the nodes of a program store: the facts of stored relations that hold in a step. Returns `None`
-/// if the program has too many states, and no simulated run repeats itself.
+/// Counts the facts that the nodes of a program store: the facts of stored relations that hold in a
+/// step. Returns `None` if the program has too many states, and no simulated run repeats itself.
 pub fn stored(program: &Program, relations: &Relations, budget: &Budget) -> Option<Stored> {
     let is_stored = |relation: &RelationId| {
         let known = relations.all.get(&program.relation(*relation).name);
         known.is_some_and(|known| known.is_stored) && !program.outputs.contains(relation)
     };
-    let stored: Vec<RelationId> = (0..program.relations.len() as u32).map(RelationId).filter(is_stored).collect();
+    let stored: Vec<RelationId> =
+        (0..program.relations.len() as u32).map(RelationId).filter(is_stored).collect();
     explored(program, &stored, budget).or_else(|| simulated(program, &stored, budget))
 }
 
@@ -73,7 +75,9 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
         let found = explore(&mut system, budget);
         match &found.stopped {
             Some(Stopped::Pumped(messages)) => {
-                counting.pumped.extend(messages.iter().map(|&message| system.sent_message(message)));
+                counting
+                    .pumped
+                    .extend(messages.iter().map(|&message| system.sent_message(message)));
             }
             Some(_) => return None,
             None => break (system, found),
@@ -89,7 +93,8 @@ fn explored(program: &Program, stored: &[RelationId], budget: &Budget) -> Option
     let mut most = Stored { is_exact: true, ..Stored::default() };
     for state in 0..found.graph.states.len() as u32 {
         let words = found.graph.states.get(state);
-        let nodes: Vec<_> = program.node_ids().map(|node| (node, system.local_state(words, node))).collect();
+        let nodes: Vec<_> =
+            program.node_ids().map(|node| (node, system.local_state(words, node))).collect();
         for &(node, local) in &nodes {
             if let Entry::Vacant(new) = known.entry((node, local)) {
                 let outputs = system.idle_outputs(node, local).ok()?;
@@ -124,7 +129,10 @@ fn simulated(program: &Program, stored: &[RelationId], budget: &Budget) -> Optio
         let again = &run.records[run.stem..];
         for (at, record) in run.records.iter().chain(again).enumerate() {
             let is_stored = |fact: &&Fact| stored.contains(&fact.relation);
-            latest.insert(record.node, counted(record.derived.iter().filter(is_stored).map(|fact| fact.relation)));
+            latest.insert(
+                record.node,
+                counted(record.derived.iter().filter(is_stored).map(|fact| fact.relation)),
+            );
             most.add(program, &latest.values().collect::<Vec<_>>(), at >= run.records.len());
         }
     }

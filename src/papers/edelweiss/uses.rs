@@ -1,15 +1,16 @@
 //! Finds out how long the rules that read a log need its entries.
 //!
-//! A **use** is a condition on an entry: as long as it holds, a rule may still derive something new from the entry. It is
-//! the body of the rule without the literals that may become true later. Leaving out a literal only keeps entries longer.
+//! A **use** is a condition on an entry: as long as it holds, a rule may still derive something new
+//! from the entry. It is the body of the rule without the literals that may become true later.
+//! Leaving out a literal only keeps entries longer.
 //!
 //! These literals stay:
 //!
 //! - comparisons whose variables are bound, if they cannot fail with a runtime error,
 //! - atoms of constant relations,
 //! - `notin r(…)` if `r` only grows. Once it is false, it stays false, and the use ends.
-//! - atoms of relations that are complete at some time, because of a `key` or a `seal`. Until then, the entry has another
-//!   use, which waits for this time.
+//! - atoms of relations that are complete at some time, because of a `key` or a `seal`. Until then,
+//!   the entry has another use, which waits for this time.
 
 use crate::clause::{Atom, Clause, Column, Literal, When};
 use crate::relations::Relations;
@@ -80,8 +81,8 @@ pub struct Use {
 }
 
 impl Use {
-    /// Returns the use with names for its variables that depend only on where they occur. A use with a comparison stays as
-    /// it is.
+    /// Returns the use with names for its variables that depend only on where they occur. A use
+    /// with a comparison stays as it is.
     pub fn canonical(&self) -> Use {
         let is_text = |literal: &Literal| literal.can_fail() || matches!(literal, Literal::Test(_));
         if self.entry.is_computed() || self.rest.iter().any(is_text) {
@@ -94,11 +95,16 @@ impl Use {
                 names.push(name);
             }
         }
-        let columns: Vec<Column> = (0..names.len()).map(|at| Column::Variable(format!("V{at}"))).collect();
+        let columns: Vec<Column> =
+            (0..names.len()).map(|at| Column::Variable(format!("V{at}"))).collect();
         let mut names: BTreeMap<&String, &Column> = names.into_iter().zip(&columns).collect();
         let here = Column::variable("Here");
-        names.extend(self.entry.location.iter().flat_map(Column::variables).map(|name| (name, &here)));
-        let place = |atom: &Atom| atom.location.clone().filter(|place| matches!(place, Column::Constant(_)));
+        names.extend(
+            self.entry.location.iter().flat_map(Column::variables).map(|name| (name, &here)),
+        );
+        let place = |atom: &Atom| {
+            atom.location.clone().filter(|place| matches!(place, Column::Constant(_)))
+        };
         let renamed = |atom: &Atom| Atom { location: place(atom), ..atom.renamed(&names) };
         let rest = self.rest.iter().map(|literal| match literal {
             Literal::Holds(atom) => Literal::Holds(renamed(atom)),
@@ -133,8 +139,8 @@ impl Joined<'_> {
     }
 }
 
-/// Returns the uses of the atom that is literal `at` of a rule. There are none if the rule needs the entry only in the
-/// step in which it comes.
+/// Returns the uses of the atom that is literal `at` of a rule. There are none if the rule needs
+/// the entry only in the step in which it comes.
 ///
 /// # Errors
 /// Returns the reason if a use may never end.
@@ -145,9 +151,15 @@ pub fn uses(
     receipt: &Receipt,
     mutation: Option<Mutation>,
 ) -> Result<Vec<Use>, Reason> {
-    let Literal::Holds(atom) = &clause.body[at] else { unreachable!("internal error: a log is read in an atom") };
+    let Literal::Holds(atom) = &clause.body[at] else {
+        unreachable!("internal error: a log is read in an atom")
+    };
     if clause.is_aggregated || atom.exact {
-        return if is_planted(mutation, Mutation::Aggregated) { Ok(Vec::new()) } else { Err(Reason::Aggregated) };
+        return if is_planted(mutation, Mutation::Aggregated) {
+            Ok(Vec::new())
+        } else {
+            Err(Reason::Aggregated)
+        };
     }
     let location = clause.here().filter(|here| **here != Column::Any).cloned();
     let entry = Atom { location, ..atom.without_gaps(&clause.names()) };
@@ -155,11 +167,14 @@ pub fn uses(
     bound.extend(clause.here().into_iter().flat_map(Column::variables).cloned());
     let own = bound.clone();
     let others = clause.body.iter().enumerate().filter(|(other, _)| *other != at);
-    let mut open: Vec<&Atom> =
-        others.clone().filter_map(|(_, one)| if let Literal::Holds(atom) = one { Some(atom) } else { None }).collect();
+    let mut open: Vec<&Atom> = others
+        .clone()
+        .filter_map(|(_, one)| if let Literal::Holds(atom) = one { Some(atom) } else { None })
+        .collect();
     let mut joined: Vec<Joined<'_>> = Vec::new();
     loop {
-        let is_constant = |atom: &&Atom| relations.is_constant(atom) || is_planted(mutation, Mutation::Complete);
+        let is_constant =
+            |atom: &&Atom| relations.is_constant(atom) || is_planted(mutation, Mutation::Complete);
         let constant = open.iter().position(|atom| is_constant(atom) && !atom.is_computed());
         let next = constant.map(|index| (index, None)).or_else(|| {
             let complete = |atom: &&Atom| relations.completion(atom, &bound);
@@ -175,18 +190,24 @@ pub fn uses(
     let mut is_whole = open.is_empty();
     for (_, literal) in others.filter(|(_, one)| !matches!(one, Literal::Holds(_))) {
         let lasts = match literal {
-            Literal::Fails(atom) => relations.grows(atom) || is_planted(mutation, Mutation::Transient),
+            Literal::Fails(atom) => {
+                relations.grows(atom) || is_planted(mutation, Mutation::Transient)
+            }
             _ => true,
         };
         is_transient |= !lasts;
         // A literal that can fail may need the atoms that are left out.
-        if lasts && !literal.can_fail() && literal.variables().iter().all(|&name| bound.contains(name)) {
+        if lasts
+            && !literal.can_fail()
+            && literal.variables().iter().all(|&name| bound.contains(name))
+        {
             ends.push(literal.clone());
         } else {
             is_whole = false;
         }
     }
-    let is_remembered = clause.when != When::Async && relations.relation(&clause.head.relation).is_memory;
+    let is_remembered =
+        clause.when != When::Async && relations.relation(&clause.head.relation).is_memory;
     let mut found = Vec::new();
     if !is_remembered || !is_whole {
         let extra = match receipt {
@@ -204,7 +225,8 @@ pub fn uses(
             });
         }
         drop_unneeded(&mut joined, &ends, &own);
-        let rest = joined.iter().map(|one| Literal::Holds(one.atom.clone())).chain(ends.iter().cloned());
+        let rest =
+            joined.iter().map(|one| Literal::Holds(one.atom.clone())).chain(ends.iter().cloned());
         found.push(Use { entry: entry.clone(), rest: rest.collect(), is_sealed: false });
     }
     for index in 0..joined.len() {
@@ -214,29 +236,45 @@ pub fn uses(
             continue;
         }
         let is_sealed = complete.relation != joined[index].atom.relation;
-        found.push(Use { entry: entry.clone(), rest: waits(&joined[..index], &ends, complete, &own), is_sealed });
+        found.push(Use {
+            entry: entry.clone(),
+            rest: waits(&joined[..index], &ends, complete, &own),
+            is_sealed,
+        });
     }
     Ok(found)
 }
 
-/// Removes atoms that only say that some fact exists. Without them, the use ends later, and needs no other use that waits
-/// until they are complete.
+/// Removes atoms that only say that some fact exists. Without them, the use ends later, and needs
+/// no other use that waits until they are complete.
 fn drop_unneeded(joined: &mut Vec<Joined<'_>>, ends: &[Literal], own: &BTreeSet<String>) {
     for index in (0..joined.len()).rev() {
-        let before = joined[..index].iter().flat_map(|one| one.atom.variables()).chain(own).collect::<BTreeSet<_>>();
+        let before = joined[..index]
+            .iter()
+            .flat_map(|one| one.atom.variables())
+            .chain(own)
+            .collect::<BTreeSet<_>>();
         let after = joined[index + 1..].iter().flat_map(|one| one.atom.variables());
-        let read: BTreeSet<&String> = ends.iter().flat_map(Literal::variables).chain(after).collect();
-        let new: BTreeSet<&String> = joined[index].atom.variables().filter(|name| !before.contains(name)).collect();
+        let read: BTreeSet<&String> =
+            ends.iter().flat_map(Literal::variables).chain(after).collect();
+        let new: BTreeSet<&String> =
+            joined[index].atom.variables().filter(|name| !before.contains(name)).collect();
         if joined[index].complete.is_some() && new.is_disjoint(&read) {
             joined.remove(index);
         }
     }
 }
 
-/// Returns the condition under which an entry waits until another relation is complete. `before` are the atoms that bind
-/// the columns of `complete`.
-fn waits(before: &[Joined<'_>], ends: &[Literal], complete: Atom, own: &BTreeSet<String>) -> Vec<Literal> {
-    let mut needed: BTreeSet<&String> = complete.variables().filter(|name| !own.contains(*name)).collect();
+/// Returns the condition under which an entry waits until another relation is complete. `before`
+/// are the atoms that bind the columns of `complete`.
+fn waits(
+    before: &[Joined<'_>],
+    ends: &[Literal],
+    complete: Atom,
+    own: &BTreeSet<String>,
+) -> Vec<Literal> {
+    let mut needed: BTreeSet<&String> =
+        complete.variables().filter(|name| !own.contains(*name)).collect();
     let mut atoms: Vec<&Atom> = Vec::new();
     for one in before.iter().rev() {
         if one.complete.is_none() || one.binds(&needed) {
@@ -244,7 +282,8 @@ fn waits(before: &[Joined<'_>], ends: &[Literal], complete: Atom, own: &BTreeSet
             atoms.insert(0, one.atom);
         }
     }
-    let bound: BTreeSet<&String> = atoms.iter().flat_map(|atom| atom.variables()).chain(own).collect();
+    let bound: BTreeSet<&String> =
+        atoms.iter().flat_map(|atom| atom.variables()).chain(own).collect();
     let ends = ends.iter().filter(|end| end.variables().iter().all(|name| bound.contains(name)));
     let atoms = atoms.iter().map(|&atom| Literal::Holds(atom.clone()));
     atoms.chain(ends.cloned()).chain([Literal::Fails(complete.clone())]).collect()

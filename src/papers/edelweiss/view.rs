@@ -55,7 +55,13 @@ impl ReclaimCase<'_> {
             .filter_map(|(name, &reason)| {
                 let carrier = written.relations.relation(name).carrier?;
                 let (why, help) = explained(&written.relations, name, reason);
-                Some(Kept { relation: name, reason, span: written.relations.rules[carrier].span, why, help })
+                Some(Kept {
+                    relation: name,
+                    reason,
+                    span: written.relations.rules[carrier].span,
+                    why,
+                    help,
+                })
             })
             .collect();
         kept.sort_by_key(|one| (one.span.file, one.span.start));
@@ -85,12 +91,15 @@ impl Reason {
 fn explained(relations: &Relations, name: &str, reason: Reason) -> (String, Option<String>) {
     let readers = || {
         let clauses = relations.rules.iter().map(|rule| &rule.clause);
-        clauses.filter(|clause| clause.positive().any(|atom| atom.relation == name) && !clause.is_persistence())
+        clauses.filter(|clause| {
+            clause.positive().any(|atom| atom.relation == name) && !clause.is_persistence()
+        })
     };
     let others = |is_wanted: &dyn Fn(&Atom) -> bool, negated: bool| {
         let mut names: Vec<String> = Vec::new();
         for clause in readers() {
-            let atoms: Vec<&Atom> = if negated { clause.negative().collect() } else { clause.positive().collect() };
+            let atoms: Vec<&Atom> =
+                if negated { clause.negative().collect() } else { clause.positive().collect() };
             for atom in atoms.into_iter().filter(|atom| atom.relation != name && is_wanted(atom)) {
                 let shown = format!("`{}`", atom.relation);
                 if !names.contains(&shown) {
@@ -101,31 +110,42 @@ fn explained(relations: &Relations, name: &str, reason: Reason) -> (String, Opti
         names
     };
     match reason {
-        Reason::Output => ("it is an output".to_string(), Some("declare as `output` only what users read".to_string())),
+        Reason::Output => (
+            "it is an output".to_string(),
+            Some("declare as `output` only what users read".to_string()),
+        ),
         Reason::Property if matches!(name, "pre" | "post") => (
             "`faults` reads it as the specification".to_string(),
             Some("rename it if it means something else".to_string()),
         ),
-        Reason::Property => ("a property, an assumption, `choice`, `pre` or `post` reads it".to_string(), None),
-        Reason::Static => {
-            ("facts without `@` hold in every step".to_string(), Some("give these facts `@1`".to_string()))
+        Reason::Property => {
+            ("a property, an assumption, `choice`, `pre` or `post` reads it".to_string(), None)
         }
+        Reason::Static => (
+            "facts without `@` hold in every step".to_string(),
+            Some("give these facts `@1`".to_string()),
+        ),
         Reason::OwnRule => ("it has its own persistence rule".to_string(), None),
         Reason::Seal => ("a seal reads it, and must stay true".to_string(), None),
-        Reason::Aggregated => {
-            ("a rule aggregates over it".to_string(), Some("store the result of the aggregate instead".to_string()))
-        }
+        Reason::Aggregated => (
+            "a rule aggregates over it".to_string(),
+            Some("store the result of the aggregate instead".to_string()),
+        ),
         Reason::Negated => {
             let clauses = relations.rules.iter().map(|rule| &rule.clause);
-            let mut negating = clauses.filter(|clause| clause.negative().any(|atom| atom.relation == name));
-            let has_log =
-                negating.any(|clause| clause.positive().any(|atom| relations.relation(&atom.relation).is_memory));
+            let mut negating =
+                clauses.filter(|clause| clause.negative().any(|atom| atom.relation == name));
+            let has_log = negating.any(|clause| {
+                clause.positive().any(|atom| relations.relation(&atom.relation).is_memory)
+            });
             let help = "declare a `key` for the stored relation of that rule, and name its columns in the negated atom";
             let why = "a rule negates it, and a matching fact may still arrive".to_string();
             (why, has_log.then(|| help.to_string()))
         }
         Reason::Channel => {
-            let sent = readers().filter(|clause| clause.when == When::Async).map(|clause| &clause.head.relation);
+            let sent = readers()
+                .filter(|clause| clause.when == When::Async)
+                .map(|clause| &clause.head.relation);
             let mut sent: Vec<String> = sent.map(|name| format!("`{name}`")).collect();
             sent.dedup();
             let sent = listed(&sent, 4);
@@ -141,12 +161,14 @@ fn explained(relations: &Relations, name: &str, reason: Reason) -> (String, Opti
         Reason::Join => {
             let open = others(&|atom| !relations.is_constant(atom), false);
             if open.is_empty() {
-                let help =
-                    "store what the rule derives with `keep`, or add a condition that eventually disables the rule";
+                let help = "store what the rule derives with `keep`, or add a condition that eventually disables the rule";
                 return ("a rule reads it in every step".to_string(), Some(help.to_string()));
             }
             let open = listed(&open, 4);
-            (format!("{open} may still get facts"), Some(format!("declare a `key` or a `seal` for {open}")))
+            (
+                format!("{open} may still get facts"),
+                Some(format!("declare a `key` or a `seal` for {open}")),
+            )
         }
         Reason::Returns => (
             "its facts can recur, and tombstones would take as much space".to_string(),
@@ -159,18 +181,27 @@ fn explained(relations: &Relations, name: &str, reason: Reason) -> (String, Opti
 pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     let answer = case.answer;
     let freed: Vec<String> = answer.written.plan.freed.keys().cloned().collect();
-    let logs = freed.len() + case.kept().iter().filter(|kept| kept.reason > Reason::Property).count();
+    let logs =
+        freed.len() + case.kept().iter().filter(|kept| kept.reason > Reason::Property).count();
     match answer.verdict() {
         ReclaimVerdict::Derived => {
             let shrink = if freed.len() == 1 { "shrinks" } else { "shrink" };
-            let all = format!("{} of {} {shrink}: {}", freed.len(), counted(logs as u64, "log"), listed(&freed, 8));
+            let all = format!(
+                "{} of {} {shrink}: {}",
+                freed.len(),
+                counted(logs as u64, "log"),
+                listed(&freed, 8)
+            );
             Headline::new(ReclaimVerdict::Derived, Tone::Good, all)
         }
-        ReclaimVerdict::Nothing => {
-            Headline::new(ReclaimVerdict::Nothing, Tone::Open, "no stored relation can lose facts".to_string())
-        }
+        ReclaimVerdict::Nothing => Headline::new(
+            ReclaimVerdict::Nothing,
+            Tone::Open,
+            "no stored relation can lose facts".to_string(),
+        ),
         ReclaimVerdict::Violated => {
-            let broken = answer.broken.iter().map(|found| case.program.show_property(&found.property));
+            let broken =
+                answer.broken.iter().map(|found| case.program.show_property(&found.property));
             let broken: Vec<String> = broken.map(|name| format!("`{name}`")).collect();
             Headline::new(
                 ReclaimVerdict::Violated,
@@ -180,7 +211,11 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
         }
         _ => {
             let why = answer.bound.map_or("", advice::meaning);
-            Headline::new(ReclaimVerdict::Inconclusive, Tone::Open, format!("not fully checked, because {why}"))
+            Headline::new(
+                ReclaimVerdict::Inconclusive,
+                Tone::Open,
+                format!("not fully checked, because {why}"),
+            )
         }
     }
 }
@@ -193,26 +228,37 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
         rows.push(Row::new("storage", storage(before, after)));
     }
     if let Some(checks) = &answer.checks {
-        rows.push(Row::new("checked", checked(&checks.outputs, "the same outputs", "under every message order")));
+        rows.push(Row::new(
+            "checked",
+            checked(&checks.outputs, "the same outputs", "under every message order"),
+        ));
         for ([lost, doubled], compared) in &checks.faults {
-            let [lost, doubled] =
-                [(lost, "omission"), (doubled, "duplication")].map(|(&n, noun)| counted(n.into(), noun));
-            rows.push(Row::new("faults", checked(compared, "no other outputs", &format!("with {lost} and {doubled}"))));
+            let [lost, doubled] = [(lost, "omission"), (doubled, "duplication")]
+                .map(|(&n, noun)| counted(n.into(), noun));
+            rows.push(Row::new(
+                "faults",
+                checked(compared, "no other outputs", &format!("with {lost} and {doubled}")),
+            ));
         }
-        rows.push(Row::new("restarts", "not covered: a node that restarts may lose what others have dropped"));
+        rows.push(Row::new(
+            "restarts",
+            "not covered: a node that restarts may lose what others have dropped",
+        ));
     }
     if !answer.written.grows.is_empty() && !answer.written.plan.freed.is_empty() {
         rows.push(Row::new("grows", listed(&answer.written.grows, 8)));
     }
     for kept in case.kept() {
         let place = case.sources.place(kept.span);
-        let help = kept.help.filter(|_| kept.reason != Reason::Output || !case.program.outputs_declared);
+        let help =
+            kept.help.filter(|_| kept.reason != Reason::Output || !case.program.outputs_declared);
         let help = help.map_or_else(String::new, |help| format!("; {help}"));
         rows.push(Row::new("kept", format!("{} ({place}): {}{help}", kept.relation, kept.why)));
     }
     let mut parts = vec![view::rows("answer", rows)];
     if !answer.broken.is_empty() {
-        let schedules: Vec<String> = answer.broken.iter().map(|found| found.schedule.show(case.program)).collect();
+        let schedules: Vec<String> =
+            answer.broken.iter().map(|found| found.schedule.show(case.program)).collect();
         parts.push(view::next(view::replays(case.shell_words, None, &schedules), &[]));
     }
     Document { headline: headline(case), parts, ..Document::default() }
@@ -221,7 +267,11 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
 fn storage(before: &Stored, after: &Stored) -> String {
     let sampled = if before.is_exact && after.is_exact { "" } else { " (in some simulated runs)" };
     let peak = format!("at most {} in any state ({} before)", after.peak, before.peak);
-    format!("eventually {} ({} before); {peak}{sampled}", counted(after.end as u64, "fact"), before.end)
+    format!(
+        "eventually {} ({} before); {peak}{sampled}",
+        counted(after.end as u64, "fact"),
+        before.end
+    )
 }
 
 fn checked(compared: &Compared, same: &str, when: &str) -> String {
@@ -230,12 +280,15 @@ fn checked(compared: &Compared, same: &str, when: &str) -> String {
             let [_, models] = compared.models;
             format!("{same} {when} ({})", counted(models as u64, "ultimate model"))
         }
-        Comparison::Open(bound) => format!("{when}: no answer, because {}", advice::meaning(*bound)),
+        Comparison::Open(bound) => {
+            format!("{when}: no answer, because {}", advice::meaning(*bound))
+        }
         Comparison::Different(_) => format!("other outputs {when}"),
     }
 }
 
-/// Returns the new program, with the answer as comments above it. If there is no new program, returns only the answer.
+/// Returns the new program, with the answer as comments above it. If there is no new program,
+/// returns only the answer.
 pub fn program(case: &ReclaimCase<'_>) -> String {
     let style = Style { color: false, width: 117 };
     let text = terminal::print(&document(case), style, false);

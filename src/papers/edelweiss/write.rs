@@ -1,6 +1,7 @@
 //! Writes a program in which logs lose entries.
 //!
-//! The author's rules, names, comments and order stay. Each new or changed rule has a comment that says when facts go.
+//! The author's rules, names, comments and order stay. Each new or changed rule has a comment that
+//! says when facts go.
 
 use crate::clause::{Atom, Clause, Column, Literal, When, unused};
 use crate::relations::Relations;
@@ -63,9 +64,11 @@ impl<'a> Rewrite<'a> {
     ) -> Self {
         let is_renamed = |(index, clause): &(usize, &Clause)| {
             clause.when == When::Async
-                && (plan.acknowledged.contains_key(index) || plan.guarded.contains(&clause.head.relation))
+                && (plan.acknowledged.contains_key(index)
+                    || plan.guarded.contains(&clause.head.relation))
         };
-        let clauses = relations.rules.iter().map(|rule| &rule.clause).enumerate().filter(is_renamed);
+        let clauses =
+            relations.rules.iter().map(|rule| &rule.clause).enumerate().filter(is_renamed);
         let renamed = clauses.map(|(_, clause)| clause.head.relation.as_str()).collect();
         Rewrite { relations, plan, mutation, name, renamed }
     }
@@ -76,7 +79,9 @@ impl<'a> Rewrite<'a> {
         let mut comments: Vec<Comment> = Vec::new();
         let mut last_of_channel: BTreeMap<&str, usize> = BTreeMap::new();
         for (index, rule) in self.relations.rules.iter().enumerate() {
-            if rule.clause.when == When::Async && self.renamed.contains(rule.clause.head.relation.as_str()) {
+            if rule.clause.when == When::Async
+                && self.renamed.contains(rule.clause.head.relation.as_str())
+            {
                 last_of_channel.insert(&rule.clause.head.relation, index);
             }
         }
@@ -85,8 +90,11 @@ impl<'a> Rewrite<'a> {
             item.leading = std::mem::take(&mut comments);
             let rule = match &item.kind {
                 ItemKind::Rule(rule) => Clause::read(rule, self.relations.spelling),
-                ItemKind::Declaration(Declaration::Seal(left, right)) if self.loses(left) || self.loses(right) => {
-                    // The seal is still true of what the program takes in, but its relations lose facts now.
+                ItemKind::Declaration(Declaration::Seal(left, right))
+                    if self.loses(left) || self.loses(right) =>
+                {
+                    // The seal is still true of what the program takes in, but its relations lose
+                    // facts now.
                     let text = format!("// {};", Declaration::Seal(left.clone(), right.clone()));
                     comments.append(&mut item.leading);
                     comments.push(Comment { text, spacing: Spacing::NewLine, span: item.span });
@@ -104,7 +112,9 @@ impl<'a> Rewrite<'a> {
                 None => comments.append(&mut item.leading),
             }
             lines.append(&mut new);
-            if let Some((&channel, _)) = last_of_channel.iter().find(|(_, last)| Some(**last) == index) {
+            if let Some((&channel, _)) =
+                last_of_channel.iter().find(|(_, last)| Some(**last) == index)
+            {
                 lines.extend(self.receipts(channel));
             }
         }
@@ -112,7 +122,8 @@ impl<'a> Rewrite<'a> {
     }
 
     fn refuses(&self, log: &str) -> bool {
-        let returns = is_planted(self.mutation, Mutation::Returns) || is_planted(self.mutation, Mutation::Key);
+        let returns = is_planted(self.mutation, Mutation::Returns)
+            || is_planted(self.mutation, Mutation::Key);
         self.plan.guarded.contains(log) && !returns
     }
 
@@ -124,7 +135,9 @@ impl<'a> Rewrite<'a> {
     fn rule(&self, index: Option<usize>, mut rule: Clause) -> Vec<Line> {
         let head = rule.head.relation.clone();
         let carrier = self.relations.relation(&head).carrier;
-        if let (Some(uses), true) = (self.plan.freed.get(&head), carrier.is_some() && carrier == index) {
+        if let (Some(uses), true) =
+            (self.plan.freed.get(&head), carrier.is_some() && carrier == index)
+        {
             let mut lines = self.persistence(rule, uses);
             if self.plan.guarded.contains(&head) {
                 lines.extend(self.memory_of_identifiers(&head));
@@ -145,14 +158,18 @@ impl<'a> Rewrite<'a> {
 
     fn seen(&self, log: &str, columns: &[Column]) -> Atom {
         let key = self.relations.relation(log).key();
-        Atom::here((self.name)(log, Part::Seen), key.iter().map(|&at| columns[at].clone()).collect())
+        Atom::here(
+            (self.name)(log, Part::Seen),
+            key.iter().map(|&at| columns[at].clone()).collect(),
+        )
     }
 
     /// Returns the rules that carry the entries of a log on while they are needed.
     fn persistence(&self, mut rule: Clause, uses: &[Use]) -> Vec<Line> {
         let log = rule.head.relation.clone();
         // `keep` numbers the columns. The names of the first use say more.
-        let is_numbered = |column: &Column| matches!(column, Column::Variable(name) if name.starts_with('X'));
+        let is_numbered =
+            |column: &Column| matches!(column, Column::Variable(name) if name.starts_with('X'));
         if let Some(one) = uses.first().filter(|one| one.entry.is_general())
             && rule.head.columns.iter().all(is_numbered)
             && !rule.head.location.iter().any(|location| one.entry.columns.contains(location))
@@ -165,18 +182,23 @@ impl<'a> Rewrite<'a> {
             let names: BTreeSet<&String> = one.entry.variables().collect();
             one.entry.is_general()
                 && one.entry.is_anywhere()
-                && one.rest.iter().all(|literal| matches!(literal, Literal::Fails(atom) if !atom.is_computed()))
+                && one
+                    .rest
+                    .iter()
+                    .all(|literal| matches!(literal, Literal::Fails(atom) if !atom.is_computed()))
                 && one.rest.iter().flat_map(Literal::variables).all(|name| names.contains(name))
         };
         match uses {
             [] => Vec::new(),
             [only] if is_short(&only) => {
-                let names: BTreeMap<&String, &Column> = only.entry.variables().zip(&rule.head.columns).collect();
+                let names: BTreeMap<&String, &Column> =
+                    only.entry.variables().zip(&rule.head.columns).collect();
                 let here = rule.here().cloned();
                 let ends = only.rest.iter().filter_map(|end| match end {
-                    Literal::Fails(atom) => {
-                        Some(Literal::Fails(Atom { location: here.clone(), ..atom.renamed(&names) }))
-                    }
+                    Literal::Fails(atom) => Some(Literal::Fails(Atom {
+                        location: here.clone(),
+                        ..atom.renamed(&names)
+                    })),
                     _ => None,
                 });
                 rule.body.extend(ends);
@@ -185,7 +207,8 @@ impl<'a> Rewrite<'a> {
             uses => {
                 let needed = (self.name)(&log, Part::Needed);
                 let of_use = |one: &Use| {
-                    let body = std::iter::once(Literal::Holds(one.entry.clone())).chain(one.rest.iter().cloned());
+                    let body = std::iter::once(Literal::Holds(one.entry.clone()))
+                        .chain(one.rest.iter().cloned());
                     Line::new(clause(one.entry.named(&needed), When::Now, body.collect()))
                 };
                 let mut lines: Vec<Line> = uses.iter().map(of_use).collect();
@@ -199,8 +222,11 @@ impl<'a> Rewrite<'a> {
 
     /// Returns a sentence that says when entries of a log go.
     fn when_dropped(&self, log: &str, uses: &[Use]) -> String {
-        let acked: BTreeMap<String, &str> =
-            self.renamed.iter().map(|&channel| ((self.name)(channel, Part::Acked), channel)).collect();
+        let acked: BTreeMap<String, &str> = self
+            .renamed
+            .iter()
+            .map(|&channel| ((self.name)(channel, Part::Acked), channel))
+            .collect();
         let seen: BTreeMap<String, &String> =
             self.plan.freed.keys().map(|log| ((self.name)(log, Part::Seen), log)).collect();
         let mut ends: Vec<String> = Vec::new();
@@ -210,7 +236,9 @@ impl<'a> Rewrite<'a> {
                 _ => None,
             });
             let ending: Vec<String> = ending
-                .filter(|name| !self.relations.all.get(*name).is_some_and(|relation| relation.is_constant))
+                .filter(|name| {
+                    !self.relations.all.get(*name).is_some_and(|relation| relation.is_constant)
+                })
                 .map(|name| match (acked.get(name), seen.get(name)) {
                     (Some(channel), _) => format!("`{channel}` is acknowledged"),
                     (_, Some(log)) => format!("its entry of `{log}` is gone"),
@@ -229,9 +257,11 @@ impl<'a> Rewrite<'a> {
     fn memory_of_identifiers(&self, log: &str) -> Vec<Line> {
         let relation = self.relations.relation(log);
         let key = relation.key();
-        let columns: Vec<Column> = (1..=relation.arity).map(|at| Column::Variable(format!("X{at}"))).collect();
+        let columns: Vec<Column> =
+            (1..=relation.arity).map(|at| Column::Variable(format!("X{at}"))).collect();
         let seen = self.seen(log, &columns);
-        let entry = (0..relation.arity).map(|at| if key.contains(&at) { columns[at].clone() } else { Column::Any });
+        let entry = (0..relation.arity)
+            .map(|at| if key.contains(&at) { columns[at].clone() } else { Column::Any });
         let entry = Atom::here(log, entry.collect());
         let first = clause(seen.clone(), When::Next, vec![Literal::Holds(entry)]);
         let on = clause(seen.clone(), When::Next, vec![Literal::Holds(seen)]);
@@ -239,7 +269,8 @@ impl<'a> Rewrite<'a> {
         vec![Line::new(first).noted(note), Line::new(on)]
     }
 
-    /// Returns an async rule whose messages name their sender, and that stops sending when they are acknowledged.
+    /// Returns an async rule whose messages name their sender, and that stops sending when they are
+    /// acknowledged.
     fn sent(&self, index: Option<usize>, mut rule: Clause) -> Clause {
         let sender = match rule.here() {
             Some(here) if *here != Column::Any => here.clone(),
@@ -253,7 +284,10 @@ impl<'a> Rewrite<'a> {
             }
         }
         if let Some(acked) = index.and_then(|index| self.plan.acknowledged.get(&index)) {
-            rule.body.push(Literal::Fails(Atom { location: Some(sender.clone()), ..acked.atom.clone() }));
+            rule.body.push(Literal::Fails(Atom {
+                location: Some(sender.clone()),
+                ..acked.atom.clone()
+            }));
         }
         rule.head.relation = (self.name)(&rule.head.relation, Part::From);
         rule.head.columns.insert(0, sender);
@@ -263,19 +297,26 @@ impl<'a> Rewrite<'a> {
     /// Returns the rules that receive the messages of a channel and acknowledge them.
     fn receipts(&self, channel: &str) -> Vec<Line> {
         let senders = self.relations.rules.iter().enumerate();
-        let senders =
-            senders.filter(|(_, rule)| rule.clause.when == When::Async && rule.clause.head.relation == channel);
-        let senders: Vec<(usize, &Clause)> = senders.map(|(index, rule)| (index, &rule.clause)).collect();
+        let senders = senders.filter(|(_, rule)| {
+            rule.clause.when == When::Async && rule.clause.head.relation == channel
+        });
+        let senders: Vec<(usize, &Clause)> =
+            senders.map(|(index, rule)| (index, &rule.clause)).collect();
         let columns = match senders.first() {
             Some((_, first)) if first.head.is_general() => first.head.columns.clone(),
-            _ => (1..=self.relations.relation(channel).arity).map(|at| Column::Variable(format!("X{at}"))).collect(),
+            _ => (1..=self.relations.relation(channel).arity)
+                .map(|at| Column::Variable(format!("X{at}")))
+                .collect(),
         };
         let names: BTreeSet<String> = columns.iter().flat_map(Column::variables).cloned().collect();
         let [sender, receiver] = ["S", "R"].map(|wish| Column::Variable(unused(wish, &names)));
-        let with = |first: &Column| std::iter::once(first.clone()).chain(columns.clone()).collect::<Vec<Column>>();
+        let with = |first: &Column| {
+            std::iter::once(first.clone()).chain(columns.clone()).collect::<Vec<Column>>()
+        };
         let part = |part: Part| (self.name)(channel, part);
         let from = Atom::here(part(Part::From), with(&Column::Any));
-        let mut received = clause(Atom::here(channel, columns.clone()), When::Now, vec![Literal::Holds(from)]);
+        let mut received =
+            clause(Atom::here(channel, columns.clone()), When::Now, vec![Literal::Holds(from)]);
         if self.refuses(channel) {
             received.body.push(Literal::Fails(self.seen(channel, &columns)));
         }
@@ -286,9 +327,13 @@ impl<'a> Rewrite<'a> {
         if acknowledged.is_empty() {
             return lines;
         }
-        lines[0].note =
-            Some(format!("The receiver answers each copy of `{channel}`. The sender then stops sending it."));
-        let from = Atom { location: Some(receiver.clone()), ..Atom::here(part(Part::From), with(&sender)) };
+        lines[0].note = Some(format!(
+            "The receiver answers each copy of `{channel}`. The sender then stops sending it."
+        ));
+        let from = Atom {
+            location: Some(receiver.clone()),
+            ..Atom::here(part(Part::From), with(&sender))
+        };
         let ack = Atom { location: Some(sender), ..Atom::here(part(Part::Ack), with(&receiver)) };
         lines.push(Line::new(clause(ack, When::Async, vec![Literal::Holds(from)])));
         let ack = Atom::here(part(Part::Ack), with(&receiver));
@@ -296,11 +341,13 @@ impl<'a> Rewrite<'a> {
             // Only the identifier is stored, and forever. Its columns have the order of the key.
             let place = |key: &Column| rule.head.columns.iter().position(|sent| sent == key);
             let places: Vec<usize> = atom.columns[1..].iter().filter_map(place).collect();
-            let stored = std::iter::once(receiver.clone()).chain(places.iter().map(|&at| columns[at].clone()));
+            let stored = std::iter::once(receiver.clone())
+                .chain(places.iter().map(|&at| columns[at].clone()));
             let acked = Atom::here(atom.relation.clone(), stored.collect());
-            let sent =
-                (0..columns.len()).map(|at| if places.contains(&at) { columns[at].clone() } else { Column::Any });
-            let ack = Atom { columns: std::iter::once(receiver.clone()).chain(sent).collect(), ..ack };
+            let sent = (0..columns.len())
+                .map(|at| if places.contains(&at) { columns[at].clone() } else { Column::Any });
+            let ack =
+                Atom { columns: std::iter::once(receiver.clone()).chain(sent).collect(), ..ack };
             lines.push(Line::new(clause(acked.clone(), When::Now, vec![Literal::Holds(ack)])));
             lines.push(Line::new(clause(acked.clone(), When::Next, vec![Literal::Holds(acked)])));
             return lines;
@@ -310,7 +357,8 @@ impl<'a> Rewrite<'a> {
         for (rule, acked) in acknowledged {
             let location = rule.here().filter(|here| **here != Column::Any).cloned();
             let acked = Atom { location, ..acked.atom.clone() };
-            let body = std::iter::once(Literal::Holds(acked.clone())).chain(rule.body.iter().cloned());
+            let body =
+                std::iter::once(Literal::Holds(acked.clone())).chain(rule.body.iter().cloned());
             lines.push(Line::new(clause(acked, When::Next, body.collect())));
         }
         lines
@@ -325,7 +373,8 @@ pub fn items(lines: Vec<Line>, relations: &Relations) -> Vec<Item> {
 fn item(line: Line, relations: &Relations) -> Item {
     let Line { item, clause, is_new, note } = line;
     let (Some(clause), true) = (clause, is_new || item.is_none()) else {
-        return item.unwrap_or_else(|| unreachable!("internal error: a line without a rule has an item"));
+        return item
+            .unwrap_or_else(|| unreachable!("internal error: a line without a rule has an item"));
     };
     let text = clause.text(relations.spelling);
     let mut sources = SourceMap::new();
@@ -337,8 +386,13 @@ fn item(line: Line, relations: &Relations) -> Item {
     if let Some(old) = item {
         new.leading = old.leading;
         if let ItemKind::Rule(rule) = old.kind {
-            let inner = rule.body.into_iter().flat_map(|literal| literal.leading).chain(rule.closing_comments);
-            new.leading.extend(inner.map(|comment| Comment { spacing: Spacing::NewLine, ..comment }));
+            let inner = rule
+                .body
+                .into_iter()
+                .flat_map(|literal| literal.leading)
+                .chain(rule.closing_comments);
+            new.leading
+                .extend(inner.map(|comment| Comment { spacing: Spacing::NewLine, ..comment }));
         }
         (new.trailing, new.spaced) = (old.trailing, old.spaced);
     }

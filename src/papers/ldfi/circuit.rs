@@ -1,18 +1,19 @@
 //! A Boolean circuit that computes the rounds of a program from its faults.
 //!
-//! A *gate* says whether a fact holds in a round. A *switch* is an input: it says whether a fault happens. There are
-//! two other kinds of gates:
+//! A *gate* says whether a fact holds in a round. A *switch* is an input: it says whether a fault
+//! happens. There are two other kinds of gates:
 //!
 //! - A disjunction of rules, each of which is a conjunction of literals.
 //! - A row of aggregates, which says that the members of a group have certain aggregate values.
 //!
-//! Gates are numbered so that each comes after the gates on which it depends. The exception are *cycles* of gates with
-//! positive literals, whose meaning is the least fixpoint. There is no negation on a cycle, because deductive rules are
-//! stratified and other rules take effect in a later round.
+//! Gates are numbered so that each comes after the gates on which it depends. The exception are
+//! *cycles* of gates with positive literals, whose meaning is the least fixpoint. There is no
+//! negation on a cycle, because deductive rules are stratified and other rules take effect in a
+//! later round.
 //!
-//! [`Circuit::evaluate`] computes the run of one fault set. [`Circuit::bounds`] needs only some of the switches. It
-//! computes which gates hold for all values of the other switches, and which may hold. This refutes explanations that
-//! claim too much.
+//! [`Circuit::evaluate`] computes the run of one fault set. [`Circuit::bounds`] needs only some of
+//! the switches. It computes which gates hold for all values of the other switches, and which may
+//! hold. This refutes explanations that claim too much.
 
 use dedalus::program::rule::{AggregateFunction, Behavior};
 use dedalus::program::{NodeId, Value};
@@ -26,8 +27,8 @@ pub type GateId = u32;
 /// An input of the circuit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Switch {
-    /// Whether the messages from one node to another are lost in this round, because of an omission or a crash of the
-    /// sender.
+    /// Whether the messages from one node to another are lost in this round, because of an omission
+    /// or a crash of the sender.
     Lost(Omission),
     /// Whether the node crashes in this round or earlier.
     Crashed(Crash),
@@ -98,8 +99,8 @@ pub struct Aggregated {
     pub function: AggregateFunction,
     /// The value, or `None` if the aggregate fails with a runtime error.
     pub value: Option<Value>,
-    /// The distinct tuples that the group may contain: the value that is aggregated, and the gate that says whether the
-    /// tuple is present.
+    /// The distinct tuples that the group may contain: the value that is aggregated, and the gate
+    /// that says whether the tuple is present.
     pub members: Vec<(Value, GateId)>,
 }
 
@@ -108,7 +109,8 @@ pub struct Aggregated {
 pub struct Bounds {
     /// Whether the gate holds for all values of the unknown switches.
     pub certain: bool,
-    /// Whether the gate may hold for some values of the unknown switches. This is an over-approximation.
+    /// Whether the gate may hold for some values of the unknown switches. This is an
+    /// over-approximation.
     pub possible: bool,
 }
 
@@ -154,13 +156,13 @@ impl Circuit {
 
     /// Iterates over all switches with their gates.
     pub fn switches(&self) -> impl Iterator<Item = (GateId, Switch)> + '_ {
-        (0..)
-            .zip(&self.gates)
-            .filter_map(|(id, gate)| if let Gate::Switch(switch) = gate { Some((id, *switch)) } else { None })
+        (0..).zip(&self.gates).filter_map(|(id, gate)| {
+            if let Gate::Switch(switch) = gate { Some((id, *switch)) } else { None }
+        })
     }
 
-    /// Iterates over single gates and cycles in order of evaluation. The second value says whether the range is a
-    /// cycle.
+    /// Iterates over single gates and cycles in order of evaluation. The second value says whether
+    /// the range is a cycle.
     pub fn parts(&self) -> impl Iterator<Item = (Range<GateId>, bool)> + '_ {
         let mut cycles = self.cycles.iter().peekable();
         let mut next = 0;
@@ -175,7 +177,8 @@ impl Circuit {
         })
     }
 
-    /// Returns the part of the circuit on which `roots` depend, and the new number of each gate that is in it.
+    /// Returns the part of the circuit on which `roots` depend, and the new number of each gate
+    /// that is in it.
     pub fn cone(&self, roots: &[GateId]) -> (Circuit, Vec<Option<GateId>>) {
         let mut needed = vec![false; self.len()];
         let mut open = roots.to_vec();
@@ -185,8 +188,12 @@ impl Circuit {
             }
             match self.gate(gate) {
                 Gate::Switch(_) => {}
-                Gate::Rules(rules) => open.extend(rules.iter().flatten().map(|literal| literal.gate())),
-                Gate::Row(row) => open.extend(row.iter().flat_map(|part| &part.members).map(|&(_, gate)| gate)),
+                Gate::Rules(rules) => {
+                    open.extend(rules.iter().flatten().map(|literal| literal.gate()))
+                }
+                Gate::Row(row) => {
+                    open.extend(row.iter().flat_map(|part| &part.members).map(|&(_, gate)| gate))
+                }
             }
         }
         let mut order: Vec<Vec<GateId>> = Vec::new();
@@ -199,14 +206,19 @@ impl Circuit {
         Circuit::in_order(&self.gates, &order)
     }
 
-    /// Creates a circuit from some gates in the given order, where the gates of a cycle form one group. Also returns
-    /// the new number of each gate.
-    pub(crate) fn in_order(gates: &[Gate], order: &[Vec<GateId>]) -> (Circuit, Vec<Option<GateId>>) {
+    /// Creates a circuit from some gates in the given order, where the gates of a cycle form one
+    /// group. Also returns the new number of each gate.
+    pub(crate) fn in_order(
+        gates: &[Gate],
+        order: &[Vec<GateId>],
+    ) -> (Circuit, Vec<Option<GateId>>) {
         let mut number = vec![None; gates.len()];
         for (new, &old) in (0..).zip(order.iter().flatten()) {
             number[old as usize] = Some(new);
         }
-        let renumbered = |gate: GateId| number[gate as usize].expect("internal error: a gate that is not in order");
+        let renumbered = |gate: GateId| {
+            number[gate as usize].expect("internal error: a gate that is not in order")
+        };
         let mut circuit = Circuit::default();
         for members in order {
             let start = circuit.gates.len() as GateId;
@@ -233,8 +245,8 @@ impl Circuit {
         (circuit, number)
     }
 
-    /// Returns whether each gate holds for a fault set. The time is linear in the size of the circuit, multiplied by
-    /// the depth of its cycles.
+    /// Returns whether each gate holds for a fault set. The time is linear in the size of the
+    /// circuit, multiplied by the depth of its cycles.
     pub fn evaluate(&self, faults: &FaultSet) -> Vec<bool> {
         let bounds = self.bounds(&|_, switch| Bounds::known(switch.is_on(faults)));
         bounds.into_iter().map(|bounds| bounds.certain).collect()
@@ -270,8 +282,8 @@ pub fn of_literal(literal: Literal, known: &[Bounds]) -> Bounds {
     if literal.is_negative() { bounds.negated() } else { bounds }
 }
 
-/// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the least fixpoint, because
-/// negated gates come before the cycle.
+/// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the
+/// least fixpoint, because negated gates come before the cycle.
 pub fn disjunction(rules: &[Vec<Literal>], known: &[Bounds]) -> Bounds {
     let mut any = Bounds::known(false);
     for rule in rules {
@@ -307,15 +319,27 @@ pub fn conjunction(row: &[Aggregated], known: &[Bounds]) -> Bounds {
 impl Aggregated {
     fn bounds(&self, known: &[Bounds]) -> Bounds {
         let of = |&(value, gate): &(Value, GateId)| (value, known[gate as usize]);
-        let certain = || self.members.iter().map(of).filter(|(_, bounds)| bounds.certain).map(|(value, _)| value);
-        let possible = || self.members.iter().map(of).filter(|(_, bounds)| bounds.possible).map(|(value, _)| value);
+        let certain = || {
+            self.members.iter().map(of).filter(|(_, bounds)| bounds.certain).map(|(value, _)| value)
+        };
+        let possible = || {
+            self.members
+                .iter()
+                .map(of)
+                .filter(|(_, bounds)| bounds.possible)
+                .map(|(value, _)| value)
+        };
         if possible().next().is_none() {
             return Bounds::known(false);
         }
-        let all_known = self.members.iter().map(of).all(|(_, bounds)| bounds.certain == bounds.possible);
+        let all_known =
+            self.members.iter().map(of).all(|(_, bounds)| bounds.certain == bounds.possible);
         if all_known {
-            let result = scalar::aggregate(self.function, certain().collect::<Vec<_>>().into_iter());
-            return Bounds::known(result.map_or(self.value.is_none(), |value| value.is_some() && value == self.value));
+            let result =
+                scalar::aggregate(self.function, certain().collect::<Vec<_>>().into_iter());
+            return Bounds::known(
+                result.map_or(self.value.is_none(), |value| value.is_some() && value == self.value),
+            );
         }
         let Some(value) = self.value else { return Bounds::OPEN };
         match self.function.behavior() {

@@ -1,13 +1,14 @@
-//! Searches for bad fault sets by simulating their runs. This is for programs with tuples, sets, maps or columns that
-//! merge, which a circuit does not support.
+//! Searches for bad fault sets by simulating their runs. This is for programs with tuples, sets,
+//! maps or columns that merge, which a circuit does not support.
 //!
-//! Fault sets are built from crashes, and then from omissions in the order of their rounds. An omission is added only if
-//! it loses a message in the run so far. Smaller sets come first, and no set with a bad subset is simulated.
+//! Fault sets are built from crashes, and then from omissions in the order of their rounds. An
+//! omission is added only if it loses a message in the run so far. Smaller sets come first, and no
+//! set with a bad subset is simulated.
 //!
-//! **Why this finds all minimal bad sets.** Let M be such a set, and add its faults in this order. Suppose that one of its
-//! omissions loses no message when it is added. Later faults do not change which messages its round sends. So M without
-//! this omission has the same run, and is bad, too. This contradicts that M is minimal. So each step to M is taken, and no
-//! set on the way is bad.
+//! **Why this finds all minimal bad sets.** Let M be such a set, and add its faults in this order.
+//! Suppose that one of its omissions loses no message when it is added. Later faults do not change
+//! which messages its round sends. So M without this omission has the same run, and is bad, too.
+//! This contradicts that M is minimal. So each step to M is taken, and no set on the way is bad.
 
 use dedalus::program::NodeId;
 use semantics::budget::{Bound, Budget};
@@ -22,12 +23,14 @@ pub struct Enumerated {
     pub found: Vec<FaultSet>,
     /// The number of simulated runs.
     pub runs: u64,
-    /// The limit that was reached, if one was. Otherwise, `found` has all minimal bad fault sets, or `most` of them.
+    /// The limit that was reached, if one was. Otherwise, `found` has all minimal bad fault sets,
+    /// or `most` of them.
     pub bound: Option<Bound>,
 }
 
-/// Finds at most `most` minimal bad fault sets for a network with this number of nodes. `run` simulates a fault set, and
-/// `is_bad` judges the result. The budget's maximum number of states limits the number of runs.
+/// Finds at most `most` minimal bad fault sets for a network with this number of nodes. `run`
+/// simulates a fault set, and `is_bad` judges the result. The budget's maximum number of states
+/// limits the number of runs.
 ///
 /// # Errors
 /// Returns a fault set whose run fails, with the error.
@@ -76,7 +79,12 @@ pub fn minimal_bad_sets(
 }
 
 /// Returns the faults that can be added to a fault set with this run.
-fn further(specification: &Specification, nodes: usize, faults: &FaultSet, run: &Run) -> Vec<Fault> {
+fn further(
+    specification: &Specification,
+    nodes: usize,
+    faults: &FaultSet,
+    run: &Run,
+) -> Vec<Fault> {
     let last = faults.omissions().last();
     let mut more = Vec::new();
     if last.is_none() && faults.crashes().count() < specification.crashes {
@@ -91,7 +99,10 @@ fn further(specification: &Specification, nodes: usize, faults: &FaultSet, run: 
         let omissions: BTreeSet<Omission> =
             delivered.map(|sent| Omission { time, from: sent.from, to: sent.to }).collect();
         more.extend(
-            omissions.into_iter().filter(|&omission| last.is_none_or(|last| omission > last)).map(Fault::Omission),
+            omissions
+                .into_iter()
+                .filter(|&omission| last.is_none_or(|last| omission > last))
+                .map(Fault::Omission),
         );
     }
     more

@@ -1,5 +1,5 @@
-//! Fault sets that may still be bad. They are the models of clauses that the search learns from the lineage of good
-//! runs.
+//! Fault sets that may still be bad. They are the models of clauses that the search learns from the
+//! lineage of good runs.
 //!
 //! ```text
 //! some goal is missed                                   ∨ miss(g)
@@ -8,8 +8,8 @@
 //! each node crashes at most once, at most k nodes do
 //! ```
 //!
-//! A fault set that satisfies the clauses is a hypothesis. If there is none, each fault set of the specification agrees
-//! with some support of each goal. So it meets all goals and is good.
+//! A fault set that satisfies the clauses is a hypothesis. If there is none, each fault set of the
+//! specification agrees with some support of each goal. So it meets all goals and is good.
 
 use crate::circuit::{Circuit, GateId, Switch};
 use crate::encoding::encode;
@@ -36,8 +36,14 @@ pub struct Hypotheses {
 pub const COUNTED: usize = 4;
 
 impl Hypotheses {
-    /// Allows all fault sets of a specification that affect the circuit. `goals` is the number of goals.
-    pub fn new(circuit: &Circuit, specification: &Specification, goals: usize, budget: &Budget) -> Self {
+    /// Allows all fault sets of a specification that affect the circuit. `goals` is the number of
+    /// goals.
+    pub fn new(
+        circuit: &Circuit,
+        specification: &Specification,
+        goals: usize,
+        budget: &Budget,
+    ) -> Self {
         let mut sat = Sat::new(budget);
         let mut faults: BTreeMap<Fault, Literal> = BTreeMap::new();
         let switches: Vec<(GateId, Switch)> = circuit.switches().collect();
@@ -46,7 +52,9 @@ impl Hypotheses {
         for &(_, switch) in &switches {
             let (node, time) = match switch {
                 Switch::Lost(Omission { time, from, .. }) => (from, time),
-                Switch::Crashed(Crash { time, node }) | Switch::Crashes(Crash { time, node }) => (node, time),
+                Switch::Crashed(Crash { time, node }) | Switch::Crashes(Crash { time, node }) => {
+                    (node, time)
+                }
             };
             let known = last.entry(node).or_insert(0);
             *known = time.max(*known);
@@ -70,7 +78,8 @@ impl Hypotheses {
             let mut before: Option<Literal> = None;
             for &(time, now) in crashes {
                 let so_far = sat.variable();
-                // `so_far` is equivalent to `before` ∨ `now`, and `before` and `now` exclude each other.
+                // `so_far` is equivalent to `before` ∨ `now`, and `before` and `now` exclude each
+                // other.
                 sat.clause([!now, so_far]);
                 if let Some(before) = before {
                     sat.clause([!before, so_far]);
@@ -82,7 +91,8 @@ impl Hypotheses {
             }
             crashed_at_all.extend(before);
         }
-        if let Some(&too_many) = at_least(&mut sat, &crashed_at_all, specification.crashes + 1, false).last()
+        if let Some(&too_many) =
+            at_least(&mut sat, &crashed_at_all, specification.crashes + 1, false).last()
             && crashed_at_all.len() > specification.crashes
         {
             sat.clause([!too_many]);
@@ -115,8 +125,8 @@ impl Hypotheses {
         Hypotheses { sat, faults, switches: of_switch, missed, sizes }
     }
 
-    /// Learns that a run meets a goal because of the switches in `support`. `on` returns the value of a switch in that
-    /// run.
+    /// Learns that a run meets a goal because of the switches in `support`. `on` returns the value
+    /// of a switch in that run.
     pub fn learn(&mut self, goal: usize, support: &[GateId], on: &dyn Fn(GateId) -> bool) {
         let differs = support.iter().map(|gate| {
             let literal = self.switches[gate];
@@ -126,9 +136,13 @@ impl Hypotheses {
         self.sat.clause(clause);
     }
 
-    /// Learns the whole circuit ([`crate::encoding`]). For each goal, `goals` has gates with values, and the goal is
-    /// met if one of the gates has its value.
-    pub fn learn_circuit(&mut self, circuit: &Circuit, goals: impl Iterator<Item = Vec<(GateId, bool)>>) {
+    /// Learns the whole circuit ([`crate::encoding`]). For each goal, `goals` has gates with
+    /// values, and the goal is met if one of the gates has its value.
+    pub fn learn_circuit(
+        &mut self,
+        circuit: &Circuit,
+        goals: impl Iterator<Item = Vec<(GateId, bool)>>,
+    ) {
         let gates = encode(circuit, &self.switches, &mut self.sat);
         for (&missed, reasons) in self.missed.iter().zip(goals) {
             for (gate, wanted) in reasons {
@@ -138,8 +152,9 @@ impl Hypotheses {
         }
     }
 
-    /// Returns a fault set that may be bad, with at most `most` faults. If `most` exceeds [`COUNTED`], any size is
-    /// allowed. If there is none, the inner error says whether there is none of any size.
+    /// Returns a fault set that may be bad, with at most `most` faults. If `most` exceeds
+    /// [`COUNTED`], any size is allowed. If there is none, the inner error says whether there is
+    /// none of any size.
     ///
     /// # Errors
     /// Returns the limit that was reached.
@@ -158,10 +173,18 @@ impl Hypotheses {
     pub fn part_of(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
         let within: BTreeSet<Fault> = whole.iter().collect();
         let proper = self.sat.variable();
-        let dropped: Vec<Literal> =
-            self.faults.iter().filter(|(fault, _)| within.contains(fault)).map(|(_, &literal)| !literal).collect();
+        let dropped: Vec<Literal> = self
+            .faults
+            .iter()
+            .filter(|(fault, _)| within.contains(fault))
+            .map(|(_, &literal)| !literal)
+            .collect();
         self.sat.clause(std::iter::once(!proper).chain(dropped));
-        let others = self.faults.iter().filter(|(fault, _)| !within.contains(fault)).map(|(_, &literal)| !literal);
+        let others = self
+            .faults
+            .iter()
+            .filter(|(fault, _)| !within.contains(fault))
+            .map(|(_, &literal)| !literal);
         let assumptions: Vec<Literal> = std::iter::once(proper).chain(others).collect();
         let found = self.sat.solve(&assumptions)?.then(|| self.model());
         self.sat.clause([!proper]);
@@ -180,19 +203,31 @@ impl Hypotheses {
     }
 
     fn model(&self) -> FaultSet {
-        FaultSet::new(self.faults.iter().filter(|(_, literal)| self.sat.holds(**literal)).map(|(&fault, _)| fault))
+        FaultSet::new(
+            self.faults
+                .iter()
+                .filter(|(_, literal)| self.sat.holds(**literal))
+                .map(|(&fault, _)| fault),
+        )
     }
 }
 
-/// Returns literals that are true if at least 1, 2, …, `most` of `literals` are true, as a sequential counter. If
-/// `exact` is set, they are true only then. The result is shorter if there are fewer than `most` literals.
-pub(crate) fn at_least(sat: &mut Sat, literals: &[Literal], most: usize, exact: bool) -> Vec<Literal> {
+/// Returns literals that are true if at least 1, 2, …, `most` of `literals` are true, as a
+/// sequential counter. If `exact` is set, they are true only then. The result is shorter if there
+/// are fewer than `most` literals.
+pub(crate) fn at_least(
+    sat: &mut Sat,
+    literals: &[Literal],
+    most: usize,
+    exact: bool,
+) -> Vec<Literal> {
     let mut counts: Vec<Literal> = Vec::new();
     for &literal in literals {
         let mut next = Vec::new();
         for number in 0..most.min(counts.len() + 1) {
             let reached = sat.variable();
-            // At least `number + 1` literals are true if as many were before, or if `number` were and this one is.
+            // At least `number + 1` literals are true if as many were before, or if `number` were
+            // and this one is.
             if let Some(&before) = counts.get(number) {
                 sat.clause([!before, reached]);
             }

@@ -44,7 +44,8 @@ pub struct FaultsObject {
     pub lessons: u64,
     /// The number of gates in the circuit for the outcome.
     pub gates: usize,
-    /// The specifications that were tried, in order. `specification` is the last one. Only with `--sweep`.
+    /// The specifications that were tried, in order. `specification` is the last one. Only with
+    /// `--sweep`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sweep: Option<Vec<StageObject>>,
     /// Why the requested fact is in the outcome, or why it is not. Only with `--why`.
@@ -61,7 +62,8 @@ pub struct StageObject {
     pub eff: u64,
     /// The maximum number of crashed nodes.
     pub crashes: usize,
-    /// The result. `early` means that the failure-free run was bad or vacuous, so more rounds were tried.
+    /// The result. `early` means that the failure-free run was bad or vacuous, so more rounds were
+    /// tried.
     pub verdict: StageVerdict,
     /// The number of runs, including the failure-free one.
     pub runs: u64,
@@ -76,7 +78,8 @@ pub struct SpecificationObject {
     pub eff: u64,
     /// The maximum number of crashed nodes.
     pub crashes: usize,
-    /// The effect of a crash. `sends`: the messages of the node are lost. `stop`: the node takes no more steps.
+    /// The effect of a crash. `sends`: the messages of the node are lost. `stop`: the node takes no
+    /// more steps.
     pub crash: CrashKind,
     /// The definition of a bad run: `invariant` or `baseline`.
     pub verdict: BadRun,
@@ -124,8 +127,11 @@ impl FaultsObject {
         statistics: Statistics,
     ) -> Self {
         let specification = &question.specification;
-        let counterexamples: Vec<CounterexampleObject> =
-            answer.counterexamples.iter().map(|found| CounterexampleObject::new(program, answer, found)).collect();
+        let counterexamples: Vec<CounterexampleObject> = answer
+            .counterexamples
+            .iter()
+            .map(|found| CounterexampleObject::new(program, answer, found))
+            .collect();
         let tuples = |relation: Option<_>, tuples: &std::collections::BTreeSet<_>| {
             relation.map_or_else(Vec::new, |relation| shown(program, relation, tuples))
         };
@@ -179,7 +185,8 @@ impl FaultsObject {
 impl CounterexampleObject {
     fn new(program: &Program, answer: &Answer, found: &Counterexample) -> Self {
         let (omissions, crashes) = faults(program, &found.faults);
-        let lost = answer.judgement.post.map_or_else(Vec::new, |post| shown(program, post, &found.lost));
+        let lost =
+            answer.judgement.post.map_or_else(Vec::new, |post| shown(program, post, &found.lost));
         CounterexampleObject { omissions, crashes, lost }
     }
 }
@@ -191,7 +198,10 @@ fn faults(program: &Program, faults: &FaultSet) -> (Vec<OmissionObject>, Vec<Cra
         .omissions()
         .map(|lost| OmissionObject { from: name(lost.from), to: name(lost.to), time: lost.time })
         .collect();
-    let crashes = faults.crashes().map(|crash| CrashObject { node: name(crash.node), time: crash.time }).collect();
+    let crashes = faults
+        .crashes()
+        .map(|crash| CrashObject { node: name(crash.node), time: crash.time })
+        .collect();
     (omissions, crashes)
 }
 
@@ -201,7 +211,9 @@ pub fn shown<'a>(
     relation: dedalus::program::RelationId,
     tuples: impl IntoIterator<Item = &'a crate::judge::Tuple>,
 ) -> Vec<String> {
-    let fact = |values: &crate::judge::Tuple| program.show_global_fact(&Fact { relation, values: values.clone() });
+    let fact = |values: &crate::judge::Tuple| {
+        program.show_global_fact(&Fact { relation, values: values.clone() })
+    };
     let mut shown: Vec<String> = tuples.into_iter().map(fact).collect();
     shown.sort_unstable();
     shown

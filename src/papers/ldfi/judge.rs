@@ -1,5 +1,5 @@
-//! Decides whether a run is good or bad (semantics §5). In a good run, each tuple of `pre` is also in `post` after the
-//! last round.
+//! Decides whether a run is good or bad (semantics §5). In a good run, each tuple of `pre` is also
+//! in `post` after the last round.
 
 use dedalus::program::{Program, RelationId, Value};
 use semantics::rounds::Run;
@@ -14,8 +14,8 @@ pub enum VerdictRule {
     /// A run is bad if a tuple of `pre` is not in `post`. This is the rule of the paper.
     #[default]
     Invariant,
-    /// A run is bad if a tuple of `pre` is not in `post` although the failure-free run has it in `post`. This is the
-    /// rule of the authors' tool.
+    /// A run is bad if a tuple of `pre` is not in `post` although the failure-free run has it in
+    /// `post`. This is the rule of the authors' tool.
     Baseline,
 }
 
@@ -45,13 +45,21 @@ impl Judgement {
     /// Creates the criteria from a rule and the failure-free run.
     pub fn new(program: &Program, rule: VerdictRule, failure_free: &Run) -> Self {
         let [pre, post] = ["pre", "post"].map(|name| program.relation_named(name));
-        Judgement { pre, post, rule, failure_free: (failure_free.tuples(pre), failure_free.tuples(post)) }
+        Judgement {
+            pre,
+            post,
+            rule,
+            failure_free: (failure_free.tuples(pre), failure_free.tuples(post)),
+        }
     }
 
     /// Returns the tuples of `pre` that are missing in `post`. The run is bad if there are any.
     pub fn lost(&self, run: &Run) -> BTreeSet<Tuple> {
         let post = run.tuples(self.post);
-        run.tuples(self.pre).into_iter().filter(|tuple| self.concerns(tuple) && !post.contains(tuple)).collect()
+        run.tuples(self.pre)
+            .into_iter()
+            .filter(|tuple| self.concerns(tuple) && !post.contains(tuple))
+            .collect()
     }
 
     /// Returns whether a run can be bad because this tuple is missing in `post`.
@@ -59,7 +67,8 @@ impl Judgement {
         self.rule == VerdictRule::Invariant || self.failure_free.1.contains(tuple)
     }
 
-    /// Returns whether `pre` or `post` is empty in the failure-free run. Then the verdict would be meaningless.
+    /// Returns whether `pre` or `post` is empty in the failure-free run. Then the verdict would be
+    /// meaningless.
     pub fn is_vacuous(&self) -> bool {
         self.failure_free.0.is_empty() || self.failure_free.1.is_empty()
     }

@@ -1,17 +1,18 @@
 //! Computes the lineage of gates: the switches on which the value of a gate in a run depends.
 //!
-//! A *support* of a gate in a run is a set of switches. In every run that agrees on these switches, the gate has the
-//! same value. Supports are built as follows:
+//! A *support* of a gate in a run is a set of switches. In every run that agrees on these switches,
+//! the gate has the same value. Supports are built as follows:
 //!
 //! - A gate that holds depends on one rule whose literals are all true.
 //! - A gate that does not hold depends on one false literal of each rule.
 //!
-//! So lineage also covers negation: a lost message that keeps a fact from holding is a switch, just like a message that
-//! arrives. Where there is a choice, small supports are preferred. One pass computes the supports of all gates.
+//! So lineage also covers negation: a lost message that keeps a fact from holding is a switch, just
+//! like a message that arrives. Where there is a choice, small supports are preferred. One pass
+//! computes the supports of all gates.
 //!
-//! On a cycle, the gates that hold depend on rules in the order in which the least fixpoint derives them. The gates
-//! that do not hold are an unfounded set. A rule that needs another gate of this set fails because that gate does not
-//! hold. All gates of the set share one support.
+//! On a cycle, the gates that hold depend on rules in the order in which the least fixpoint derives
+//! them. The gates that do not hold are an unfounded set. A rule that needs another gate of this
+//! set fails because that gate does not hold. All gates of the set share one support.
 
 use crate::circuit::{Aggregated, Circuit, Gate, GateId, Literal};
 use dedalus::program::Value;
@@ -33,12 +34,13 @@ pub struct Supports<'c> {
 type Bits = Vec<u64>;
 
 impl<'c> Supports<'c> {
-    /// Computes the supports for a run. `values` has the value of each gate. The time is linear in the size of the
-    /// circuit, multiplied by the number of switches.
+    /// Computes the supports for a run. `values` has the value of each gate. The time is linear in
+    /// the size of the circuit, multiplied by the number of switches.
     pub fn new(circuit: &'c Circuit, values: &'c [bool]) -> Self {
         let switches: Vec<GateId> = circuit.switches().map(|(gate, _)| gate).collect();
         let words = switches.len().div_ceil(64).max(1);
-        let mut supports = Supports { circuit, values, switches, words, bits: vec![0; words * circuit.len()] };
+        let mut supports =
+            Supports { circuit, values, switches, words, bits: vec![0; words * circuit.len()] };
         let mut switch = 0;
         for (part, cyclic) in circuit.parts() {
             if cyclic {
@@ -53,7 +55,9 @@ impl<'c> Supports<'c> {
                     switch += 1;
                     bits
                 }
-                Gate::Rules(rules) if values[gate as usize] => supports.derived(rules, &|_| true).unwrap_or_default(),
+                Gate::Rules(rules) if values[gate as usize] => {
+                    supports.derived(rules, &|_| true).unwrap_or_default()
+                }
                 Gate::Rules(rules) => supports.absent(gate..gate + 1, rules, supports.empty()),
                 Gate::Row(row) => supports.row(row, values[gate as usize]),
             };
@@ -97,7 +101,9 @@ impl<'c> Supports<'c> {
 
     /// Returns the smallest support by a single rule whose literals are true and `known`.
     fn derived(&self, rules: &[Vec<Literal>], known: &dyn Fn(GateId) -> bool) -> Option<Bits> {
-        let held = rules.iter().filter(|rule| rule.iter().all(|&literal| self.holds(literal) && known(literal.gate())));
+        let held = rules.iter().filter(|rule| {
+            rule.iter().all(|&literal| self.holds(literal) && known(literal.gate()))
+        });
         let supports = held.map(|rule| {
             let mut bits = self.empty();
             rule.iter().for_each(|literal| self.join(&mut bits, literal.gate()));
@@ -106,15 +112,16 @@ impl<'c> Supports<'c> {
         supports.min_by_key(|bits| count(bits))
     }
 
-    /// Adds one false literal of each rule to `bits`. Nothing is added for a rule that needs a gate of `part` that does
-    /// not hold.
+    /// Adds one false literal of each rule to `bits`. Nothing is added for a rule that needs a gate
+    /// of `part` that does not hold.
     fn absent(&self, part: Range<GateId>, rules: &[Vec<Literal>], mut bits: Bits) -> Bits {
         for rule in rules {
             let failing = || rule.iter().filter(|&&literal| !self.holds(literal));
             if failing().any(|literal| part.contains(&literal.gate())) {
                 continue;
             }
-            if let Some(literal) = failing().min_by_key(|literal| self.cost(&bits, literal.gate())) {
+            if let Some(literal) = failing().min_by_key(|literal| self.cost(&bits, literal.gate()))
+            {
                 self.join(&mut bits, literal.gate());
             }
         }
@@ -138,7 +145,8 @@ impl<'c> Supports<'c> {
             let mut changed = false;
             for gate in part.clone() {
                 let at = (gate - part.start) as usize;
-                let before = |other: GateId| !part.contains(&other) || known[(other - part.start) as usize];
+                let before =
+                    |other: GateId| !part.contains(&other) || known[(other - part.start) as usize];
                 if !known[at]
                     && let Gate::Rules(rules) = self.circuit.gate(gate)
                     && let Some(bits) = self.derived(rules, &before)
@@ -166,14 +174,20 @@ impl<'c> Supports<'c> {
 
     /// Adds the reasons for which an aggregate has its value.
     fn reached(&self, part: &Aggregated, bits: &mut Bits) {
-        let better = if let Behavior::Best(better) = part.function.behavior() { Some(better) } else { None };
+        let better =
+            if let Behavior::Best(better) = part.function.behavior() { Some(better) } else { None };
         for &(value, gate) in &part.members {
-            if part.value.is_none_or(|wanted| better.is_none_or(|better| value.cmp(&wanted) == better)) {
+            if part
+                .value
+                .is_none_or(|wanted| better.is_none_or(|better| value.cmp(&wanted) == better))
+            {
                 self.join(bits, gate);
             }
         }
-        let best =
-            part.members.iter().filter(|&&(value, gate)| Some(value) == part.value && self.values[gate as usize]);
+        let best = part
+            .members
+            .iter()
+            .filter(|&&(value, gate)| Some(value) == part.value && self.values[gate as usize]);
         if better.is_some()
             && let Some(&(_, gate)) = best.min_by_key(|&&(_, gate)| self.cost(bits, gate))
         {
@@ -190,8 +204,10 @@ impl<'c> Supports<'c> {
             gates.sort_by_key(|&gate| count(self.get(gate)));
             gates.into_iter().take(number).for_each(|gate| self.join(&mut bits, gate));
         };
-        let here: Vec<GateId> = part.members.iter().filter(present).map(|&(_, gate)| gate).collect();
-        let away: Vec<GateId> = part.members.iter().filter(|member| !present(member)).map(|&(_, gate)| gate).collect();
+        let here: Vec<GateId> =
+            part.members.iter().filter(present).map(|&(_, gate)| gate).collect();
+        let away: Vec<GateId> =
+            part.members.iter().filter(|member| !present(member)).map(|&(_, gate)| gate).collect();
         match (part.function.behavior(), part.value) {
             (Behavior::Count, Some(Value::Int(wanted))) => {
                 let wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
@@ -207,10 +223,9 @@ impl<'c> Supports<'c> {
             (Behavior::Best(better), Some(wanted)) => {
                 let better = |value: Value| value.cmp(&wanted) == better;
                 let of = |which: &dyn Fn(Value) -> bool, holds: bool| -> Vec<GateId> {
-                    let members = part
-                        .members
-                        .iter()
-                        .filter(|&&(value, gate)| which(value) && self.values[gate as usize] == holds);
+                    let members = part.members.iter().filter(|&&(value, gate)| {
+                        which(value) && self.values[gate as usize] == holds
+                    });
                     members.map(|&(_, gate)| gate).collect()
                 };
                 let (ahead, equal) = (of(&better, true), of(&|value| value == wanted, true));
@@ -225,7 +240,12 @@ impl<'c> Supports<'c> {
             _ => {
                 let sum = semantics::eval::scalar::aggregate(
                     part.function,
-                    part.members.iter().filter(present).map(|&(value, _)| value).collect::<Vec<_>>().into_iter(),
+                    part.members
+                        .iter()
+                        .filter(present)
+                        .map(|&(value, _)| value)
+                        .collect::<Vec<_>>()
+                        .into_iter(),
                 );
                 if !here.is_empty() && sum.ok().flatten() == part.value {
                     return None;

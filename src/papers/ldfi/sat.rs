@@ -2,9 +2,10 @@
 //!
 //! The solver is deterministic. It uses no randomness, and tries false first for each variable.
 //!
-//! Three solvers were measured with the clauses and questions of the published rows, 6 to 404 questions for each row.
-//! batsat took 0.1 to 81 ms, and Z3 took 6 to 261 ms. The integer-programming solver microlp starts over for each
-//! question, and took 6 ms to more than 90 s.
+//! Three solvers were measured with the clauses and questions of the published rows, 6 to 404
+//! questions for each row. batsat took 0.1 to 81 ms, and Z3 took 6 to 261 ms. The
+//! integer-programming solver microlp starts over for each question, and took 6 ms to more than 90
+//! s.
 
 use batsat::{Callbacks, Solver, SolverInterface, SolverOpts, lbool};
 use semantics::budget::{Bound, Budget};
@@ -30,7 +31,10 @@ impl Callbacks for Watch {
 
 impl std::fmt::Debug for Sat {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Sat").field("clauses", &self.solver.num_clauses()).field("calls", &self.calls).finish()
+        f.debug_struct("Sat")
+            .field("clauses", &self.solver.num_clauses())
+            .field("calls", &self.calls)
+            .finish()
     }
 }
 
@@ -49,8 +53,8 @@ impl Sat {
         let _ = self.solver.add_clause_reuse(&mut literals.into_iter().collect());
     }
 
-    /// Returns whether the clauses are satisfiable with the assumptions. If so, [`Self::holds`] returns the values of
-    /// the model.
+    /// Returns whether the clauses are satisfiable with the assumptions. If so, [`Self::holds`]
+    /// returns the values of the model.
     ///
     /// # Errors
     /// Returns the first limit that was reached.

@@ -2,27 +2,32 @@
 //!
 //! The rounds are unrolled into a circuit ([`crate::unroll`]). The search repeats these steps:
 //!
-//! 1. Take a hypothesis: a fault set that is not excluded yet, the smallest first ([`crate::hypotheses`]).
+//! 1. Take a hypothesis: a fault set that is not excluded yet, the smallest first
+//!    ([`crate::hypotheses`]).
 //! 2. Evaluate the run with this fault set.
 //! 3. If the run is bad, look for a smaller bad fault set within it, until there is none.
 //! 4. If the run is good, learn from it. Each goal was met for a reason, which is a set of switches
-//!    ([`crate::lineage`]). Every fault set that agrees on these switches meets the goal, too, so it is covered for
-//!    this goal.
+//!    ([`crate::lineage`]). Every fault set that agrees on these switches meets the goal, too, so
+//!    it is covered for this goal.
 //!
-//! The goals are that each `pre` tuple has its `post` tuple and that no rule fails. If no hypothesis is left, each
-//! fault set is covered for every goal. So no fault set is bad, and the specification is certified.
+//! The goals are that each `pre` tuple has its `post` tuple and that no rule fails. If no
+//! hypothesis is left, each fault set is covered for every goal. So no fault set is bad, and the
+//! specification is certified.
 //!
-//! After [`MAX_LINEAGE_RUNS`] runs, the solver also gets the circuit as clauses ([`crate::encoding`]). Then hypotheses that the
-//! circuit refutes are no longer tried.
+//! After [`MAX_LINEAGE_RUNS`] runs, the solver also gets the circuit as clauses
+//! ([`crate::encoding`]). Then hypotheses that the circuit refutes are no longer tried.
 //!
 //! A certificate depends on these conditions:
 //!
 //! - The circuit is equivalent to the program. Tests compare it with the reference evaluator.
-//! - Each reason is valid. This is checked every time, by evaluating the circuit with all other switches unknown.
-//! - If the circuit was encoded as clauses, they allow every run. Tests compare the results with brute force.
+//! - Each reason is valid. This is checked every time, by evaluating the circuit with all other
+//!   switches unknown.
+//! - If the circuit was encoded as clauses, they allow every run. Tests compare the results with
+//!   brute force.
 //! - The solver is right when it reports that no hypothesis is left.
 //!
-//! A counterexample depends on none of them, because the reference evaluator simulates it before it is reported.
+//! A counterexample depends on none of them, because the reference evaluator simulates it before it
+//! is reported.
 
 use crate::circuit::{Bounds, Circuit, GateId};
 use crate::enumerate::minimal_bad_sets;
@@ -46,14 +51,16 @@ pub struct Question {
     pub rule: VerdictRule,
     /// Maximum number of minimal counterexamples to find.
     pub most: usize,
-    /// Number of runs after which the solver gets the circuit itself. [`MAX_LINEAGE_RUNS`] is a good value.
+    /// Number of runs after which the solver gets the circuit itself. [`MAX_LINEAGE_RUNS`] is a
+    /// good value.
     pub max_lineage_runs: u64,
 }
 
 /// The recommended value of [`Question::max_lineage_runs`].
 ///
-/// If lineage is sufficient, about ten runs are needed, and rarely a few hundred. But a protocol that sends everything
-/// again in each round can be good for more reasons than single runs can enumerate.
+/// If lineage is sufficient, about ten runs are needed, and rarely a few hundred. But a protocol
+/// that sends everything again in each round can be good for more reasons than single runs can
+/// enumerate.
 pub const MAX_LINEAGE_RUNS: u64 = 400;
 
 /// The result of a search.
@@ -97,7 +104,8 @@ pub struct Counterexample {
 pub struct SearchStatistics {
     /// The number of runs, including the failure-free run.
     pub runs: u64,
-    /// The number of learned clauses. Each excludes fault sets that meet a goal for the same reason.
+    /// The number of learned clauses. Each excludes fault sets that meet a goal for the same
+    /// reason.
     pub lessons: u64,
     /// The number of calls of the SAT solver.
     pub solver_calls: u64,
@@ -146,9 +154,13 @@ pub struct Failure {
 /// Fails if a rule fails with a runtime error in some run.
 ///
 /// # Panics
-/// Panics if the circuit and the reference evaluator disagree. This is an internal error, and better than a wrong
-/// verdict.
-pub fn investigate(program: &Program, question: &Question, budget: &Budget) -> Result<Answer, Failure> {
+/// Panics if the circuit and the reference evaluator disagree. This is an internal error, and
+/// better than a wrong verdict.
+pub fn investigate(
+    program: &Program,
+    question: &Question,
+    budget: &Budget,
+) -> Result<Answer, Failure> {
     let global = Global::new(program);
     let specification = &question.specification;
     let by_definition = |faults: &FaultSet| run(program, &global, specification, faults, budget);
@@ -180,7 +192,14 @@ pub fn investigate(program: &Program, question: &Question, budget: &Budget) -> R
     if program.first_compound().is_some() {
         let is_bad = |run: &Run| !answer.judgement.lost(run).is_empty();
         let nodes = program.nodes.len();
-        let enumerated = match minimal_bad_sets(specification, nodes, question.most, &by_definition, &is_bad, share) {
+        let enumerated = match minimal_bad_sets(
+            specification,
+            nodes,
+            question.most,
+            &by_definition,
+            &is_bad,
+            share,
+        ) {
             Ok(enumerated) => enumerated,
             Err((faults, error)) => return stopped(program, question, error, faults, Some(answer)),
         };
@@ -208,16 +227,23 @@ pub fn investigate(program: &Program, question: &Question, budget: &Budget) -> R
     match end {
         Ok(complete) => {
             answer.complete = complete;
-            answer.verdict = if found.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
+            answer.verdict =
+                if found.is_empty() { Verdict::Certified } else { Verdict::Counterexample };
         }
         Err(Stop::Bound(bound)) => {
             answer.complete = false;
-            answer.verdict = if found.is_empty() { Verdict::Inconclusive(bound) } else { Verdict::Counterexample };
+            answer.verdict = if found.is_empty() {
+                Verdict::Inconclusive(bound)
+            } else {
+                Verdict::Counterexample
+            };
         }
         Err(Stop::Errs(faults)) => {
             return match by_definition(&faults) {
                 Err(error) => stopped(program, question, error, faults, Some(answer)),
-                Ok(_) => panic!("internal error: a rule errs in the circuit and not by definition, under {faults:?}"),
+                Ok(_) => panic!(
+                    "internal error: a rule errs in the circuit and not by definition, under {faults:?}"
+                ),
             };
         }
     }
@@ -242,8 +268,8 @@ fn confirm_all(
     Ok(answer)
 }
 
-/// Simulates a counterexample with the reference evaluator. Also checks that it is minimal: the run must be good
-/// without any one of its faults.
+/// Simulates a counterexample with the reference evaluator. Also checks that it is minimal: the run
+/// must be good without any one of its faults.
 fn confirmed(
     judgement: &Judgement,
     faults: &FaultSet,
@@ -254,13 +280,16 @@ fn confirmed(
     assert!(!lost.is_empty(), "internal error: a counterexample is good by definition: {faults:?}");
     for fault in faults.iter() {
         let fewer = by_definition(&faults.without(fault))?;
-        assert!(judgement.lost(&fewer).is_empty(), "internal error: {faults:?} is bad without {fault:?} too");
+        assert!(
+            judgement.lost(&fewer).is_empty(),
+            "internal error: {faults:?} is bad without {fault:?} too"
+        );
     }
     Ok(Counterexample { faults: faults.clone(), run, lost })
 }
 
-/// Ends the search after a run that failed. The result is inconclusive if a limit was reached, and otherwise an error
-/// in the program.
+/// Ends the search after a run that failed. The result is inconclusive if a limit was reached, and
+/// otherwise an error in the program.
 fn stopped(
     program: &Program,
     question: &Question,
@@ -278,14 +307,19 @@ fn stopped(
         complete: false,
         effort: SearchStatistics { runs: 1, ..SearchStatistics::default() },
     });
-    let verdict = if answer.counterexamples.is_empty() { Verdict::Inconclusive(bound) } else { answer.verdict };
+    let verdict = if answer.counterexamples.is_empty() {
+        Verdict::Inconclusive(bound)
+    } else {
+        answer.verdict
+    };
     Ok(Answer { verdict, complete: false, ..answer })
 }
 
 /// A condition that every good run meets.
 #[derive(Debug, Clone, Copy)]
 enum Goal {
-    /// If the first gate holds, the second one must hold. Without a second gate, the first must not hold.
+    /// If the first gate holds, the second one must hold. Without a second gate, the first must not
+    /// hold.
     Kept(GateId, Option<GateId>),
     /// The gate must not hold: it says that a rule fails with a runtime error.
     Sound(GateId),
@@ -312,7 +346,12 @@ struct FaultSearch<'b> {
 }
 
 impl<'b> FaultSearch<'b> {
-    fn new(unrolled: &Unrolled, judgement: &Judgement, specification: &Specification, budget: &'b Budget) -> Self {
+    fn new(
+        unrolled: &Unrolled,
+        judgement: &Judgement,
+        specification: &Specification,
+        budget: &'b Budget,
+    ) -> Self {
         let of = |relation| move |(fact, _): &&(Fact, GateId)| Some(fact.relation) == relation;
         let gate_of_post = |values: &Tuple| {
             unrolled
@@ -322,13 +361,18 @@ impl<'b> FaultSearch<'b> {
                 .find(|(fact, _)| fact.values == *values)
                 .map(|&(_, gate)| gate)
         };
-        let promised =
-            unrolled.outcome.iter().filter(of(judgement.pre)).filter(|(fact, _)| judgement.concerns(&fact.values));
+        let promised = unrolled
+            .outcome
+            .iter()
+            .filter(of(judgement.pre))
+            .filter(|(fact, _)| judgement.concerns(&fact.values));
         let kept = promised.map(|(fact, pre)| Goal::Kept(*pre, gate_of_post(&fact.values)));
-        let goals: Vec<Goal> = kept.chain(unrolled.errs.iter().map(|&gate| Goal::Sound(gate))).collect();
+        let goals: Vec<Goal> =
+            kept.chain(unrolled.errs.iter().map(|&gate| Goal::Sound(gate))).collect();
         let roots: Vec<GateId> = goals.iter().flat_map(|goal| goal.gates()).collect();
         let (circuit, number) = unrolled.circuit.cone(&roots);
-        let numbered = |gate: GateId| number[gate as usize].expect("internal error: a root outside its cone");
+        let numbered =
+            |gate: GateId| number[gate as usize].expect("internal error: a root outside its cone");
         let goals: Vec<Goal> = goals
             .into_iter()
             .map(|goal| match goal {
@@ -350,9 +394,17 @@ impl<'b> FaultSearch<'b> {
     }
 
     /// Finds at most `most` minimal counterexamples. Returns whether these are all.
-    fn run(&mut self, most: usize, max_lineage_runs: u64, found: &mut Vec<FaultSet>) -> Result<bool, Stop> {
+    fn run(
+        &mut self,
+        most: usize,
+        max_lineage_runs: u64,
+        found: &mut Vec<FaultSet>,
+    ) -> Result<bool, Stop> {
         let good = self.try_out(&FaultSet::none())?;
-        assert!(good, "internal error: the failure-free run is bad in the circuit and not by definition");
+        assert!(
+            good,
+            "internal error: the failure-free run is bad in the circuit and not by definition"
+        );
         let mut size = 1;
         let mut is_encoded = false;
         while found.len() < most {
@@ -396,7 +448,9 @@ impl<'b> FaultSearch<'b> {
         let mut good = true;
         for (at, goal) in self.goals.iter().enumerate() {
             let reasons = goal.reasons().filter(|&(gate, wanted)| holds(gate) == wanted);
-            let reason = reasons.map(|(gate, wanted)| (supports.of(gate), gate, wanted)).min_by_key(|r| r.0.len());
+            let reason = reasons
+                .map(|(gate, wanted)| (supports.of(gate), gate, wanted))
+                .min_by_key(|r| r.0.len());
             let Some((support, gate, wanted)) = reason else {
                 good = false;
                 continue;
@@ -411,9 +465,16 @@ impl<'b> FaultSearch<'b> {
     /// Checks that a support is valid, by evaluating the circuit with all other switches unknown.
     fn check(&self, support: &[GateId], gate: GateId, wanted: bool, values: &[bool]) {
         let bounds = self.circuit.bounds(&|switch, _| {
-            if support.binary_search(&switch).is_ok() { Bounds::known(values[switch as usize]) } else { Bounds::OPEN }
+            if support.binary_search(&switch).is_ok() {
+                Bounds::known(values[switch as usize])
+            } else {
+                Bounds::OPEN
+            }
         });
-        assert!(bounds[gate as usize] == Bounds::known(wanted), "internal error: a reason that is none");
+        assert!(
+            bounds[gate as usize] == Bounds::known(wanted),
+            "internal error: a reason that is none"
+        );
     }
 }
 

@@ -1,4 +1,5 @@
-//! Checks specifications with increasing numbers of rounds and faults, until one has a counterexample.
+//! Checks specifications with increasing numbers of rounds and faults, until one has a
+//! counterexample.
 //!
 //! ```text
 //! for EOT = 1, 2, … up to the limit
@@ -8,12 +9,13 @@
 //!             investigate ⟨EOT, EFF, crashes⟩; stop at a counterexample
 //! ```
 //!
-//! As in the paper, EFF stays below EOT. So messages of round EOT − 1 always arrive, and a protocol that retries has
-//! one more chance. EFF 1 is skipped, because it allows the same faults as EFF 0: no message is sent before round 1.
+//! As in the paper, EFF stays below EOT. So messages of round EOT − 1 always arrive, and a protocol
+//! that retries has one more chance. EFF 1 is skipped, because it allows the same faults as EFF 0:
+//! no message is sent before round 1.
 //!
-//! A protocol needs some rounds before its outcome means anything. So a failure-free run that is bad or vacuous is
-//! ignored as long as EOT can still grow. After the first EOT that is ready, and at the last EOT, such a run is
-//! reported.
+//! A protocol needs some rounds before its outcome means anything. So a failure-free run that is
+//! bad or vacuous is ignored as long as EOT can still grow. After the first EOT that is ready, and
+//! at the last EOT, such a run is reported.
 
 use crate::search::{Answer, Failure, Question, Verdict, investigate};
 use dedalus::program::Program;
@@ -25,7 +27,8 @@ use semantics::rounds::specification::Specification;
 pub struct Stage {
     /// The fault specification that was checked.
     pub specification: Specification,
-    /// The verdict. If [`Stage::early`] is set, a counterexample without faults means that there were too few rounds.
+    /// The verdict. If [`Stage::early`] is set, a counterexample without faults means that there
+    /// were too few rounds.
     pub verdict: Verdict,
     /// The number of simulated runs, including the failure-free run.
     pub runs: u64,
@@ -40,8 +43,8 @@ pub struct Sweep {
     pub stages: Vec<Stage>,
     /// The last question.
     pub question: Question,
-    /// The answer to the last question, which is also the answer of the sweep. If it is `Certified`, then so is every
-    /// stage that is not early.
+    /// The answer to the last question, which is also the answer of the sweep. If it is
+    /// `Certified`, then so is every stage that is not early.
     pub answer: Answer,
 }
 
@@ -72,12 +75,20 @@ pub fn sweep(program: &Program, most: &Question, budget: &Budget) -> Result<Swee
         let effs = std::iter::once(0).chain(2..=bound.eff.min(eot - 1));
         for eff in effs {
             for crashes in 0..=bound.crashes.min(program.nodes.len()) {
-                let question = Question { specification: Specification { eot, eff, crashes, ..bound }, ..*most };
+                let question = Question {
+                    specification: Specification { eot, eff, crashes, ..bound },
+                    ..*most
+                };
                 let answer = investigate(program, &question, budget)?;
                 let verdict = answer.verdict;
                 let unready = answer.is_bad_without_faults() || verdict == Verdict::Vacuous;
                 let early = unready && !ready && eot < bound.eot;
-                stages.push(Stage { specification: question.specification, verdict, runs: answer.effort.runs, early });
+                stages.push(Stage {
+                    specification: question.specification,
+                    verdict,
+                    runs: answer.effort.runs,
+                    early,
+                });
                 last = Some((question, answer));
                 if early {
                     continue 'widening;

@@ -1,15 +1,15 @@
 //! Unrolls the rounds of a program into a circuit whose inputs are the faults.
 //!
-//! The facts that may hold in a round are computed without negated atoms, from all facts that may be given, carried or
-//! delivered. Each binding of a rule to these facts becomes a rule of a gate.
+//! The facts that may hold in a round are computed without negated atoms, from all facts that may
+//! be given, carried or delivered. Each binding of a rule to these facts becomes a rule of a gate.
 //!
-//! Strata are processed in order. After each stratum, the gates whose value does not depend on the faults are
-//! simplified. So the set of facts that negated atoms have to consider is as small as possible, and later rounds start
-//! with fewer facts. Only the budget limits the number of facts. Arithmetic creates few values, because there are few
-//! rounds.
+//! Strata are processed in order. After each stratum, the gates whose value does not depend on the
+//! faults are simplified. So the set of facts that negated atoms have to consider is as small as
+//! possible, and later rounds start with fewer facts. Only the budget limits the number of facts.
+//! Arithmetic creates few values, because there are few rounds.
 //!
-//! Bindings that fail with a runtime error have gates of their own. The search looks for runs with errors in the same
-//! way as for bad runs.
+//! Bindings that fail with a runtime error have gates of their own. The search looks for runs with
+//! errors in the same way as for bad runs.
 
 mod drafts;
 mod join;
@@ -18,7 +18,8 @@ mod table;
 
 use crate::circuit::{Circuit, Gate, GateId, Literal, Switch};
 use dedalus::program::{
-    Condition, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind, Value,
+    Condition, Expr, Fact, HeadTerm, NegatedAtom, NegatedTerm, Program, RelationId, Rule, RuleKind,
+    Value,
 };
 use drafts::{ALWAYS, Drafts};
 use join::{Binding, Plan};
@@ -37,7 +38,8 @@ use table::{EntryId, Table};
 pub struct Unrolled {
     /// The circuit.
     pub circuit: Circuit,
-    /// The facts that may hold in each round, with their gates. The first value of each fact is its location.
+    /// The facts that may hold in each round, with their gates. The first value of each fact is its
+    /// location.
     pub rounds: Vec<Vec<(Fact, GateId)>>,
     /// The facts that may be in the outcome, with their gates.
     pub outcome: Vec<(Fact, GateId)>,
@@ -61,8 +63,14 @@ pub fn unroll(
     specification: &Specification,
     budget: &Budget,
 ) -> Result<Unrolled, Bound> {
-    let mut unroller =
-        Unroller { program, global, budget, drafts: Drafts::new(*specification), errs: Vec::new(), work: 0 };
+    let mut unroller = Unroller {
+        program,
+        global,
+        budget,
+        drafts: Drafts::new(*specification),
+        errs: Vec::new(),
+        work: 0,
+    };
     let mut tables: Vec<Table> = Vec::new();
     let mut observed: Vec<Option<Table>> = Vec::new();
     let mut arriving: Vec<Consequence> = Vec::new();
@@ -82,12 +90,17 @@ pub fn unroll(
     }
     let outcome = observed.pop().flatten().unwrap_or_default();
     let errs = unroller.errs.clone();
-    let possible: Vec<GateId> = errs.into_iter().filter(|&gate| unroller.drafts.bounds(gate).possible).collect();
+    let possible: Vec<GateId> =
+        errs.into_iter().filter(|&gate| unroller.drafts.bounds(gate).possible).collect();
     let (circuit, number) = unroller.drafts.finish();
-    let numbered = |gate: GateId| number[gate as usize].expect("internal error: a gate that is not settled");
+    let numbered =
+        |gate: GateId| number[gate as usize].expect("internal error: a gate that is not settled");
     let relations = program.relations.len();
     let facts = |table: &Table| {
-        let alive = table.entries().iter().filter(|entry| !entry.dead && (entry.fact.relation.0 as usize) < relations);
+        let alive = table
+            .entries()
+            .iter()
+            .filter(|entry| !entry.dead && (entry.fact.relation.0 as usize) < relations);
         alive.map(|entry| (entry.fact.clone(), numbered(entry.gate))).collect::<Vec<_>>()
     };
     Ok(Unrolled {
@@ -108,18 +121,27 @@ struct Unroller<'p> {
 }
 
 impl Unroller<'_> {
-    /// Returns the literal that says that a node takes a step in a round. Returns `None` if this is certain, or if the
-    /// location is not a node.
+    /// Returns the literal that says that a node takes a step in a round. Returns `None` if this is
+    /// certain, or if the location is not a node.
     fn steps(&mut self, location: Option<&Value>, time: u64) -> Option<Literal> {
         let node = location.and_then(|&location| self.program.node_of(location))?;
-        let crashed =
-            if self.drafts.stops() { self.drafts.switch(Switch::Crashed(Crash { time, node })) } else { None };
+        let crashed = if self.drafts.stops() {
+            self.drafts.switch(Switch::Crashed(Crash { time, node }))
+        } else {
+            None
+        };
         crashed.map(Literal::negative)
     }
 
-    /// Creates the table of facts that hold before any rule of a round is applied: given, carried and delivered facts,
-    /// and the auxiliary relations.
-    fn start(&mut self, time: u64, arriving: Vec<Consequence>, tables: &[Table], observed: &[Option<Table>]) -> Table {
+    /// Creates the table of facts that hold before any rule of a round is applied: given, carried
+    /// and delivered facts, and the auxiliary relations.
+    fn start(
+        &mut self,
+        time: u64,
+        arriving: Vec<Consequence>,
+        tables: &[Table],
+        observed: &[Option<Table>],
+    ) -> Table {
         let mut table = Table::new(self.global.round(time).relations.len());
         let given = given(self.program, time).into_iter().map(|fact| (fact, Vec::new()));
         for (fact, mut body) in given.chain(arriving) {
@@ -147,16 +169,22 @@ impl Unroller<'_> {
 
     /// Adds the facts of earlier rounds that rules name.
     fn copies(&self, now: u64, table: &mut Table, tables: &[Table], observed: &[Option<Table>]) {
-        for (relation, time, copy) in self.global.copies().filter(|&(_, time, _)| (1..now).contains(&time)) {
+        for (relation, time, copy) in
+            self.global.copies().filter(|&(_, time, _)| (1..now).contains(&time))
+        {
             let at = time as usize - 1;
             // Facts derived by observer rules are only in the table of the snapshot.
             let observer = self.program.relation(relation).observer;
-            let from = if observer { observed.get(at).and_then(Option::as_ref) } else { tables.get(at) };
+            let from =
+                if observer { observed.get(at).and_then(Option::as_ref) } else { tables.get(at) };
             let Some(from) = from else { continue };
             for &id in from.extent(relation) {
                 let entry = from.entry(id);
                 if !entry.dead {
-                    table.add(Fact { relation: copy, values: entry.fact.values.clone() }, entry.gate);
+                    table.add(
+                        Fact { relation: copy, values: entry.fact.values.clone() },
+                        entry.gate,
+                    );
                 }
             }
         }
@@ -171,16 +199,26 @@ impl Unroller<'_> {
                 if entry.dead || entry.fact.relation.0 as usize >= relations {
                     continue;
                 }
-                let node = entry.fact.values.first().and_then(|&location| self.program.node_of(location));
+                let node =
+                    entry.fact.values.first().and_then(|&location| self.program.node_of(location));
                 let held = Literal::positive(entry.gate);
-                if at == time && !self.drafts.stops() && !self.program.relation(entry.fact.relation).observer {
+                if at == time
+                    && !self.drafts.stops()
+                    && !self.program.relation(entry.fact.relation).observer
+                {
                     table.add(entry.fact.clone(), entry.gate);
                 } else if at == time {
                     self.derive(&mut table, entry.fact.clone(), vec![held]);
                 } else if let Some(node) = node.filter(|_| self.drafts.stops()) {
                     // The node's last step before its crash.
-                    if let Some(crashes) = self.drafts.switch(Switch::Crashes(Crash { time: at + 1, node })) {
-                        self.derive(&mut table, entry.fact.clone(), vec![held, Literal::positive(crashes)]);
+                    if let Some(crashes) =
+                        self.drafts.switch(Switch::Crashes(Crash { time: at + 1, node }))
+                    {
+                        self.derive(
+                            &mut table,
+                            entry.fact.clone(),
+                            vec![held, Literal::positive(crashes)],
+                        );
                     }
                 }
             }
@@ -188,7 +226,10 @@ impl Unroller<'_> {
         if let Some(relation) = self.global.crash {
             for node in self.program.node_ids() {
                 for at in 1..=time {
-                    let Some(gate) = self.drafts.switch(Switch::Crashes(Crash { time: at, node })) else { continue };
+                    let Some(gate) = self.drafts.switch(Switch::Crashes(Crash { time: at, node }))
+                    else {
+                        continue;
+                    };
                     let round = Value::Int(i64::try_from(at).unwrap_or(i64::MAX));
                     for &observer in &self.program.nodes {
                         let values = [observer, self.program.node_value(node), round].into();
@@ -225,7 +266,11 @@ impl Unroller<'_> {
             let (Some(from), Some(to)) = (node(0), node(1)) else { continue };
             let mut body = vec![Literal::positive(gate)];
             if from != to {
-                body.extend(self.drafts.switch(Switch::Lost(Omission { time, from, to })).map(Literal::negative));
+                body.extend(
+                    self.drafts
+                        .switch(Switch::Lost(Omission { time, from, to }))
+                        .map(Literal::negative),
+                );
             }
             if self.drafts.bounds(gate).possible {
                 // The first column is the sender, and the second one is the location.
@@ -251,13 +296,14 @@ impl Unroller<'_> {
         id
     }
 
-    /// Applies the deductive rules of a program to a table until nothing changes, in the order of strata. Returns what
-    /// the other rules derive.
+    /// Applies the deductive rules of a program to a table until nothing changes, in the order of
+    /// strata. Returns what the other rules derive.
     fn close(&mut self, program: &Program, table: &mut Table) -> Result<Vec<Consequence>, Bound> {
         let strata = program.strata.iter().map(|s| s + 1).max().unwrap_or(1);
         for stratum in 0..strata {
             let here = |rule: &&Rule| {
-                rule.kind == RuleKind::Deductive && program.strata[rule.head.relation.0 as usize] == stratum
+                rule.kind == RuleKind::Deductive
+                    && program.strata[rule.head.relation.0 as usize] == stratum
             };
             let (aggregated, plain): (Vec<&Rule>, Vec<&Rule>) =
                 program.rules.iter().filter(here).partition(|rule| rule.head.is_aggregated());
@@ -269,7 +315,8 @@ impl Unroller<'_> {
             }
             self.fixpoint(&plain, table, &mut pending)?;
             let relation = |id: EntryId| program.strata[table.entry(id).fact.relation.0 as usize];
-            let of_stratum: Vec<EntryId> = (0..table.len() as EntryId).filter(|&id| relation(id) == stratum).collect();
+            let of_stratum: Vec<EntryId> =
+                (0..table.len() as EntryId).filter(|&id| relation(id) == stratum).collect();
             pending.extend(of_stratum.iter().map(|&id| table.entry(id).gate));
             self.drafts.schedule_gates(&pending);
             for id in of_stratum {
@@ -291,9 +338,14 @@ impl Unroller<'_> {
         Ok(next)
     }
 
-    /// Applies deductive rules without aggregates until nothing changes. Each new fact is matched with each atom that
-    /// can read it.
-    fn fixpoint(&mut self, rules: &[&Rule], table: &mut Table, pending: &mut Vec<GateId>) -> Result<(), Bound> {
+    /// Applies deductive rules without aggregates until nothing changes. Each new fact is matched
+    /// with each atom that can read it.
+    fn fixpoint(
+        &mut self,
+        rules: &[&Rule],
+        table: &mut Table,
+        pending: &mut Vec<GateId>,
+    ) -> Result<(), Bound> {
         let mut readers: Vec<Vec<(&Rule, Plan)>> = vec![Vec::new(); table.relations()];
         let mut found = Vec::new();
         for &rule in rules {
@@ -342,9 +394,13 @@ impl Unroller<'_> {
         })?;
         for (mut binding, entries) in bindings {
             self.spend()?;
-            let Some(body) = self.body(rule, table, &mut binding, &entries, pending) else { continue };
+            let Some(body) = self.body(rule, table, &mut binding, &entries, pending) else {
+                continue;
+            };
             match key(rule, &binding) {
-                Ok(values) => found.push((Fact { relation: rule.head.relation, values: values.into() }, body)),
+                Ok(values) => {
+                    found.push((Fact { relation: rule.head.relation, values: values.into() }, body))
+                }
                 Err(()) => self.err(body, pending),
             }
         }
@@ -362,7 +418,9 @@ impl Unroller<'_> {
             .head
             .terms
             .iter()
-            .filter_map(|term| if let HeadTerm::Aggregate(aggregate) = term { Some(aggregate) } else { None })
+            .filter_map(|term| {
+                if let HeadTerm::Aggregate(aggregate) = term { Some(aggregate) } else { None }
+            })
             .collect();
         let mut groups: BTreeMap<Vec<Value>, Vec<Members>> = BTreeMap::new();
         let mut bindings = Vec::new();
@@ -372,12 +430,15 @@ impl Unroller<'_> {
         })?;
         for (mut binding, entries) in bindings {
             self.spend()?;
-            let Some(body) = self.body(rule, table, &mut binding, &entries, pending) else { continue };
+            let Some(body) = self.body(rule, table, &mut binding, &entries, pending) else {
+                continue;
+            };
             let Ok(group) = key(rule, &binding) else {
                 self.err(body, pending);
                 continue;
             };
-            let places = groups.entry(group).or_insert_with(|| vec![Members::new(); aggregates.len()]);
+            let places =
+                groups.entry(group).or_insert_with(|| vec![Members::new(); aggregates.len()]);
             for (members, aggregate) in places.iter_mut().zip(&aggregates) {
                 let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
                 let tuple = variables.map(|&variable| value_of(&binding, variable.0)).collect();
@@ -391,7 +452,8 @@ impl Unroller<'_> {
         }
         let mut derived = Vec::new();
         for (group, places) in groups {
-            let parts: Vec<_> = aggregates.iter().map(|aggregate| aggregate.function).zip(places).collect();
+            let parts: Vec<_> =
+                aggregates.iter().map(|aggregate| aggregate.function).zip(places).collect();
             for (values, row) in rows(&parts)? {
                 self.spend()?;
                 let gate = self.drafts.add(Gate::Row(row));
@@ -412,8 +474,8 @@ impl Unroller<'_> {
         Ok(derived)
     }
 
-    /// Returns the literals of a body for a binding of its positive atoms. Returns `None` if the body never holds.
-    /// Runtime errors are recorded.
+    /// Returns the literals of a body for a binding of its positive atoms. Returns `None` if the
+    /// body never holds. Runtime errors are recorded.
     fn body(
         &mut self,
         rule: &Rule,
@@ -473,7 +535,8 @@ fn alone(relation: RelationId, value: Value) -> Fact {
 }
 
 fn value_of(binding: &Binding, variable: u32) -> Value {
-    binding[variable as usize].expect("internal error: a checked rule reads a variable that nothing binds")
+    binding[variable as usize]
+        .expect("internal error: a checked rule reads a variable that nothing binds")
 }
 
 fn evaluate(expr: &Expr, binding: &Binding) -> Result<Value, ()> {
@@ -490,7 +553,9 @@ fn conditions(rule: &Rule, binding: &mut Binding) -> Result<bool, ()> {
                     return Ok(false);
                 }
             }
-            Condition::Member { .. } => unreachable!("internal error: tuples and sets are not supported here"),
+            Condition::Member { .. } => {
+                unreachable!("internal error: tuples and sets are not supported here")
+            }
             Condition::Bind { variable, value, .. } => {
                 binding[variable.0 as usize] = Some(evaluate(value, binding)?);
             }
@@ -521,7 +586,9 @@ fn matching(atom: &NegatedAtom, table: &mut Table, binding: &Binding) -> Result<
             && values.len() == atom.terms.len()
             && wanted.iter().all(|&(column, value)| values[column] == value)
             && atom.terms.iter().zip(values).all(|(term, &value)| match term {
-                NegatedTerm::Existential(number) => *chosen.entry(*number).or_insert(value) == value,
+                NegatedTerm::Existential(number) => {
+                    *chosen.entry(*number).or_insert(value) == value
+                }
                 NegatedTerm::Expr(_) => true,
             })
     });

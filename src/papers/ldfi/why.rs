@@ -2,14 +2,15 @@
 //!
 //! A *claim* says that a fact holds at a point of the run, or that no fact of a pattern holds.
 //!
-//! - A fact that holds is explained by one rule that derives it, by a message, or by the facts of the program. For an
-//!   aggregate, all members of the group count.
-//! - A fact that does not hold is explained by every rule that could derive it, each with the first literal that fails.
-//!   Lost messages are another explanation.
+//! - A fact that holds is explained by one rule that derives it, by a message, or by the facts of
+//!   the program. For an aggregate, all members of the group count.
+//! - A fact that does not hold is explained by every rule that could derive it, each with the first
+//!   literal that fails. Lost messages are another explanation.
 //!
-//! Each claim is explained once, so the explanation is a graph. Claims that a fact holds have no cycles, because each
-//! depends on facts of lower rank or of an earlier round ([`moment`]). Claims that no fact holds may have cycles if
-//! rules depend on one another. Such facts are an unfounded set.
+//! Each claim is explained once, so the explanation is a graph. Claims that a fact holds have no
+//! cycles, because each depends on facts of lower rank or of an earlier round ([`moment`]). Claims
+//! that no fact holds may have cycles if rules depend on one another. Such facts are an unfounded
+//! set.
 
 mod moment;
 
@@ -59,7 +60,8 @@ pub enum Claim {
 pub enum How {
     /// The program text gives the fact.
     Given,
-    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that fails.
+    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that
+    /// fails.
     Rule(Span),
     /// The fact was delivered. This node sent it in this round, by the rule at this position.
     Sent(NodeId, u64, Span),
@@ -75,7 +77,8 @@ pub enum How {
     NoRule,
     /// The claim is about a literal that fails, and needs no explanation.
     Literal,
-    /// The claim is not explained, because the explanation became too large or the budget was exhausted.
+    /// The claim is not explained, because the explanation became too large or the budget was
+    /// exhausted.
     Cut,
 }
 
@@ -102,8 +105,8 @@ impl Why {
     }
 }
 
-/// Explains why a fact is in the outcome of a run with faults, or why it is not. The first value of `fact` is its
-/// location. `of` is the run with its faults.
+/// Explains why a fact is in the outcome of a run with faults, or why it is not. The first value of
+/// `fact` is its location. `of` is the run with its faults.
 ///
 /// # Errors
 /// Fails if the budget is exhausted while earlier rounds are simulated again.
@@ -117,13 +120,17 @@ pub fn why(
     let global = Global::new(program);
     let (explained, faults) = of;
     let mut observed: Vec<BTreeSet<Fact>> = Vec::new();
-    for &round in global.observed_rounds.iter().filter(|&&round| (1..=specification.eot).contains(&round)) {
+    for &round in
+        global.observed_rounds.iter().filter(|&&round| (1..=specification.eot).contains(&round))
+    {
         // The snapshot of a round does not depend on later rounds.
-        let until = Specification { eot: round, eff: specification.eff.min(round), ..*specification };
+        let until =
+            Specification { eot: round, eff: specification.eff.min(round), ..*specification };
         observed.resize(round as usize, BTreeSet::new());
         observed[round as usize - 1] = run(program, &global, &until, faults, budget)?.outcome;
     }
-    let moments = Moments::new(program, &global, explained, faults, specification.crash_mode, &observed);
+    let moments =
+        Moments::new(program, &global, explained, faults, specification.crash_mode, &observed);
     let explainer = Explainer { program, global: &global, run: explained, moments };
     let claim = if explained.outcome.contains(fact) {
         Claim::Holds(fact.clone(), When::End)
@@ -153,7 +160,9 @@ type Explained = (How, Vec<Claim>);
 impl Explainer<'_> {
     fn explained(&self, claim: &Claim) -> Explained {
         match claim {
-            Claim::Holds(_, When::Observed(_)) | Claim::Absent(_, When::Observed(_)) => (How::Observed, Vec::new()),
+            Claim::Holds(_, When::Observed(_)) | Claim::Absent(_, When::Observed(_)) => {
+                (How::Observed, Vec::new())
+            }
             Claim::Absent(_, When::Later(_)) => (How::Nothing, Vec::new()),
             Claim::Holds(fact, when) => self.present(fact, *when),
             Claim::Absent(pattern, when) => self.absent(pattern, *when),
@@ -179,13 +188,17 @@ impl Explainer<'_> {
         let moment = self.moment(when);
         let rank = moment.rank_of(fact);
         if rank.is_some_and(|rank| rank > 0) {
-            let Some((rule, firing)) = moment.derivation(fact) else { return (How::Nothing, Vec::new()) };
+            let Some((rule, firing)) = moment.derivation(fact) else {
+                return (How::Nothing, Vec::new());
+            };
             return (How::Rule(rule.span), self.parts(&firing, when));
         }
         match when {
             When::End if Some(fact.relation) == self.global.crash => (How::Fault, Vec::new()),
             // Observer rules see the facts of the node's last step.
-            When::End => self.present(fact, When::Round(self.seen_in(fact.values.first().copied()).max(1))),
+            When::End => {
+                self.present(fact, When::Round(self.seen_in(fact.values.first().copied()).max(1)))
+            }
             When::Round(round) => self.arrived(fact, round),
             When::Observed(_) | When::Later(_) => (How::Observed, Vec::new()),
         }
@@ -201,7 +214,9 @@ impl Explainer<'_> {
         while since > 1 {
             let before = self.moment(When::Round(since - 1));
             let Some((rule, firing)) = before.consequence(fact) else { break };
-            let itself = firing.holding.len() <= 2 && firing.holding.contains(fact) && firing.absent.is_empty();
+            let itself = firing.holding.len() <= 2
+                && firing.holding.contains(fact)
+                && firing.absent.is_empty();
             if !itself {
                 if keeper.is_none() {
                     return (How::Rule(rule.span), self.parts(&firing, When::Round(since - 1)));
@@ -224,36 +239,42 @@ impl Explainer<'_> {
         });
         let Some(sent) = sent else { return (How::Nothing, Vec::new()) };
         let moment = self.moment(When::Round(round - 1));
-        let values = std::iter::once(self.program.node_value(sent.from)).chain(fact.values.iter().copied());
+        let values =
+            std::iter::once(self.program.node_value(sent.from)).chain(fact.values.iter().copied());
         let values: Box<[_]> = values.collect();
+        let fired = moment
+            .deriving(false)
+            .filter(|rule| self.global.arriving(rule.head.relation) == Some(fact.relation));
         let fired =
-            moment.deriving(false).filter(|rule| self.global.arriving(rule.head.relation) == Some(fact.relation));
-        let fired = fired.map(|rule| Fact { relation: rule.head.relation, values: values.clone() }).next();
+            fired.map(|rule| Fact { relation: rule.head.relation, values: values.clone() }).next();
         match fired.and_then(|fact| moment.consequence(&fact)) {
-            Some((rule, firing)) => {
-                (How::Sent(sent.from, round - 1, rule.span), self.parts(&firing, When::Round(round - 1)))
-            }
+            Some((rule, firing)) => (
+                How::Sent(sent.from, round - 1, rule.span),
+                self.parts(&firing, When::Round(round - 1)),
+            ),
             None => (How::Nothing, Vec::new()),
         }
     }
 
-    /// Returns the claims on which a derivation depends, without the auxiliary relations of [`Global`].
+    /// Returns the claims on which a derivation depends, without the auxiliary relations of
+    /// [`Global`].
     fn parts(&self, firing: &Firing, when: When) -> Vec<Claim> {
-        let holding = firing.holding.iter().filter(|fact| !self.is_guard(fact.relation)).map(|fact| {
-            match self.copied(fact.relation) {
-                Some((relation, round)) => {
-                    Claim::Holds(Fact { relation, values: fact.values.clone() }, self.named(relation, round, when))
-                }
+        let holding = firing.holding.iter().filter(|fact| !self.is_guard(fact.relation)).map(
+            |fact| match self.copied(fact.relation) {
+                Some((relation, round)) => Claim::Holds(
+                    Fact { relation, values: fact.values.clone() },
+                    self.named(relation, round, when),
+                ),
                 None => self.placed(fact, when),
-            }
-        });
+            },
+        );
         let absent = firing.absent.iter().filter(|pattern| !self.is_guard(pattern.relation));
         let absent = absent.map(|pattern| self.denied(pattern, when));
         holding.chain(absent).collect()
     }
 
-    /// Claims that a fact holds. If observer rules see it in the last round, the claim refers to the last step of its
-    /// node.
+    /// Claims that a fact holds. If observer rules see it in the last round, the claim refers to
+    /// the last step of its node.
     fn placed(&self, fact: &Fact, when: When) -> Claim {
         let when = match when {
             When::End if self.is_of_a_round(fact.relation) => {
@@ -266,7 +287,10 @@ impl Explainer<'_> {
 
     fn denied(&self, pattern: &Pattern, when: When) -> Claim {
         if let Some((relation, round)) = self.copied(pattern.relation) {
-            return Claim::Absent(Pattern { relation, ..pattern.clone() }, self.named(relation, round, when));
+            return Claim::Absent(
+                Pattern { relation, ..pattern.clone() },
+                self.named(relation, round, when),
+            );
         }
         let when = match when {
             When::End if self.is_of_a_round(pattern.relation) => {
@@ -278,7 +302,8 @@ impl Explainer<'_> {
     }
 
     fn is_of_a_round(&self, relation: dedalus::program::RelationId) -> bool {
-        (relation.0 as usize) < self.program.relations.len() && !self.program.relation(relation).observer
+        (relation.0 as usize) < self.program.relations.len()
+            && !self.program.relation(relation).observer
     }
 
     /// Returns the point in the run to which an atom refers that names a round.
@@ -299,8 +324,14 @@ impl Explainer<'_> {
         [self.global.stepping, self.global.network, self.global.stopped].contains(&relation)
     }
 
-    fn copied(&self, copy: dedalus::program::RelationId) -> Option<(dedalus::program::RelationId, u64)> {
-        self.global.copies().find(|&(_, _, of)| of == copy).map(|(relation, round, _)| (relation, round))
+    fn copied(
+        &self,
+        copy: dedalus::program::RelationId,
+    ) -> Option<(dedalus::program::RelationId, u64)> {
+        self.global
+            .copies()
+            .find(|&(_, _, of)| of == copy)
+            .map(|(relation, round, _)| (relation, round))
     }
 
     fn absent(&self, pattern: &Pattern, when: When) -> Explained {
@@ -310,7 +341,10 @@ impl Explainer<'_> {
         // Observer rules see the facts of the node's last step.
         let relation = self.program.relations.get(pattern.relation.0 as usize);
         if matches!(when, When::End) && relation.is_some_and(|relation| !relation.observer) {
-            return self.absent(pattern, When::Round(self.seen_in(pattern.values.first().copied().flatten()).max(1)));
+            return self.absent(
+                pattern,
+                When::Round(self.seen_in(pattern.values.first().copied().flatten()).max(1)),
+            );
         }
         let mut parts = Vec::new();
         let moment = self.moment(when);
@@ -336,7 +370,8 @@ impl Explainer<'_> {
                 }
             }
         }
-        // Omit rules that do derive the fact, whose message was lost, and rules whose head can never match.
+        // Omit rules that do derive the fact, whose message was lost, and rules whose head can
+        // never match.
         parts.retain(|part| match part {
             Claim::Fails(span, pattern, when) => !self.failures(*span, pattern, *when).is_empty(),
             _ => true,
@@ -346,8 +381,13 @@ impl Explainer<'_> {
 
     fn failures(&self, span: Span, pattern: &Pattern, when: When) -> Vec<Failure> {
         let moment = self.moment(when);
-        let rules = moment.rules.iter().filter(|rule| rule.span == span && rule.head.relation == pattern.relation);
-        rules.flat_map(|rule| failures(rule, Site::default(), pattern, &moment.facts, MAX_FAILURES)).collect()
+        let rules = moment
+            .rules
+            .iter()
+            .filter(|rule| rule.span == span && rule.head.relation == pattern.relation);
+        rules
+            .flat_map(|rule| failures(rule, Site::default(), pattern, &moment.facts, MAX_FAILURES))
+            .collect()
     }
 
     fn failing(&self, span: Span, pattern: &Pattern, when: When) -> Explained {
@@ -356,9 +396,10 @@ impl Explainer<'_> {
         let parts = found.map(|failure| match failure {
             Failure::Missing(pattern) => self.denied(&pattern, when),
             Failure::Present(fact) => match self.copied(fact.relation) {
-                Some((relation, round)) => {
-                    Claim::Holds(Fact { relation, values: fact.values }, self.named(relation, round, when))
-                }
+                Some((relation, round)) => Claim::Holds(
+                    Fact { relation, values: fact.values },
+                    self.named(relation, round, when),
+                ),
                 None => self.placed(&fact, when),
             },
             Failure::Condition(span) => Claim::Condition(span),

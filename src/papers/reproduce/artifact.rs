@@ -1,5 +1,5 @@
-//! Reads the file `published.toml` or `authors.toml` of an artifact. `serde` checks its keys, and this module checks
-//! what each kind of row needs.
+//! Reads the file `published.toml` or `authors.toml` of an artifact. `serde` checks its keys, and
+//! this module checks what each kind of row needs.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 use toml::Spanned;
 
-/// Returns the name of the file that describes an artifact. `programs` is the clone with the authors' programs, if
-/// these are to be run. Their results have their own file.
+/// Returns the name of the file that describes an artifact. `programs` is the clone with the
+/// authors' programs, if these are to be run. Their results have their own file.
 pub fn file_name(programs: Option<&Path>) -> &'static str {
     if programs.is_some() { "authors.toml" } else { "published.toml" }
 }
@@ -30,7 +30,8 @@ pub struct Artifact {
     pub paper: String,
     /// The source of the published results.
     pub read: Source,
-    /// The rows in the order of the file, but with our own expectations after all published results.
+    /// The rows in the order of the file, but with our own expectations after all published
+    /// results.
     pub rows: Vec<Row>,
     /// The pictures that commands create.
     pub figures: Vec<Figure>,
@@ -57,7 +58,8 @@ pub enum Source {
 pub struct Row {
     /// The name, which is unique in the file.
     pub name: String,
-    /// The document or repository in which the published result was read. Empty for our own expectations.
+    /// The document or repository in which the published result was read. Empty for our own
+    /// expectations.
     pub source: String,
     /// The section, figure, example, table or file in the source.
     pub place: String,
@@ -67,7 +69,8 @@ pub struct Row {
     pub published: String,
     /// The arguments of `watershed`. Empty if no command answers the question yet.
     pub command: Vec<String>,
-    /// The place of the value in the JSON object of the command, as a JSON pointer. `/*` maps over a list.
+    /// The place of the value in the JSON object of the command, as a JSON pointer. `/*` maps over
+    /// a list.
     pub value: String,
     /// The required exit code, if there is one.
     pub exit: Option<u8>,
@@ -80,7 +83,8 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns whether the row is about a published result, and not about an expectation of our own.
+    /// Returns whether the row is about a published result, and not about an expectation of our
+    /// own.
     pub fn is_published(&self) -> bool {
         !matches!(self.kind, Kind::Own { .. })
     }
@@ -103,7 +107,8 @@ pub enum Kind {
         /// The expected value.
         here: String,
     },
-    /// A measurement that is not comparable with the published one, such as the size of another program.
+    /// A measurement that is not comparable with the published one, such as the size of another
+    /// program.
     Beside {
         /// The expected value.
         here: String,
@@ -223,21 +228,24 @@ enum WrittenKind {
     NotYet,
 }
 
-/// Returns the names of the artifacts in a directory, sorted. Artifacts are folders with the file `file`
-/// ([`file_name`]).
+/// Returns the names of the artifacts in a directory, sorted. Artifacts are folders with the file
+/// `file` ([`file_name`]).
 ///
 /// # Errors
 /// Returns an error if the directory cannot be read.
 pub fn find(directory: &Path, file: &str) -> std::io::Result<Vec<String>> {
     let folders = files::entries(directory)?.into_iter().filter(|path| path.join(file).is_file());
-    Ok(folders.filter_map(|folder| Some(folder.file_name()?.to_string_lossy().into_owned())).collect())
+    Ok(folders
+        .filter_map(|folder| Some(folder.file_name()?.to_string_lossy().into_owned()))
+        .collect())
 }
 
-/// Reads an artifact. `programs` is a clone with the authors' programs, if these are to be run. `commands` are the
-/// commands that a row may run.
+/// Reads an artifact. `programs` is a clone with the authors' programs, if these are to be run.
+/// `commands` are the commands that a row may run.
 ///
 /// # Errors
-/// Returns all mistakes in the description, each with its place, or an error if the clone does not have the programs.
+/// Returns all mistakes in the description, each with its place, or an error if the clone does not
+/// have the programs.
 pub fn read(
     directory: &Path,
     name: &str,
@@ -246,23 +254,29 @@ pub fn read(
     sources: &mut SourceMap,
 ) -> Result<Artifact, Vec<Diagnostic>> {
     let described = directory.join(name);
-    let (shown, text) =
-        read_text(&Input::Path(described.join(file_name(programs)))).map_err(|finding| vec![*finding])?;
+    let (shown, text) = read_text(&Input::Path(described.join(file_name(programs))))
+        .map_err(|finding| vec![*finding])?;
     let file = sources.add(shown, text.clone());
     let written: Written = toml::from_str(&text).map_err(|error| {
         let place = error.span().unwrap_or(0..0);
-        let message = format!("invalid description of an artifact: {}", error.message().trim().replace('\n', " "));
+        let message = format!(
+            "invalid description of an artifact: {}",
+            error.message().trim().replace('\n', " ")
+        );
         vec![malformed(file, place, message)]
     })?;
-    let mut checker = Checker { file, commands, read: written.read, names: BTreeSet::new(), wrong: Vec::new() };
+    let mut checker =
+        Checker { file, commands, read: written.read, names: BTreeSet::new(), wrong: Vec::new() };
     let folder = checker.folder(described, programs, written.programs.as_ref());
     if written.row.is_empty() {
         checker.refuse(0..0, "expected at least one row (`[[row]]`), found none".to_string());
     }
     let source = written.source.as_ref().unwrap_or(&written.paper);
-    let mut rows: Vec<Row> = written.row.into_iter().filter_map(|row| checker.row(row, source)).collect();
+    let mut rows: Vec<Row> =
+        written.row.into_iter().filter_map(|row| checker.row(row, source)).collect();
     rows.sort_by_key(|row| !row.is_published());
-    let known: BTreeMap<&str, &Kind> = rows.iter().map(|row| (row.name.as_str(), &row.kind)).collect();
+    let known: BTreeMap<&str, &Kind> =
+        rows.iter().map(|row| (row.name.as_str(), &row.kind)).collect();
     let mut files = BTreeSet::new();
     for figure in &written.figure {
         checker.file(&figure.get_ref().file, figure.span(), &mut files);
@@ -286,7 +300,11 @@ pub fn read(
     })
 }
 
-fn malformed(file: FileId, place: std::ops::Range<usize>, message: impl Into<String>) -> Diagnostic {
+fn malformed(
+    file: FileId,
+    place: std::ops::Range<usize>,
+    message: impl Into<String>,
+) -> Diagnostic {
     Diagnostic::at(codes::MALFORMED_ARTIFACT, Span::new(file, place.start, place.end), message, "")
         .help("`watershed explain E1501` lists the keys that a row of each kind needs")
 }
@@ -304,27 +322,39 @@ impl Checker<'_> {
         self.wrong.push(malformed(self.file, place, message));
     }
 
-    /// Returns the folder in which the commands run: the one that describes the artifact, or the one with the authors'
-    /// programs in the clone `programs`.
-    fn folder(&mut self, described: PathBuf, programs: Option<&Path>, written: Option<&Spanned<Programs>>) -> PathBuf {
+    /// Returns the folder in which the commands run: the one that describes the artifact, or the
+    /// one with the authors' programs in the clone `programs`.
+    fn folder(
+        &mut self,
+        described: PathBuf,
+        programs: Option<&Path>,
+        written: Option<&Spanned<Programs>>,
+    ) -> PathBuf {
         let (Some(clone), Some(written)) = (programs, written) else {
             if programs.is_some() || written.is_some() {
                 let place = written.map_or(0..0, Spanned::span);
-                self.refuse(place, "expected `programs` in `authors.toml`, and in no other file".to_string());
+                self.refuse(
+                    place,
+                    "expected `programs` in `authors.toml`, and in no other file".to_string(),
+                );
             }
             return described;
         };
         let Programs { repository, folder } = written.get_ref();
         let found = clone.join(folder);
         if !found.is_dir() {
-            let message = format!("`{}` is not a clone of {repository}: it has no `{folder}`", clone.display());
+            let message = format!(
+                "`{}` is not a clone of {repository}: it has no `{folder}`",
+                clone.display()
+            );
             let help = format!("to get a clone: git clone {repository}");
             self.wrong.push(Diagnostic::new(codes::NO_PROGRAMS, message).help(help));
         }
         found
     }
 
-    /// Returns the row if it has exactly the keys that its kind needs. `source` is the default of the file.
+    /// Returns the row if it has exactly the keys that its kind needs. `source` is the default of
+    /// the file.
     fn row(&mut self, row: WrittenRow, source: &str) -> Option<Row> {
         let (place, name) = (row.name.span(), row.name.into_inner());
         let before = self.wrong.len();
@@ -332,9 +362,16 @@ impl Checker<'_> {
             self.refuse(place.clone(), format!("two rows have the name `{name}`"));
         }
         let kind = row.kind;
-        let needs = |present: bool, key: &str, kinds: &[WrittenKind]| match (present, kinds.contains(&kind)) {
-            (true, false) => Some(format!("expected no `{key}` in a row of this kind (`{name}`), found one")),
-            (false, true) => Some(format!("expected `{key}` in a row of this kind (`{name}`), found none")),
+        let needs = |present: bool, key: &str, kinds: &[WrittenKind]| match (
+            present,
+            kinds.contains(&kind),
+        ) {
+            (true, false) => {
+                Some(format!("expected no `{key}` in a row of this kind (`{name}`), found one"))
+            }
+            (false, true) => {
+                Some(format!("expected `{key}` in a row of this kind (`{name}`), found none"))
+            }
             _ => None,
         };
         use WrittenKind::{Beside, Differs, Erratum, NotYet, Own, Verdict};
@@ -349,23 +386,39 @@ impl Checker<'_> {
             found.push(needs(row.value.is_some(), "value", &[]));
             found.push(needs(row.exit.is_some(), "exit", &[]));
         } else {
-            found.push(needs(!row.published.is_empty(), "published", &[Verdict, Erratum, Differs, Beside]));
+            found.push(needs(
+                !row.published.is_empty(),
+                "published",
+                &[Verdict, Erratum, Differs, Beside],
+            ));
         }
-        for (key, text) in [("name", Some(&name)), ("erratum", row.erratum.as_ref()), ("reason", row.reason.as_ref())] {
+        for (key, text) in [
+            ("name", Some(&name)),
+            ("erratum", row.erratum.as_ref()),
+            ("reason", row.reason.as_ref()),
+        ] {
             if text.is_some_and(|text| text.trim().is_empty()) {
-                found.push(Some(format!("expected a text as `{key}` of a row, found none (`{name}`)")));
+                found.push(Some(format!(
+                    "expected a text as `{key}` of a row, found none (`{name}`)"
+                )));
             }
         }
         if matches!(kind, Erratum | Differs) && row.here.as_ref() == Some(&row.published) {
-            found.push(Some(format!("expected `here` to differ from `published` (`{name}`), found the same")));
+            found.push(Some(format!(
+                "expected `here` to differ from `published` (`{name}`), found the same"
+            )));
         }
         if kind == Erratum && self.read != Source::Paper && !row.by_authors_program {
             let evidence = "the paper itself, or the authors' own program";
-            found.push(Some(format!("expected {evidence} behind an erratum (`{name}`), found neither")));
+            found.push(Some(format!(
+                "expected {evidence} behind an erratum (`{name}`), found neither"
+            )));
         }
         let value = row.value.unwrap_or_else(|| "/verdict".to_string());
         if !value.is_empty() && !value.starts_with('/') {
-            found.push(Some(format!("expected a JSON pointer that begins with `/`, found `{value}` (`{name}`)")));
+            found.push(Some(format!(
+                "expected a JSON pointer that begins with `/`, found `{value}` (`{name}`)"
+            )));
         }
         for message in found.into_iter().flatten() {
             self.refuse(place.clone(), message);
@@ -387,7 +440,11 @@ impl Checker<'_> {
         };
         Some(Row {
             name,
-            source: if row.kind == Own { String::new() } else { row.source.unwrap_or(source.to_string()) },
+            source: if row.kind == Own {
+                String::new()
+            } else {
+                row.source.unwrap_or(source.to_string())
+            },
             place: row.place,
             claim: row.claim,
             published: row.published,
@@ -405,7 +462,10 @@ impl Checker<'_> {
             Some(first) if self.commands.contains(&first.as_str()) => {}
             first => {
                 let found = first.map_or("none".to_string(), |first| format!("`{first}`"));
-                let message = format!("expected a command, one of {}, found {found}", self.commands.join(", "));
+                let message = format!(
+                    "expected a command, one of {}, found {found}",
+                    self.commands.join(", ")
+                );
                 self.refuse(place.clone(), message);
             }
         }
@@ -429,9 +489,17 @@ impl Checker<'_> {
         }
     }
 
-    fn chart(&mut self, chart: &Chart, place: std::ops::Range<usize>, known: &BTreeMap<&str, &Kind>) {
+    fn chart(
+        &mut self,
+        chart: &Chart,
+        place: std::ops::Range<usize>,
+        known: &BTreeMap<&str, &Kind>,
+    ) {
         if chart.groups.is_empty() || chart.series.is_empty() {
-            self.refuse(place.clone(), "expected `groups` and `series` of a chart, found an empty list".to_string());
+            self.refuse(
+                place.clone(),
+                "expected `groups` and `series` of a chart, found an empty list".to_string(),
+            );
         }
         for series in &chart.series {
             if series.rows.len() != chart.groups.len() {
@@ -444,7 +512,10 @@ impl Checker<'_> {
             }
             for row in &series.rows {
                 match known.get(row.as_str()) {
-                    None => self.refuse(place.clone(), format!("expected the name of a row, found `{row}`")),
+                    None => self.refuse(
+                        place.clone(),
+                        format!("expected the name of a row, found `{row}`"),
+                    ),
                     Some(Kind::NotYet { .. }) => {
                         self.refuse(
                             place.clone(),
@@ -458,9 +529,11 @@ impl Checker<'_> {
     }
 }
 
-/// Returns whether an argument is an option that writes a file. Short options may be combined, as in `-qo`.
+/// Returns whether an argument is an option that writes a file. Short options may be combined, as
+/// in `-qo`.
 fn writes(word: &str) -> bool {
     let name = word.split('=').next().unwrap_or_default();
-    let short = word.strip_prefix('-').is_some_and(|rest| !rest.starts_with('-') && rest.contains('o'));
+    let short =
+        word.strip_prefix('-').is_some_and(|rest| !rest.starts_with('-') && rest.contains('o'));
     short || WRITING.contains(&name)
 }

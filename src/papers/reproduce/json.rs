@@ -11,12 +11,14 @@ use watershed::json::{DiagnosticObject, Statistics};
 /// The answer of `reproduce`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReproduceObject {
-    /// `inconclusive` if the command was interrupted. Otherwise `disagree` if a row disagrees, `not-yet` if a row has
-    /// no answer yet, and `agree` if every row has the expected answer. `null` with `--list`, which runs nothing.
+    /// `inconclusive` if the command was interrupted. Otherwise `disagree` if a row disagrees,
+    /// `not-yet` if a row has no answer yet, and `agree` if every row has the expected answer.
+    /// `null` with `--list`, which runs nothing.
     pub verdict: Option<ReproduceVerdict>,
     /// The version of Watershed that computed the results.
     pub version: String,
-    /// The artifacts of which rows were run, sorted by name. After an interrupt, only those that were finished.
+    /// The artifacts of which rows were run, sorted by name. After an interrupt, only those that
+    /// were finished.
     pub artifacts: Vec<ArtifactObject>,
     /// Warnings, and figures that could not be created.
     pub diagnostics: Vec<DiagnosticObject>,
@@ -31,12 +33,13 @@ pub struct ArtifactObject {
     pub name: String,
     /// The title of the paper.
     pub paper: String,
-    /// What we read: the `paper`, only its `abstract`, the authors' `programs`, or a third party's `digest`.
+    /// What we read: the `paper`, only its `abstract`, the authors' `programs`, or a third party's
+    /// `digest`.
     pub read: PaperSource,
     /// The verdict on the rows of this artifact. `null` with `--list`.
     pub verdict: Option<ReproduceVerdict>,
-    /// The published results, in the order of the file. With `--own` and `--list`, rows without a published result
-    /// follow.
+    /// The published results, in the order of the file. With `--own` and `--list`, rows without a
+    /// published result follow.
     pub rows: Vec<RowObject>,
 }
 
@@ -45,7 +48,8 @@ pub struct ArtifactObject {
 pub struct RowObject {
     /// The name of the row.
     pub name: String,
-    /// The document or repository in which the published result was read. Empty for our own expectations.
+    /// The document or repository in which the published result was read. Empty for our own
+    /// expectations.
     pub source: String,
     /// The place in the source.
     pub place: String,
@@ -55,21 +59,28 @@ pub struct RowObject {
     pub published: String,
     /// The result of this tool. `null` if there is none.
     pub here: Option<String>,
-    /// `agree`, `erratum`, `differs`, `beside`, `own`, `not yet` or `disagree`; `null` with `--list`.
+    /// `agree`, `erratum`, `differs`, `beside`, `own`, `not yet` or `disagree`; `null` with
+    /// `--list`.
     pub status: Option<RowStatus>,
     /// Why the row is an erratum, why it disagrees, or what is missing. Otherwise empty.
     pub reason: String,
     /// A note from the artifact.
     pub note: String,
-    /// The arguments of the command, which runs in the artifact's folder, or with `--programs` in that of the authors'
-    /// programs.
+    /// The arguments of the command, which runs in the artifact's folder, or with `--programs` in
+    /// that of the authors' programs.
     pub arguments: Vec<String>,
 }
 
 impl ReproduceObject {
     /// Creates the object for these results. `stopped` says that the command was interrupted.
-    pub fn new(all: &[Reproduced], stopped: bool, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
-        let verdict = Some(if stopped { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
+    pub fn new(
+        all: &[Reproduced],
+        stopped: bool,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
+        let verdict =
+            Some(if stopped { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
         let object = |one: &Reproduced| {
             let rows = one.rows().map(|(row, judged)| RowObject::new(row, Some(judged))).collect();
             ArtifactObject::new(&one.artifact, Some(one.verdict().into()), rows)
@@ -78,9 +89,17 @@ impl ReproduceObject {
     }
 
     /// Creates the object for `--list`, which runs nothing.
-    pub fn listed(artifacts: &[Artifact], diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn listed(
+        artifacts: &[Artifact],
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let object = |artifact: &Artifact| {
-            ArtifactObject::new(artifact, None, artifact.rows.iter().map(|row| RowObject::new(row, None)).collect())
+            ArtifactObject::new(
+                artifact,
+                None,
+                artifact.rows.iter().map(|row| RowObject::new(row, None)).collect(),
+            )
         };
         Self::of(None, artifacts.iter().map(object).collect(), diagnostics, statistics)
     }
@@ -91,7 +110,13 @@ impl ReproduceObject {
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        ReproduceObject { verdict, version: VERSION.to_string(), artifacts, diagnostics, statistics }
+        ReproduceObject {
+            verdict,
+            version: VERSION.to_string(),
+            artifacts,
+            diagnostics,
+            statistics,
+        }
     }
 }
 

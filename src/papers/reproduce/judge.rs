@@ -25,8 +25,14 @@ pub enum Status {
 
 impl Status {
     /// The statuses of published results, in the order in which they are counted.
-    pub const PUBLISHED: [Status; 6] =
-        [Status::Agree, Status::Erratum, Status::Differs, Status::Beside, Status::NotYet, Status::Disagree];
+    pub const PUBLISHED: [Status; 6] = [
+        Status::Agree,
+        Status::Erratum,
+        Status::Differs,
+        Status::Beside,
+        Status::NotYet,
+        Status::Disagree,
+    ];
 
     /// Returns the words for tables.
     pub fn in_words(self) -> &'static str {
@@ -66,15 +72,26 @@ pub fn judge(row: &Row, run: Option<&Run>) -> Judged {
     }
     let (code, object) = match run {
         Some(Run::Ended { code, .. }) if !answers(*code) => {
-            return Judged::disagree(None, format!("the command gave no answer ({})", in_words(*code)));
+            return Judged::disagree(
+                None,
+                format!("the command gave no answer ({})", in_words(*code)),
+            );
         }
         Some(Run::Ended { code, output }) => match serde_json::from_str::<Value>(output) {
             Ok(object) => (*code, object),
             Err(_) => {
-                return Judged::disagree(None, format!("the command printed no JSON object ({})", in_words(*code)));
+                return Judged::disagree(
+                    None,
+                    format!("the command printed no JSON object ({})", in_words(*code)),
+                );
             }
         },
-        Some(Run::TimedOut) => return Judged::disagree(None, "inconclusive: the command took longer than `--timeout`"),
+        Some(Run::TimedOut) => {
+            return Judged::disagree(
+                None,
+                "inconclusive: the command took longer than `--timeout`",
+            );
+        }
         Some(Run::NotStarted(error)) => {
             return Judged::disagree(None, format!("the command could not be started: {error}"));
         }
@@ -84,7 +101,8 @@ pub fn judge(row: &Row, run: Option<&Run>) -> Judged {
         return Judged::disagree(None, format!("the command's JSON output has no `{}`", row.value));
     };
     let here = Some(here);
-    // If the arguments or files are wrong, there is no answer, even if the value is the expected one.
+    // If the arguments or files are wrong, there is no answer, even if the value is the expected
+    // one.
     if let Some(message) = mistaken(&object) {
         return Judged::disagree(here, message);
     }
@@ -100,7 +118,9 @@ pub fn judge(row: &Row, run: Option<&Run>) -> Judged {
         Kind::Differs { here } => (here, Status::Differs),
         Kind::Beside { here } => (here, Status::Beside),
         Kind::Own { here } => (here, Status::Own),
-        Kind::NotYet { .. } => unreachable!("internal error: a row without a command was judged by one"),
+        Kind::NotYet { .. } => {
+            unreachable!("internal error: a row without a command was judged by one")
+        }
     };
     if here.as_ref() != Some(expected) {
         return Judged::disagree(here, format!("expected {expected}"));
@@ -111,8 +131,8 @@ pub fn judge(row: &Row, run: Option<&Run>) -> Judged {
     Judged { status, here, reason: String::new() }
 }
 
-/// Returns whether a process with this exit code found an answer. A process that crashed or was killed may have printed
-/// a part of its output.
+/// Returns whether a process with this exit code found an answer. A process that crashed or was
+/// killed may have printed a part of its output.
 pub(crate) fn answers(code: Option<i32>) -> bool {
     matches!(code, Some(0..=3))
 }
@@ -122,16 +142,19 @@ pub(crate) fn in_words(code: Option<i32>) -> String {
     code.map_or("no exit code".to_string(), |code| format!("exit code {code}"))
 }
 
-/// Returns the value at a JSON pointer, in which `/*` applies the rest of the pointer to each element of a list.
+/// Returns the value at a JSON pointer, in which `/*` applies the rest of the pointer to each
+/// element of a list.
 fn select(value: &Value, pointer: &str) -> Option<Value> {
     match pointer.split_once("/*") {
-        Some((list, rest)) => value.pointer(list)?.as_array()?.iter().map(|item| select(item, rest)).collect(),
+        Some((list, rest)) => {
+            value.pointer(list)?.as_array()?.iter().map(|item| select(item, rest)).collect()
+        }
         None => value.pointer(pointer).cloned(),
     }
 }
 
-/// Returns a value as text. Strings have no quotes, and lists of plain values are separated by commas. Everything else
-/// is JSON.
+/// Returns a value as text. Strings have no quotes, and lists of plain values are separated by
+/// commas. Everything else is JSON.
 fn shown(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
@@ -150,12 +173,17 @@ fn mistaken(object: &Value) -> Option<String> {
     Some(format!("{}: {}", code(finding), finding["message"].as_str().unwrap_or_default()))
 }
 
-/// Returns whether an answer contains evidence: runs, a schedule, faults, or the reason why a program is refused.
+/// Returns whether an answer contains evidence: runs, a schedule, faults, or the reason why a
+/// program is refused.
 fn has_witness(object: &Value) -> bool {
     let present = |pointer: &str| object.pointer(pointer).is_some_and(|value| !value.is_null());
-    let violated = object["invariants"].as_array().is_some_and(|all| all.iter().any(|one| !one["schedule"].is_null()));
+    let violated = object["invariants"]
+        .as_array()
+        .is_some_and(|all| all.iter().any(|one| !one["schedule"].is_null()));
     let refused = object["verdict"].is_null()
-        && object["diagnostics"].as_array().is_some_and(|all| all.iter().any(|one| one["severity"] == "error"));
+        && object["diagnostics"]
+            .as_array()
+            .is_some_and(|all| all.iter().any(|one| one["severity"] == "error"));
     present("/witness") || present("/counterexample") || violated || refused
 }
 
@@ -185,8 +213,12 @@ mod tests {
 
     #[test]
     fn an_erratum_needs_its_witness() {
-        let erratum = row(Kind::Erratum { here: "diffluent".to_string(), why: "because".to_string() });
-        let without = judge(&erratum, Some(&ended(r#"{"verdict": "diffluent", "witness": null, "invariants": []}"#)));
+        let erratum =
+            row(Kind::Erratum { here: "diffluent".to_string(), why: "because".to_string() });
+        let without = judge(
+            &erratum,
+            Some(&ended(r#"{"verdict": "diffluent", "witness": null, "invariants": []}"#)),
+        );
         assert_eq!(without.status, Status::Disagree);
         let with = judge(&erratum, Some(&ended(r#"{"verdict": "diffluent", "witness": {}}"#)));
         assert_eq!(with.status, Status::Erratum);
@@ -196,16 +228,21 @@ mod tests {
 
     #[test]
     fn a_file_that_is_not_there_is_no_answer() {
-        let pinned = Row { value: "/diagnostics/0/code".to_string(), ..row(Kind::Own { here: "E0601".to_string() }) };
-        let refused =
-            r#"{"verdict": null, "diagnostics": [{"code": "E0601", "severity": "error", "message": "none"}]}"#;
+        let pinned = Row {
+            value: "/diagnostics/0/code".to_string(),
+            ..row(Kind::Own { here: "E0601".to_string() })
+        };
+        let refused = r#"{"verdict": null, "diagnostics": [{"code": "E0601", "severity": "error", "message": "none"}]}"#;
         assert_eq!(judge(&pinned, Some(&ended(refused))).status, Status::Disagree);
     }
 
     #[test]
     fn exit_codes_and_missing_values_count() {
         let verdict = row(Kind::Verdict);
-        assert_eq!(judge(&verdict, Some(&ended(r#"{"verdict": "confluent"}"#))).status, Status::Agree);
+        assert_eq!(
+            judge(&verdict, Some(&ended(r#"{"verdict": "confluent"}"#))).status,
+            Status::Agree
+        );
         assert_eq!(judge(&verdict, Some(&ended("{}"))).status, Status::Disagree);
         assert_eq!(judge(&verdict, Some(&ended("panicked"))).status, Status::Disagree);
         assert_eq!(judge(&verdict, Some(&Run::TimedOut)).status, Status::Disagree);
@@ -214,6 +251,9 @@ mod tests {
             assert_eq!(judge(&verdict, Some(&crashed)).status, Status::Disagree, "{code:?}");
         }
         let exit = Row { exit: Some(1), ..verdict };
-        assert_eq!(judge(&exit, Some(&ended(r#"{"verdict": "confluent"}"#))).status, Status::Disagree);
+        assert_eq!(
+            judge(&exit, Some(&ended(r#"{"verdict": "confluent"}"#))).status,
+            Status::Disagree
+        );
     }
 }

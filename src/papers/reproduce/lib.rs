@@ -1,10 +1,10 @@
 //! Compares published results with the results of this tool (interface, `reproduce`).
 //!
-//! An *artifact* is a folder with a file `published.toml`. Each row of this file has a claim from a paper, and a
-//! command that answers the same question with this tool. [`artifact`] reads the file, [`rows`] runs each command in
-//! its own process, and [`judge`] compares the results. A row agrees only if the value that the command has just
-//! computed is the one in the paper. A file `authors.toml` has rows for the authors' own programs, which are not part
-//! of this repository.
+//! An *artifact* is a folder with a file `published.toml`. Each row of this file has a claim from a
+//! paper, and a command that answers the same question with this tool. [`artifact`] reads the file,
+//! [`rows`] runs each command in its own process, and [`judge`] compares the results. A row agrees
+//! only if the value that the command has just computed is the one in the paper. A file
+//! `authors.toml` has rows for the authors' own programs, which are not part of this repository.
 
 mod artifact;
 pub mod json;
@@ -33,8 +33,8 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Returns the verdict on rows with these statuses. A row that disagrees counts more than one without an answer. If
-    /// there are no rows, there is no answer.
+    /// Returns the verdict on rows with these statuses. A row that disagrees counts more than one
+    /// without an answer. If there are no rows, there is no answer.
     pub fn of(statuses: impl IntoIterator<Item = Status>) -> Verdict {
         let verdicts = statuses.into_iter().map(|status| match status {
             Status::Disagree => Verdict::Disagree,

@@ -1,5 +1,5 @@
-//! Creates the files with the results of an artifact: `results.md` and the charts. They do not contain running times,
-//! so the same results always give the same bytes.
+//! Creates the files with the results of an artifact: `results.md` and the charts. They do not
+//! contain running times, so the same results always give the same bytes.
 
 use crate::{Artifact, Judged, Kind, Row, Source, Status, Verdict};
 use dedalus::escape;
@@ -19,7 +19,11 @@ pub struct Reproduced {
 impl Reproduced {
     /// Returns the rows that were run, with their results.
     pub fn rows(&self) -> impl Iterator<Item = (&Row, &Judged)> {
-        self.artifact.rows.iter().zip(&self.judged).filter_map(|(row, judged)| Some((row, judged.as_ref()?)))
+        self.artifact
+            .rows
+            .iter()
+            .zip(&self.judged)
+            .filter_map(|(row, judged)| Some((row, judged.as_ref()?)))
     }
 
     /// Returns the published results that were run, with their results here.
@@ -34,16 +38,20 @@ impl Reproduced {
 
     /// Returns the sentence that lists the sources of the published results.
     pub fn sources(&self) -> String {
-        let sources: BTreeSet<&str> = self.published().map(|(row, _)| row.source.as_str()).collect();
+        let sources: BTreeSet<&str> =
+            self.published().map(|(row, _)| row.source.as_str()).collect();
         let list = Vec::from_iter(sources).join("; ");
         match self.artifact.read {
-            _ if list.is_empty() => "These are our own expectations, which no paper states.".to_string(),
+            _ if list.is_empty() => {
+                "These are our own expectations, which no paper states.".to_string()
+            }
             Source::Paper => format!("Sources: {list}."),
             _ => format!("Sources: {list}. We read these results there, and not in the paper."),
         }
     }
 
-    /// Returns the generated files: `results.md`, if there are published results, and the charts whose rows were run.
+    /// Returns the generated files: `results.md`, if there are published results, and the charts
+    /// whose rows were run.
     ///
     /// # Errors
     /// If a chart cannot be created, its entry contains the reason: a value that is not a number.
@@ -51,8 +59,12 @@ impl Reproduced {
         let results = self.published().next().map(|_| ("results.md", Ok(self.results())));
         let was_run = |name: &String| self.rows().any(|(row, _)| row.name == *name);
         let charts = self.artifact.charts.iter();
-        let charts = charts.filter(|chart| chart.series.iter().flat_map(|series| &series.rows).all(was_run));
-        results.into_iter().chain(charts.map(|chart| (chart.file.as_str(), self.chart(chart)))).collect()
+        let charts =
+            charts.filter(|chart| chart.series.iter().flat_map(|series| &series.rows).all(was_run));
+        results
+            .into_iter()
+            .chain(charts.map(|chart| (chart.file.as_str(), self.chart(chart))))
+            .collect()
     }
 
     /// Returns the text of `results.md`, which has the published results only.
@@ -66,8 +78,11 @@ impl Reproduced {
             self.sources(),
             counts(self.published())
         );
-        let _ =
-            writeln!(text, "| row | source | place | claim | {} | here | status |", published_header(artifact.read));
+        let _ = writeln!(
+            text,
+            "| row | source | place | claim | {} | here | status |",
+            published_header(artifact.read)
+        );
         text.push_str("|---|---|---|---|---|---|---|\n");
         for (row, judged) in self.published() {
             text.push_str(&line(row, judged));
@@ -87,37 +102,58 @@ impl Reproduced {
         let commands: Vec<String> = (self.published())
             .filter(|(row, _)| !row.command.is_empty())
             .map(|(row, _)| {
-                let words: Vec<String> = row.command.iter().map(|word| escape::shell(word)).collect();
+                let words: Vec<String> =
+                    row.command.iter().map(|word| escape::shell(word)).collect();
                 format!("watershed {}  # {}\n", words.join(" "), one_line(&row.name))
             })
             .collect();
         if !commands.is_empty() {
-            let _ = write!(text, "\n## Commands\n\nRun these in this folder.\n\n```sh\n{}```\n", commands.concat());
+            let _ = write!(
+                text,
+                "\n## Commands\n\nRun these in this folder.\n\n```sh\n{}```\n",
+                commands.concat()
+            );
         }
         text
     }
 
     fn chart(&self, chart: &crate::Chart) -> Result<String, String> {
         let value = |name: &String| {
-            let found = self.rows().find(|(row, _)| row.name == *name).and_then(|(_, judged)| judged.here.as_deref());
-            let number =
-                found.and_then(|found| found.parse::<f64>().ok()).filter(|number| *number >= 0.0 && number.is_finite());
-            number.ok_or_else(|| format!("the row `{name}` has {} as its value", found.unwrap_or("nothing")))
+            let found = self
+                .rows()
+                .find(|(row, _)| row.name == *name)
+                .and_then(|(_, judged)| judged.here.as_deref());
+            let number = found
+                .and_then(|found| found.parse::<f64>().ok())
+                .filter(|number| *number >= 0.0 && number.is_finite());
+            number.ok_or_else(|| {
+                format!("the row `{name}` has {} as its value", found.unwrap_or("nothing"))
+            })
         };
         let series: Result<Vec<(&str, Vec<f64>)>, String> = (chart.series.iter())
-            .map(|series| Ok((series.name.as_str(), series.rows.iter().map(value).collect::<Result<_, _>>()?)))
+            .map(|series| {
+                Ok((series.name.as_str(), series.rows.iter().map(value).collect::<Result<_, _>>()?))
+            })
             .collect();
-        Ok(draw(&Bars { title: &chart.title, unit: &chart.unit, groups: &chart.groups, series: series? }))
+        Ok(draw(&Bars {
+            title: &chart.title,
+            unit: &chart.unit,
+            groups: &chart.groups,
+            series: series?,
+        }))
     }
 }
 
-/// Describes how many results agree, such as `3 of 5 published results agree (erratum: 1, not yet: 1)`. The total
-/// includes every published row, whatever its status. Our own expectations are counted separately.
+/// Describes how many results agree, such as
+/// `3 of 5 published results agree (erratum: 1, not yet: 1)`. The total includes every published
+/// row, whatever its status. Our own expectations are counted separately.
 pub fn counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r Judged)>) -> String {
     let (published, own): (Vec<_>, Vec<_>) = rows.partition(|(row, _)| row.is_published());
     let mut text = match published.len() {
         0 => "no published results".to_string(),
-        all => format!("{} of {all} published results agree", with_status(&published, Status::Agree)),
+        all => {
+            format!("{} of {all} published results agree", with_status(&published, Status::Agree))
+        }
     };
     let others: Vec<String> = (Status::PUBLISHED.into_iter().skip(1))
         .map(|status| (with_status(&published, status), status.in_words()))
@@ -128,7 +164,12 @@ pub fn counts<'r>(rows: impl Iterator<Item = (&'r Row, &'r Judged)>) -> String {
         let _ = write!(text, " ({})", others.join(", "));
     }
     if !own.is_empty() {
-        let _ = write!(text, "; {} of {} own expectations hold", with_status(&own, Status::Own), own.len());
+        let _ = write!(
+            text,
+            "; {} of {} own expectations hold",
+            with_status(&own, Status::Own),
+            own.len()
+        );
     }
     text
 }
@@ -149,7 +190,15 @@ pub fn published_header(read: Source) -> &'static str {
 /// Returns the line of a row in the table of `results.md`.
 pub fn line(row: &Row, judged: &Judged) -> String {
     let here = judged.here.as_deref().unwrap_or("");
-    let cells = [&row.name, &row.source, &row.place, &row.claim, &row.published, here, judged.status.in_words()];
+    let cells = [
+        &row.name,
+        &row.source,
+        &row.place,
+        &row.claim,
+        &row.published,
+        here,
+        judged.status.in_words(),
+    ];
     format!("| {} |\n", cells.map(cell).join(" | "))
 }
 
@@ -172,7 +221,8 @@ pub fn remarks<'r>(rows: impl Iterator<Item = (&'r Row, &'r Judged)>) -> Vec<Rem
             (Kind::Erratum { why, .. }, Status::Erratum) => why.as_str(),
             _ => judged.reason.as_str(),
         };
-        let said: Vec<&str> = [why, row.note.as_str()].into_iter().filter(|text| !text.is_empty()).collect();
+        let said: Vec<&str> =
+            [why, row.note.as_str()].into_iter().filter(|text| !text.is_empty()).collect();
         let (name, status, text) = (one_line(&row.name), judged.status, one_line(&said.join("; ")));
         match remarks.iter_mut().find(|remark| remark.status == status && remark.text == text) {
             _ if text.is_empty() => {}

@@ -43,8 +43,9 @@ pub enum Run {
     NotStarted(String),
 }
 
-/// Runs the rows for which `wanted` is true, several at a time, and compares the results with the published ones. The
-/// result has an entry for each row, in the order of the file. Returns `None` if the command was interrupted.
+/// Runs the rows for which `wanted` is true, several at a time, and compares the results with the
+/// published ones. The result has an entry for each row, in the order of the file. Returns `None`
+/// if the command was interrupted.
 pub fn run_rows(
     artifact: &Artifact,
     executable: &Executable<'_>,
@@ -62,10 +63,12 @@ pub fn run_rows(
                     if !wanted(row) {
                         continue;
                     }
-                    let run = (!row.command.is_empty())
-                        .then(|| start(&artifact.folder, &json_arguments(row, executable), executable));
+                    let run = (!row.command.is_empty()).then(|| {
+                        start(&artifact.folder, &json_arguments(row, executable), executable)
+                    });
                     let found = judge(row, run.as_ref());
-                    judged.lock().expect("no thread panics while it holds the lock")[at] = Some(found);
+                    judged.lock().expect("no thread panics while it holds the lock")[at] =
+                        Some(found);
                 }
             });
         }
@@ -79,12 +82,13 @@ fn taken<'r>(next: &AtomicUsize, rows: &'r [Row]) -> Option<(usize, &'r Row)> {
     Some((at, rows.get(at)?))
 }
 
-/// Returns the arguments of a row, with options for JSON output and one thread. These come first, because `equiv`
-/// treats everything after `--` as files.
+/// Returns the arguments of a row, with options for JSON output and one thread. These come first,
+/// because `equiv` treats everything after `--` as files.
 fn json_arguments(row: &Row, executable: &Executable<'_>) -> Vec<String> {
     let (command, rest) = row.command.split_first().expect("a row that is run has a command");
     let mut arguments = vec![command.clone(), "--format".to_string(), "json".to_string()];
-    let says = rest.iter().any(|argument| argument == "--threads" || argument.starts_with("--threads="));
+    let says =
+        rest.iter().any(|argument| argument == "--threads" || argument.starts_with("--threads="));
     if executable.threaded.contains(&command.as_str()) && !says {
         arguments.extend(["--threads".to_string(), "1".to_string()]);
     }
@@ -96,10 +100,16 @@ fn json_arguments(row: &Row, executable: &Executable<'_>) -> Vec<String> {
 ///
 /// # Errors
 /// Returns the reason why there is no picture.
-pub fn run_figure(folder: &Path, command: &[String], executable: &Executable<'_>) -> Result<String, String> {
+pub fn run_figure(
+    folder: &Path,
+    command: &[String],
+    executable: &Executable<'_>,
+) -> Result<String, String> {
     match start(folder, command, executable) {
         Run::Ended { code, output } if answers(code) && is_picture(&output) => Ok(output),
-        Run::Ended { code, .. } => Err(format!("the command printed no SVG picture ({})", in_words(code))),
+        Run::Ended { code, .. } => {
+            Err(format!("the command printed no SVG picture ({})", in_words(code)))
+        }
         Run::TimedOut => Err("the command took longer than `--timeout`".to_string()),
         Run::NotStarted(error) => Err(format!("the command could not be started: {error}")),
     }
@@ -140,7 +150,10 @@ fn attend(mut child: Child, executable: &Executable<'_>) -> Run {
     let status = loop {
         match child.try_wait() {
             Ok(Some(status)) => break Some(status),
-            Ok(None) if started.elapsed() < executable.timeout && !executable.interrupted.load(Ordering::Relaxed) => {
+            Ok(None)
+                if started.elapsed() < executable.timeout
+                    && !executable.interrupted.load(Ordering::Relaxed) =>
+            {
                 std::thread::sleep(PAUSE);
             }
             _ => {

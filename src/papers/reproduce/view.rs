@@ -26,11 +26,13 @@ pub fn summary<'a>(all: &[Reproduced], is_stopped: bool) -> Document<'a> {
         let header = ["artifact"].into_iter().chain(Status::PUBLISHED.map(Status::in_words));
         let row = |one: &Reproduced| {
             let rows: Vec<_> = one.rows().collect();
-            let counts = Status::PUBLISHED.into_iter().map(|status| with_status(&rows, status).to_string());
+            let counts =
+                Status::PUBLISHED.into_iter().map(|status| with_status(&rows, status).to_string());
             let cells = [one.artifact.name.clone()].into_iter().chain(counts).collect();
             (tone_of_row(one.verdict()), cells)
         };
-        let table = Block::Table(header.map(str::to_string).collect(), all.iter().map(row).collect());
+        let table =
+            Block::Table(header.map(str::to_string).collect(), all.iter().map(row).collect());
         parts.push(Part::new("summary", vec![table]));
     }
     let mut summary = vec![format!("Computed by Watershed {VERSION}.").into()];
@@ -60,7 +62,8 @@ fn tone_of_row(verdict: Verdict) -> Tone {
 /// Returns the rows of an artifact as a table, with remarks below it. Every row is listed, but the
 /// remarks on measurements that are not comparable need `is_verbose`.
 pub fn artifact<'a>(reproduced: &Reproduced, is_verbose: bool) -> Part<'a> {
-    let remarked = reproduced.rows().filter(|(_, judged)| is_verbose || judged.status != Status::Beside);
+    let remarked =
+        reproduced.rows().filter(|(_, judged)| is_verbose || judged.status != Status::Beside);
     let read = reproduced.artifact.read;
     let row = |(row, judged): (&Row, &Judged)| {
         let here = judged.here.as_deref().unwrap_or("-");
@@ -70,10 +73,16 @@ pub fn artifact<'a>(reproduced: &Reproduced, is_verbose: bool) -> Part<'a> {
             Status::NotYet | Status::Differs => Tone::Open,
             _ => Tone::Strong,
         };
-        (tone, [&row.name, &row.place, published, here, judged.status.in_words()].map(cell).to_vec())
+        (
+            tone,
+            [&row.name, &row.place, published, here, judged.status.in_words()].map(cell).to_vec(),
+        )
     };
-    let header = ["row", "place", published_header(read), "here", "status"].map(str::to_string).to_vec();
-    let remark = |Remark { rows, status, text }| format!("{} ({}): {text}", rows.join("; "), status.in_words()).into();
+    let header =
+        ["row", "place", published_header(read), "here", "status"].map(str::to_string).to_vec();
+    let remark = |Remark { rows, status, text }| {
+        format!("{} ({}): {text}", rows.join("; "), status.in_words()).into()
+    };
     let mut blocks = vec![Block::Table(header, reproduced.rows().map(row).collect())];
     blocks.push(Block::List(remarks(remarked).into_iter().map(remark).collect()));
     blocks.push(Block::Text(format!("  {}", reproduced.sources()).into()));

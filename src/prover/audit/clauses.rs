@@ -1,14 +1,17 @@
 //! Evaluates the translation of a program on a run, to see whether the run is a model of it.
 //!
-//! The axioms about a predicate say that its facts are exactly those that its clauses derive, that it keeps, and that arrive.
-//! So a relation gets its facts from the run, a helper predicate gets them from its definition, and in each step the definition
-//! of each relation must give the facts of the run. Terms are evaluated as the solver reads them. What cannot be evaluated,
-//! such as a predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
+//! The axioms about a predicate say that its facts are exactly those that its clauses derive, that
+//! it keeps, and that arrive. So a relation gets its facts from the run, a helper predicate gets
+//! them from its definition, and in each step the definition of each relation must give the facts
+//! of the run. Terms are evaluated as the solver reads them. What cannot be evaluated, such as a
+//! predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
 
 use super::evaluate::{Binding, Evaluator, Rows};
 use crate::axioms::snapshots::ReadAt;
 use crate::instances::trace::{Trace, facts_of};
-use crate::translate::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time};
+use crate::translate::rules::{
+    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time,
+};
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -17,7 +20,12 @@ use std::rc::Rc;
 const MAX_STEPS: usize = 24;
 
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub fn mistranslated(program: &Program, rules: &Rules, structure: &Structure, trace: &Trace) -> Option<String> {
+pub fn mistranslated(
+    program: &Program,
+    rules: &Rules,
+    structure: &Structure,
+    trace: &Trace,
+) -> Option<String> {
     let mut model = Model { program, rules, trace, known: BTreeMap::new() };
     for at in 0..trace.steps.len().min(MAX_STEPS) {
         let is_wrong = |&predicate: &usize| {
@@ -35,12 +43,16 @@ pub fn mistranslated(program: &Program, rules: &Rules, structure: &Structure, tr
 
 /// Returns an input whose clause reads something that taking an input can change.
 ///
-/// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the idle step.
+/// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
+/// idle step.
 pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId> {
     let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(Arrival::Offer);
-    let is_unstable = |atom: &Atom| structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer);
+    let is_unstable = |atom: &Atom| {
+        structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer)
+    };
     let mut offering = rules.clauses.iter().filter(|clause| is_offer(clause.head.predicate));
-    let clause = offering.find(|clause| clause.body.iter().filter_map(Literal::atom).any(is_unstable))?;
+    let clause =
+        offering.find(|clause| clause.body.iter().filter_map(Literal::atom).any(is_unstable))?;
     Some(RelationId(clause.head.predicate as u32))
 }
 
@@ -57,7 +69,8 @@ impl<'m> Model<'m> {
         Evaluator { program: self.program, rules: self.rules }
     }
 
-    /// Whether runs list the facts of a predicate. They do not for helpers, including those of `delete` rules.
+    /// Whether runs list the facts of a predicate. They do not for helpers, including those of
+    /// `delete` rules.
     fn is_listed(&self, predicate: usize) -> bool {
         let relation = self.program.relations.get(predicate);
         relation.is_some_and(|relation| !relation.builtin)
@@ -74,7 +87,8 @@ impl<'m> Model<'m> {
             Statement::Some(body) => Some(!self.matches(body, Time::Static, 0)?.is_empty()),
             Statement::Once(predicate) => {
                 let mut seen = Rows::new();
-                let mut rows = (0..steps.len()).filter_map(|at| self.listed(*predicate, at)).flatten();
+                let mut rows =
+                    (0..steps.len()).filter_map(|at| self.listed(*predicate, at)).flatten();
                 Some(rows.all(|row| seen.insert(row)))
             }
             Statement::Key(predicate, columns) => {
@@ -102,7 +116,8 @@ impl<'m> Model<'m> {
                 let mut batches = steps.iter().filter(|record| record.delivered.len() > 1);
                 Some(batches.all(|record| !serial.contains(&self.program.node_value(record.node))))
             }
-            // These are compared with the facts of each step, and as constraints of the transition system.
+            // These are compared with the facts of each step, and as constraints of the transition
+            // system.
             Statement::Shared(_) | Statement::Fifo => None,
             // This only selects schemas of the theory.
             Statement::Ring(_) => None,
@@ -122,7 +137,8 @@ impl<'m> Model<'m> {
         let written = self.rules.written(relation);
         let arrival = self.rules.predicates[written].arrival?;
         let mut derived = Rows::new();
-        for clause in self.rules.clauses_of(written).filter(|clause| clause.kind == RuleKind::Async) {
+        for clause in self.rules.clauses_of(written).filter(|clause| clause.kind == RuleKind::Async)
+        {
             derived.extend(self.derived(clause, Time::Local, at)?);
         }
         derived.retain(|row| self.program.node_of(row[0]).is_some());
@@ -136,30 +152,44 @@ impl<'m> Model<'m> {
         Some(if arrival == Arrival::Message { sent == derived } else { sent.is_subset(&derived) })
     }
 
-    /// Compares the snapshot before a step with this step, unless it is disturbed, and with the node's previous one.
-    fn shows_right_facts(&self, structure: &Structure, predicate: usize, at: usize) -> Option<bool> {
+    /// Compares the snapshot before a step with this step, unless it is disturbed, and with the
+    /// node's previous one.
+    fn shows_right_facts(
+        &self,
+        structure: &Structure,
+        predicate: usize,
+        at: usize,
+    ) -> Option<bool> {
         let record = &self.trace.steps[at];
-        (self.is_listed(predicate) && self.rules.predicates[predicate].time == Time::Local).then_some(())?;
+        (self.is_listed(predicate) && self.rules.predicates[predicate].time == Time::Local)
+            .then_some(())?;
         let mut shown = self.shown(predicate, at)?;
         shown.retain(|row| row[0] == self.program.node_value(record.node));
         let is_idle = record.delivered.is_empty() && record.input.is_none();
-        (is_idle || structure.disturbances(self.rules, predicate, false).is_empty()).then_some(())?;
+        (is_idle || structure.disturbances(self.rules, predicate, false).is_empty())
+            .then_some(())?;
         let goes_on = |&latest: &usize| !self.trace.steps[latest].faults.contains(&Fault::Restart);
-        let during = self.listed(predicate, self.trace.latest(record.node, at).filter(goes_on).unwrap_or(at))?;
+        let during = self
+            .listed(predicate, self.trace.latest(record.node, at).filter(goes_on).unwrap_or(at))?;
         let next = self.listed(predicate, at)?;
         Some(match structure.read_at(self.rules, predicate, false) {
             ReadAt::During => shown == during,
             ReadAt::Next => shown == next,
             ReadAt::Either => {
-                next.difference(&shown).all(|row| !structure.is_monotonic[predicate] && !during.contains(row))
-                    && (structure.shows_joins(self.rules, predicate) || shown.is_subset(&(&during | &next)))
+                next.difference(&shown)
+                    .all(|row| !structure.is_monotonic[predicate] && !during.contains(row))
+                    && (structure.shows_joins(self.rules, predicate)
+                        || shown.is_subset(&(&during | &next)))
             }
         })
     }
 
     /// Returns the facts of a relation in the snapshot after some number of steps.
     fn shown(&self, predicate: usize, steps: usize) -> Option<Rows> {
-        let facts = self.trace.snapshots[steps].as_ref()?.iter().filter(|fact| fact.relation.0 as usize == predicate);
+        let facts = self.trace.snapshots[steps]
+            .as_ref()?
+            .iter()
+            .filter(|fact| fact.relation.0 as usize == predicate);
         let width = self.rules.predicates[predicate].sorts.len();
         Some(facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect())
     }
@@ -193,8 +223,15 @@ impl<'m> Model<'m> {
         let rows = if !self.is_listed(predicate) {
             self.defined(predicate, at)?
         } else if is_static {
-            let of_node = |node| self.listed(predicate, self.trace.latest(node, self.trace.steps.len())?);
-            self.program.node_ids().map(of_node).collect::<Option<Vec<Rows>>>()?.into_iter().flatten().collect()
+            let of_node =
+                |node| self.listed(predicate, self.trace.latest(node, self.trace.steps.len())?);
+            self.program
+                .node_ids()
+                .map(of_node)
+                .collect::<Option<Vec<Rows>>>()?
+                .into_iter()
+                .flatten()
+                .collect()
         } else {
             self.listed(predicate, at)?
         };
@@ -209,9 +246,13 @@ impl<'m> Model<'m> {
         let record = &self.trace.steps[at];
         let here = vec![self.program.node_value(record.node)];
         match own.role {
-            Role::BuiltIn("node") => Some(self.program.nodes.iter().map(|&node| vec![node]).collect()),
+            Role::BuiltIn("node") => {
+                Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
+            }
             Role::BuiltIn("step") => Some(Rows::from([here])),
-            Role::Aggregate(_, members) => self.evaluator().summarized(predicate, &*self.rows(members, at)?),
+            Role::Aggregate(_, members) => {
+                self.evaluator().summarized(predicate, &*self.rows(members, at)?)
+            }
             Role::Input if own.is_part => {
                 let whole = self.rows(self.evaluator().relation(predicate)?.0 as usize, at)?;
                 self.evaluator().parts(predicate, Rows::clone(&whole))
@@ -229,21 +270,34 @@ impl<'m> Model<'m> {
     fn caused(&mut self, predicate: usize, at: usize) -> Option<Rows> {
         let own = &self.rules.predicates[predicate];
         let record = &self.trace.steps[at];
-        let before = if own.time == Time::Global { at.checked_sub(1) } else { self.trace.latest(record.node, at) };
+        let before = if own.time == Time::Global {
+            at.checked_sub(1)
+        } else {
+            self.trace.latest(record.node, at)
+        };
         let mut rows = Rows::new();
         if own.arrival.is_some() {
-            let arriving = record.delivered.iter().map(|message| &message.fact).chain(&record.input);
+            let arriving =
+                record.delivered.iter().map(|message| &message.fact).chain(&record.input);
             let relation = self.evaluator().relation(predicate)?;
             let arriving = arriving.filter(|fact| fact.relation == relation);
-            rows = self.evaluator().parts(predicate, arriving.map(|fact| self.row(record.node, fact)).collect())?;
+            rows = self
+                .evaluator()
+                .parts(predicate, arriving.map(|fact| self.row(record.node, fact)).collect())?;
         }
         if let Some(before) = before.filter(|_| own.is_kept) {
             rows.extend(self.rows(predicate, before)?.iter().cloned());
         }
         for clause in self.rules.clauses_of(predicate) {
-            let context = if own.time == Time::Global && clause.place.is_some() { Time::Local } else { own.time };
+            let context = if own.time == Time::Global && clause.place.is_some() {
+                Time::Local
+            } else {
+                own.time
+            };
             let when = match clause.kind {
-                RuleKind::Deductive => Some(at).filter(|_| clause.step.is_none_or(|step| step == record.step)),
+                RuleKind::Deductive => {
+                    Some(at).filter(|_| clause.step.is_none_or(|step| step == record.step))
+                }
                 RuleKind::Inductive => before,
                 RuleKind::Async => None,
             };
@@ -256,11 +310,16 @@ impl<'m> Model<'m> {
 
     fn derived(&mut self, clause: &Clause, context: Time, at: usize) -> Option<Rows> {
         let predicate = if context == Time::Local { self.rules.step } else { self.rules.node };
-        let place =
-            clause.place.iter().map(|place| Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
+        let place = clause
+            .place
+            .iter()
+            .map(|place| Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
         let body: Vec<Literal> = place.chain(clause.body.iter().cloned()).collect();
         let bindings = self.matches(&body, context, at)?;
-        bindings.iter().map(|binding| self.evaluator().values(&clause.head.arguments, binding)).collect()
+        bindings
+            .iter()
+            .map(|binding| self.evaluator().values(&clause.head.arguments, binding))
+            .collect()
     }
 
     /// Returns the rows that an atom reads in a body whose time is `context`.
@@ -268,15 +327,16 @@ impl<'m> Model<'m> {
         match (context, self.rules.predicates[predicate].time) {
             (Time::Static, Time::Local | Time::Global) => None,
             (Time::Local, Time::Global) => self.rows(predicate, at.checked_sub(1)?),
-            (Time::Global, Time::Local) if self.rules.predicates[predicate].is_projection => {
-                self.derived(self.rules.clauses_of(predicate).next()?, Time::Global, at).map(Rc::new)
-            }
+            (Time::Global, Time::Local) if self.rules.predicates[predicate].is_projection => self
+                .derived(self.rules.clauses_of(predicate).next()?, Time::Global, at)
+                .map(Rc::new),
             (Time::Global, Time::Local) => self.shown(predicate, at + 1).map(Rc::new),
             _ => self.rows(predicate, at),
         }
     }
 
     fn matches(&mut self, body: &[Literal], context: Time, at: usize) -> Option<Vec<Binding>> {
-        self.evaluator().matches(body, Binding::new(), &mut |predicate| self.read(predicate, context, at))
+        self.evaluator()
+            .matches(body, Binding::new(), &mut |predicate| self.read(predicate, context, at))
     }
 }

@@ -1,9 +1,11 @@
-//! Compares every rule, fact, lemma and `assume never` with its translation, in a state in which it fires.
+//! Compares every rule, fact, lemma and `assume never` with its translation, in a state in which it
+//! fires.
 //!
-//! Runs of small instances miss a rule that needs a weight above 50, or a third round of an election. So this part of the audit
-//! takes one relation at a time, and gives it arbitrary facts of the relations that it reads. The reference evaluator applies
-//! its rules to them, the [step encoding](crate::induction::encoding) applies its clauses, and the results must be equal. The states
-//! come from the [solver](super::firing), and from the runs if none of those fires a rule.
+//! Runs of small instances miss a rule that needs a weight above 50, or a third round of an
+//! election. So this part of the audit takes one relation at a time, and gives it arbitrary facts
+//! of the relations that it reads. The reference evaluator applies its rules to them, the [step
+//! encoding](crate::induction::encoding) applies its clauses, and the results must be equal. The
+//! states come from the [solver](super::firing), and from the runs if none of those fires a rule.
 
 use super::evaluate::{Evaluator, Rows};
 use super::firing::{Candidates, StateFinder};
@@ -37,7 +39,8 @@ pub struct Coverage {
     pub solutions: BTreeSet<BTreeSet<Fact>>,
 }
 
-/// Compares the items of a program with their translation. `runs` has instances with some of their runs.
+/// Compares the items of a program with their translation. `runs` has instances with some of their
+/// runs.
 ///
 /// # Errors
 /// Returns a sentence about the first difference.
@@ -105,7 +108,8 @@ struct Item {
 enum Effect {
     Holds,
     Carried,
-    /// It is sent, or else set, cancelled or offered, all of which are messages to the reference evaluator.
+    /// It is sent, or else set, cancelled or offered, all of which are messages to the reference
+    /// evaluator.
     Sent,
     /// It is given to the step with this number.
     Given(u64),
@@ -143,8 +147,13 @@ impl<'e> Encoder<'e> {
         let mut encoding = system.encoding.clone();
         let mut given = State::new();
         for predicate in 0..rules.predicates.len() {
-            if evaluator.relation(predicate).is_some() || [rules.restarts, rules.restarted].contains(&Some(predicate)) {
-                given.insert(predicate, encoding.declare(predicate, Role::Input, &encoding.row(predicate)));
+            if evaluator.relation(predicate).is_some()
+                || [rules.restarts, rules.restarted].contains(&Some(predicate))
+            {
+                given.insert(
+                    predicate,
+                    encoding.declare(predicate, Role::Input, &encoding.row(predicate)),
+                );
             }
         }
         Encoder { evaluator, system, encoding, given }
@@ -176,10 +185,12 @@ impl<'e> Encoder<'e> {
         subjects
     }
 
-    /// Encodes a lemma or an assumption. The facts of a state then stand for those that hold at some time.
+    /// Encodes a lemma or an assumption. The facts of a state then stand for those that hold at
+    /// some time.
     fn forbidden(&mut self, rule: &Rule, body: &[Literal]) -> Subject {
         let mut rule = rule.clone();
-        let remembered: BTreeMap<_, _> = self.evaluator.program.premises.seen.iter().copied().collect();
+        let remembered: BTreeMap<_, _> =
+            self.evaluator.program.premises.seen.iter().copied().collect();
         let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
         for relation in positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)) {
             *relation = *remembered.get(relation).unwrap_or(relation);
@@ -203,15 +214,20 @@ impl<'e> Encoder<'e> {
                 [(Effect::Holds, Some(written))].into()
             }
             Time::Local => self.step(relation, items),
-            Time::Global if program.is_history(relation) => [(Effect::Holds, self.history(written))].into(),
+            Time::Global if program.is_history(relation) => {
+                [(Effect::Holds, self.history(written))].into()
+            }
             Time::Global => [(Effect::Holds, self.observer(relation))].into(),
         };
 
         copies.insert(Effect::Given(1), self.system.kept(START).get(&written).copied());
-        for step in rules.clauses_of(written).filter_map(|clause| clause.step).filter(|&step| step > 1) {
+        for step in
+            rules.clauses_of(written).filter_map(|clause| clause.step).filter(|&step| step > 1)
+        {
             let clauses = rules.clauses_of(written).filter(|clause| clause.step == Some(step));
-            let facts: Vec<_> =
-                clauses.map(|clause| self.encoding.instantiate(clause, &self.system.actor, &State::new())).collect();
+            let facts: Vec<_> = clauses
+                .map(|clause| self.encoding.instantiate(clause, &self.system.actor, &State::new()))
+                .collect();
             copies.insert(Effect::Given(step), self.encoding.define(written, Role::Derived, facts));
         }
         Translation::Relation(copies)
@@ -226,12 +242,14 @@ impl<'e> Encoder<'e> {
         cone.extend(enabled);
         cone.extend(self.helpers(&cone));
 
-        // The encoding takes shortcuts for a relation that starts the step without facts, so leave them out if possible.
+        // The encoding takes shortcuts for a relation that starts the step without facts, so leave
+        // them out if possible.
         let mut state = self.given.clone();
         if !items.iter().flat_map(|item| item.rule.reads()).any(|read| read == relation) {
             state.retain(|predicate, _| !cone.contains(predicate));
         }
-        let step = self.encoding.step(&self.encoding.at(&self.system.actor), &state, &State::new(), &cone);
+        let step =
+            self.encoding.step(&self.encoding.at(&self.system.actor), &state, &State::new(), &cone);
 
         let copy = |state: &State| state.get(&written).copied();
         if let Some(enabled) = enabled {
@@ -273,14 +291,16 @@ impl<'e> Encoder<'e> {
         self.encoding.step(&guard, state, &State::new(), cone).facts
     }
 
-    /// Returns the helpers through which some predicates read relations, such as the groups of their aggregates.
+    /// Returns the helpers through which some predicates read relations, such as the groups of
+    /// their aggregates.
     fn helpers(&self, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
         let structure = &self.encoding.structure;
         let read = predicates.iter().flat_map(|&predicate| structure.reads(predicate)).copied();
         structure.cone_avoiding(read, &self.given.keys().copied().collect())
     }
 
-    /// Lets a copy start with the facts that a state has of its predicate, so that recursive rules can read them.
+    /// Lets a copy start with the facts that a state has of its predicate, so that recursive rules
+    /// can read them.
     fn include_given(&mut self, predicate: usize, copy: usize) {
         let row = self.encoding.row(predicate);
         let is_given = self.encoding.has(self.given.get(&predicate), &row);
@@ -291,12 +311,16 @@ impl<'e> Encoder<'e> {
 /// Returns the rules of a program and the facts of its derived relations.
 fn items_by_head(program: &Program) -> BTreeMap<RelationId, Vec<Item>> {
     let mut items: BTreeMap<RelationId, Vec<Item>> = BTreeMap::new();
-    let mut add = |rule: Rule, usage| items.entry(rule.head.relation).or_default().push(Item { rule, usage });
+    let mut add =
+        |rule: Rule, usage| items.entry(rule.head.relation).or_default().push(Item { rule, usage });
     for rule in &program.rules {
         add(rule.clone(), Usage::Node);
     }
     for rule in &program.observers {
-        add(rule.clone(), if rule.kind == RuleKind::Inductive { Usage::History } else { Usage::Observer });
+        add(
+            rule.clone(),
+            if rule.kind == RuleKind::Inductive { Usage::History } else { Usage::Observer },
+        );
     }
     for rule in &program.premises.initial {
         add(rule.clone(), Usage::FactWithBody);
@@ -319,7 +343,8 @@ struct Examiner<'e> {
     /// A copy of the program, whose network and rules are replaced for each evaluation.
     scratch: Program,
     budget: Budget,
-    /// The results of [`Self::compare`] for the current subject, whose facts often lead to the same states.
+    /// The results of [`Self::compare`] for the current subject, whose facts often lead to the same
+    /// states.
     compared: BTreeMap<TestState, bool>,
 }
 
@@ -334,7 +359,8 @@ impl Examiner<'_> {
     ) -> Result<bool, String> {
         let evaluator = self.evaluator;
         let mut is_examined = false;
-        for state in candidates.states.into_iter().filter_map(|state| state.well_formed(evaluator)) {
+        for state in candidates.states.into_iter().filter_map(|state| state.well_formed(evaluator))
+        {
             if self.compare(subject, &state)? && !is_examined {
                 is_examined = candidates.is_contradictory || self.fires(item, &state);
             }
@@ -343,7 +369,9 @@ impl Examiner<'_> {
             return Ok(true);
         }
 
-        let traces = runs.iter().flat_map(|(instance, traces)| traces.iter().map(move |trace| (instance, trace)));
+        let traces = runs
+            .iter()
+            .flat_map(|(instance, traces)| traces.iter().map(move |trace| (instance, trace)));
         for (instance, trace) in traces {
             for index in 0..trace.steps.len().min(MAX_STEPS) {
                 let mut state = TestState::of_step(instance, trace, index);
@@ -361,14 +389,16 @@ impl Examiner<'_> {
 
     /// Whether an item on its own adds something to a state.
     fn fires(&mut self, item: &Item, state: &TestState) -> bool {
-        let effects = self.reference_effects(item.rule.head.relation, std::slice::from_ref(item), state);
+        let effects =
+            self.reference_effects(item.rule.head.relation, std::slice::from_ref(item), state);
         effects.iter().flatten().any(|(effect, facts)| match effect {
             Effect::Holds => !facts.is_subset(&state.facts),
             Effect::Carried | Effect::Sent | Effect::Given(_) => !facts.is_empty(),
         })
     }
 
-    /// Returns whether both the items and their translation can be evaluated on a state, and an error if they then differ.
+    /// Returns whether both the items and their translation can be evaluated on a state, and an
+    /// error if they then differ.
     fn compare(&mut self, subject: &Subject, state: &TestState) -> Result<bool, String> {
         if let Some(&is_comparable) = self.compared.get(state) {
             return Ok(is_comparable);
@@ -379,13 +409,16 @@ impl Examiner<'_> {
         if agrees == Some(false) {
             let name = &self.scratch.relation(subject.relation).name;
             let state = state.describe(&self.scratch);
-            return Err(format!("it assumed that its axioms describe `{name}`, which is false {state}"));
+            return Err(format!(
+                "it assumed that its axioms describe `{name}`, which is false {state}"
+            ));
         }
         self.compared.insert(state.clone(), agrees.is_some());
         Ok(agrees.is_some())
     }
 
-    /// Returns whether the translation has the expected effects, or `None` if it cannot be evaluated.
+    /// Returns whether the translation has the expected effects, or `None` if it cannot be
+    /// evaluated.
     fn agrees(&self, subject: &Subject, state: &TestState, expected: &Effects) -> Option<bool> {
         let evaluator = self.evaluator;
         let given = |copy| self.given_rows(copy, subject, state);
@@ -394,36 +427,52 @@ impl Examiner<'_> {
 
         let copies = match &subject.translation {
             Translation::Body(copy) => {
-                return Some(model.rows_of_copy(*copy)?.is_empty() == expected[&Effect::Holds].is_empty());
+                return Some(
+                    model.rows_of_copy(*copy)?.is_empty() == expected[&Effect::Holds].is_empty(),
+                );
             }
             Translation::Relation(copies) => copies,
         };
         let predicate = subject.relation.0 as usize;
-        let has_addressee = self.scratch.is_message(subject.relation) || self.scratch.is_timer(subject.relation);
+        let has_addressee =
+            self.scratch.is_message(subject.relation) || self.scratch.is_timer(subject.relation);
         for effect in BTreeSet::from_iter(copies.keys().chain(expected.keys())) {
-            let mut rows = model.facts(evaluator, subject.relation, copies.get(effect).copied().flatten())?;
-            // Apart from what is sent, the copies of a step may have rows at other nodes, which mean nothing.
-            if !(*effect == Effect::Sent && has_addressee) && evaluator.rules.predicates[predicate].is_located {
+            let mut rows =
+                model.facts(evaluator, subject.relation, copies.get(effect).copied().flatten())?;
+            // Apart from what is sent, the copies of a step may have rows at other nodes, which
+            // mean nothing.
+            if !(*effect == Effect::Sent && has_addressee)
+                && evaluator.rules.predicates[predicate].is_located
+            {
                 rows.retain(|row| row[0] == state.actor);
             }
-            if rows != evaluator.rows_among(predicate, expected.get(effect).unwrap_or(&BTreeSet::new()))? {
+            if rows
+                != evaluator
+                    .rows_among(predicate, expected.get(effect).unwrap_or(&BTreeSet::new()))?
+            {
                 return Some(false);
             }
         }
         Some(true)
     }
 
-    /// Returns the rows that a state gives to a predicate of the encoding, or `None` if it has to be computed.
+    /// Returns the rows that a state gives to a predicate of the encoding, or `None` if it has to
+    /// be computed.
     fn given_rows(&self, copy: usize, subject: &Subject, state: &TestState) -> Option<Rows> {
         let Evaluator { rules, .. } = self.evaluator;
         let predicate = match self.originals.get(&copy) {
             Some(&original) => original,
             // Static clauses read relations directly, and not through a copy.
-            None if copy < rules.predicates.len() && self.evaluator.relation(copy)? != subject.relation => copy,
+            None if copy < rules.predicates.len()
+                && self.evaluator.relation(copy)? != subject.relation =>
+            {
+                copy
+            }
             None => return None,
         };
 
-        let actor_if = |holds: bool| if holds { Rows::from([vec![state.actor]]) } else { Rows::new() };
+        let actor_if =
+            |holds: bool| if holds { Rows::from([vec![state.actor]]) } else { Rows::new() };
         match self.evaluator.relation(predicate) {
             Some(_) => self.evaluator.rows_among(predicate, &state.facts),
             None if rules.restarts == Some(predicate) => Some(actor_if(state.restarts)),
@@ -431,8 +480,14 @@ impl Examiner<'_> {
         }
     }
 
-    /// Applies some items of a relation with the reference evaluator. Returns `None` after a runtime error or at a limit.
-    fn reference_effects(&mut self, relation: RelationId, items: &[Item], state: &TestState) -> Option<Effects> {
+    /// Applies some items of a relation with the reference evaluator. Returns `None` after a
+    /// runtime error or at a limit.
+    fn reference_effects(
+        &mut self,
+        relation: RelationId,
+        items: &[Item],
+        state: &TestState,
+    ) -> Option<Effects> {
         let program = self.evaluator.program;
         self.scratch.nodes = state.nodes.iter().copied().collect();
         let mut effects = self.given_facts(items, state)?;
@@ -448,7 +503,9 @@ impl Examiner<'_> {
             let can_restart = program.has(Feature::Restarts);
             let mut input = state.local_facts(program);
             if can_restart && state.has_restarted && program.boots(relation) {
-                input.extend(effects.get(&Effect::Given(1)).into_iter().flatten().map(without_location));
+                input.extend(
+                    effects.get(&Effect::Given(1)).into_iter().flatten().map(without_location),
+                );
             }
             effects.extend(self.step(rules_for(items, Usage::Node), state, &input)?);
             if can_restart && state.restarts && !program.is_durable(relation) {
@@ -467,30 +524,46 @@ impl Examiner<'_> {
         let mut effects = Effects::new();
         for Item { rule, usage } in items {
             let (step, mut facts) = match *usage {
-                Usage::Fact(step) => {
-                    (step, self.step(vec![rule.clone()], state, &BTreeSet::new())?.remove(&Effect::Holds)?)
-                }
+                Usage::Fact(step) => (
+                    step,
+                    self.step(vec![rule.clone()], state, &BTreeSet::new())?
+                        .remove(&Effect::Holds)?,
+                ),
                 Usage::FactWithBody => {
-                    let inputs = state.facts.iter().filter(|fact| fact.relation != rule.head.relation);
+                    let inputs =
+                        state.facts.iter().filter(|fact| fact.relation != rule.head.relation);
                     (1, self.observe(vec![rule.clone()], &inputs.cloned().collect())?)
                 }
                 Usage::Node | Usage::Observer | Usage::History => continue,
             };
-            facts.retain(|fact| fact.relation == rule.head.relation && fact.values[0] == state.actor);
+            facts.retain(|fact| {
+                fact.relation == rule.head.relation && fact.values[0] == state.actor
+            });
             effects.entry(Effect::Given(step)).or_default().extend(facts);
         }
         Some(effects)
     }
 
     /// Takes a step of the actor with these rules alone.
-    fn step(&mut self, rules: Vec<Rule>, state: &TestState, input: &BTreeSet<Fact>) -> Option<Effects> {
+    fn step(
+        &mut self,
+        rules: Vec<Rule>,
+        state: &TestState,
+        input: &BTreeSet<Fact>,
+    ) -> Option<Effects> {
         self.scratch.rules = rules;
         let program = &self.scratch;
         let actor = program.node_of(state.actor)?;
         let result = Naive::within(program, self.budget.clone()).step(actor, input).ok()?;
 
-        let at_actor = |facts: &BTreeSet<Fact>| facts.iter().map(|fact| located(program, actor, fact)).collect();
-        let sent = result.sent.iter().map(|message| located(program, message.node, &message.fact)).collect();
+        let at_actor = |facts: &BTreeSet<Fact>| {
+            facts.iter().map(|fact| located(program, actor, fact)).collect()
+        };
+        let sent = result
+            .sent
+            .iter()
+            .map(|message| located(program, message.node, &message.fact))
+            .collect();
         Some(
             [
                 (Effect::Holds, at_actor(&result.derived)),
@@ -507,7 +580,11 @@ impl Examiner<'_> {
         let nothing = BTreeSet::new();
         let count = self.scratch.nodes.len();
         // Only the history of a snapshot can have facts of any relation at any location.
-        let snapshot = Snapshot { latest: vec![Some(&nothing); count], crashed: vec![false; count], history: facts };
+        let snapshot = Snapshot {
+            latest: vec![Some(&nothing); count],
+            crashed: vec![false; count],
+            history: facts,
+        };
         snapshot.facts(&mut Naive::within(&self.scratch, self.budget.clone()), false).ok()?
     }
 
@@ -516,11 +593,25 @@ impl Examiner<'_> {
         self.scratch.observers = rules;
         let program = &self.scratch;
         let local = state.local_facts(program);
-        let history = state.facts.iter().filter(|fact| program.relation(fact.relation).observer).cloned().collect();
+        let history = state
+            .facts
+            .iter()
+            .filter(|fact| program.relation(fact.relation).observer)
+            .cloned()
+            .collect();
 
         let count = program.nodes.len();
-        let snapshot = Snapshot { latest: vec![Some(&local); count], crashed: vec![false; count], history: &history };
-        snapshot.history_after(&mut Naive::within(program, self.budget.clone()), program.node_of(state.actor)?).ok()
+        let snapshot = Snapshot {
+            latest: vec![Some(&local); count],
+            crashed: vec![false; count],
+            history: &history,
+        };
+        snapshot
+            .history_after(
+                &mut Naive::within(program, self.budget.clone()),
+                program.node_of(state.actor)?,
+            )
+            .ok()
     }
 }
 

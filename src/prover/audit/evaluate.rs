@@ -1,7 +1,8 @@
-//! Evaluates the terms, bodies and aggregates of the translation on concrete values, as the solver reads them.
+//! Evaluates the terms, bodies and aggregates of the translation on concrete values, as the solver
+//! reads them.
 //!
-//! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that fails. The audit does not
-//! compare anything that depends on it.
+//! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
+//! fails. The audit does not compare anything that depends on it.
 
 use crate::smt::terms::{Head, Operator, Term};
 use crate::translate::rules::{Literal, Role, Rules, Summary};
@@ -17,7 +18,8 @@ const MAX_BINDINGS: usize = 1 << 10;
 /// The facts of a predicate, each as the values of its columns.
 pub type Rows = BTreeSet<Vec<Value>>;
 
-/// The values of variables, and of constants that only a query has, such as the node that takes the step.
+/// The values of variables, and of constants that only a query has, such as the node that takes the
+/// step.
 pub type Binding = Vec<(Term, Value)>;
 
 /// Gives the translation `rules` of `program` its meaning.
@@ -28,7 +30,8 @@ pub struct Evaluator<'e> {
 }
 
 impl Evaluator<'_> {
-    /// Returns the relation that a predicate stands for, or whose parts it has. Helpers of the translation have none.
+    /// Returns the relation that a predicate stands for, or whose parts it has. Helpers of the
+    /// translation have none.
     pub fn relation(self, predicate: usize) -> Option<RelationId> {
         let count = self.program.relations.len();
         let mut index = predicate;
@@ -38,15 +41,20 @@ impl Evaluator<'_> {
         (index < count).then_some(RelationId(index as u32))
     }
 
-    /// Returns the rows of a predicate among some facts, whose first value is their location. A helper has `None`.
+    /// Returns the rows of a predicate among some facts, whose first value is their location. A
+    /// helper has `None`.
     pub fn rows_among(self, predicate: usize, facts: &BTreeSet<Fact>) -> Option<Rows> {
         // The predicate of a shared relation has no column for the location.
         let width = self.rules.predicates[predicate].sorts.len();
         let facts = of_relation(facts, self.relation(predicate)?);
-        self.parts(predicate, facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect())
+        self.parts(
+            predicate,
+            facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect(),
+        )
     }
 
-    /// Turns rows of a [relation](Self::relation) into rows of the predicate: the parts of a set are its elements.
+    /// Turns rows of a [relation](Self::relation) into rows of the predicate: the parts of a set
+    /// are its elements.
     pub fn parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.0 as usize;
         if self.rules.predicates[whole].role != Role::Aggregate(Summary::Collection, predicate) {
@@ -61,7 +69,8 @@ impl Evaluator<'_> {
         Some(parts)
     }
 
-    /// Returns the rows of an aggregate for these members. Other predicates have the rows themselves.
+    /// Returns the rows of an aggregate for these members. Other predicates have the rows
+    /// themselves.
     pub fn summarized(self, predicate: usize, members: &Rows) -> Option<Rows> {
         let own = &self.rules.predicates[predicate];
         let Role::Aggregate(summary, _) = own.role else { return Some(members.clone()) };
@@ -71,7 +80,10 @@ impl Evaluator<'_> {
         for member in members {
             groups.entry(&member[..width]).or_default().push(member[width]);
         }
-        groups.into_iter().map(|(key, values)| Some([key, &[self.summary(summary, values)?]].concat())).collect()
+        groups
+            .into_iter()
+            .map(|(key, values)| Some([key, &[self.summary(summary, values)?]].concat()))
+            .collect()
     }
 
     /// Returns the result for one group, whose values are sorted.
@@ -80,7 +92,10 @@ impl Evaluator<'_> {
             Summary::Least => values.first().copied(),
             Summary::Greatest => values.last().copied(),
             Summary::Count => Some(Value::Int(values.len() as i64)),
-            Summary::Sum => values.iter().try_fold(0i64, |sum, one| sum.checked_add(one.integer()?)).map(Value::Int),
+            Summary::Sum => values
+                .iter()
+                .try_fold(0i64, |sum, one| sum.checked_add(one.integer()?))
+                .map(Value::Int),
             Summary::Join(of) => {
                 let lattice = self.program.relations[of].lattice.as_ref()?;
                 let mut admitted = values.into_iter().map(|value| lattice.admit(value).ok()?);
@@ -91,7 +106,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Returns the extensions of `start` that make a body true. `read` gives the rows of a predicate.
+    /// Returns the extensions of `start` that make a body true. `read` gives the rows of a
+    /// predicate.
     pub fn matches(
         self,
         body: &[Literal],
@@ -124,13 +140,18 @@ impl Evaluator<'_> {
     /// Returns the extensions of a binding that make a literal true. `rows` are those of its atom.
     fn extensions(self, literal: &Literal, rows: &Rows, binding: Binding) -> Option<Vec<Binding>> {
         let is_true = match literal {
-            Literal::Positive(atom) => return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), binding),
-            Literal::Match(formula, pattern) if matches!(formula.head(), Head::Operator(Operator::Equal)) => {
+            Literal::Positive(atom) => {
+                return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), binding);
+            }
+            Literal::Match(formula, pattern)
+                if matches!(formula.head(), Head::Operator(Operator::Equal)) =>
+            {
                 let fields = self.value(&formula.parts()[0], &binding)?.fields();
                 return self.unifiers(pattern.parts(), fields.into_iter(), binding);
             }
             Literal::Match(_, membership) => {
-                let elements: Vec<Value> = members(self.value(&membership.parts()[1], &binding)?).ok()?.collect();
+                let elements: Vec<Value> =
+                    members(self.value(&membership.parts()[1], &binding)?).ok()?.collect();
                 return self.unifiers(&membership.parts()[..1], elements.chunks(1), binding);
             }
             Literal::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
@@ -167,10 +188,12 @@ impl Evaluator<'_> {
         terms.iter().map(|term| self.value(term, binding)).collect()
     }
 
-    /// Evaluates a term. The sort `Int` stands for all values in their order ([`crate::translate::sorts`]).
+    /// Evaluates a term. The sort `Int` stands for all values in their order
+    /// ([`crate::translate::sorts`]).
     fn value(self, term: &Term, binding: &Binding) -> Option<Value> {
         let bound = || binding.iter().find(|(known, _)| known == term).map(|(_, value)| *value);
-        let constant = || self.rules.constants.iter().find(|one| one.term == *term).map(|one| one.value);
+        let constant =
+            || self.rules.constants.iter().find(|one| one.term == *term).map(|one| one.value);
         match term.head() {
             Head::Variable(..) => bound(),
             Head::Integer(integer) => Some(Value::Int(*integer)),
@@ -183,7 +206,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Applies a function by its name for the solver, such as `size/Set-Int/Int` or `function!2/Int/Int`.
+    /// Applies a function by its name for the solver, such as `size/Set-Int/Int` or
+    /// `function!2/Int/Int`.
     fn apply(self, name: &str, arguments: Vec<Value>) -> Option<Value> {
         let mut words = name.split(['/', '!']);
         let word = words.next()?;
@@ -216,7 +240,9 @@ fn operation(operator: Operator, operands: &[Value]) -> Option<Value> {
         Operator::Subtract => on_integers(i64::checked_sub, operands),
         Operator::Multiply => on_integers(i64::checked_mul, operands),
         Operator::Divide => on_integers(i64::checked_div_euclid, operands),
-        Operator::IfThenElse => Some(if operands[0] == truth(true) { operands[1] } else { operands[2] }),
+        Operator::IfThenElse => {
+            Some(if operands[0] == truth(true) { operands[1] } else { operands[2] })
+        }
         Operator::Ask(_) => None,
     }
 }

@@ -1,11 +1,12 @@
 //! Asks Z3 for a state in which a rule fires, and for states in which it almost does.
 //!
-//! For `leader() :- weight(W), 2 * W > 101, W < 90;` that is a weight such as 51, and then the weights on both sides of each
-//! comparison: 50, 89, 90 and 91. The constraints come from the rule as it is written, because a translation that wrongly never
-//! fires could not lead to the state that exposes it.
+//! For `leader() :- weight(W), 2 * W > 101, W < 90;` that is a weight such as 51, and then the
+//! weights on both sides of each comparison: 50, 89, 90 and 91. The constraints come from the rule
+//! as it is written, because a translation that wrongly never fires could not lead to the state
+//! that exposes it.
 //!
-//! Nothing here has to be exact. Functions that the constraints do not describe are simply left out, and the reference evaluator
-//! decides whether the rule really fires.
+//! Nothing here has to be exact. Functions that the constraints do not describe are simply left
+//! out, and the reference evaluator decides whether the rule really fires.
 
 use super::evaluate::Evaluator;
 use super::states::TestState;
@@ -17,8 +18,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
-    self as checked, Comparator, Condition, Destination, Expr, Fact, HeadTerm, NegatedTerm, Pattern, RelationId, Rule,
-    RuleKind, SymbolId, Value,
+    self as checked, Comparator, Condition, Destination, Expr, Fact, HeadTerm, NegatedTerm,
+    Pattern, RelationId, Rule, RuleKind, SymbolId, Value,
 };
 use dedalus::value::Shape;
 use semantics::budget::Budget;
@@ -45,7 +46,8 @@ const MAX_WORK: u64 = 50_000;
 /// The states that the solver has found for a rule.
 pub struct Candidates {
     pub states: BTreeSet<TestState>,
-    /// The facts that the body matches in a solution of its comparisons. Empty if it has no comparisons.
+    /// The facts that the body matches in a solution of its comparisons. Empty if it has no
+    /// comparisons.
     pub solution: BTreeSet<Fact>,
     /// Whether the conditions of the rule contradict each other, so that no state fires it.
     pub is_contradictory: bool,
@@ -84,7 +86,9 @@ impl<'f> StateFinder<'f> {
                 for blocking in body.negative.iter().filter_map(|atom| self.fact(atom)) {
                     states.extend(state.varying(&blocking));
                 }
-                if rule.head.is_aggregated() || self.evaluator.program.relation(rule.head.relation).lattice.is_some() {
+                if rule.head.is_aggregated()
+                    || self.evaluator.program.relation(rule.head.relation).lattice.is_some()
+                {
                     states.extend(self.with_second_match(&body, &state));
                 }
                 if !body.comparisons.is_empty() && !is_contradictory {
@@ -102,9 +106,11 @@ impl<'f> StateFinder<'f> {
         Candidates { states, solution, is_contradictory: false }
     }
 
-    /// Adds another match of the body to the `state` of the latest model, once for each unknown in which the two can differ.
+    /// Adds another match of the body to the `state` of the latest model, once for each unknown in
+    /// which the two can differ.
     fn with_second_match(&mut self, body: &Constraints<'_>, state: &TestState) -> Vec<TestState> {
-        let is_as_before = |unknown: &Term| unknown.clone().equals(Term::integer(self.number(unknown)));
+        let is_as_before =
+            |unknown: &Term| unknown.clone().equals(Term::integer(self.number(unknown)));
         let unchanged: Vec<Term> = body.unknowns.iter().map(is_as_before).collect();
 
         let mut states = Vec::new();
@@ -121,8 +127,8 @@ impl<'f> StateFinder<'f> {
         states
     }
 
-    /// Looks for a model of some formulas. As far as they allow, the unknowns get different small numbers, so that a mix-up of
-    /// two columns shows and arithmetic does not fail.
+    /// Looks for a model of some formulas. As far as they allow, the unknowns get different small
+    /// numbers, so that a mix-up of two columns shows and arithmetic does not fail.
     fn solve(&mut self, body: &Constraints<'_>, mut formulas: Vec<Term>) -> Answer {
         let answer = self.check(&formulas);
         if answer != Answer::Possible {
@@ -141,7 +147,8 @@ impl<'f> StateFinder<'f> {
         self.check(&formulas)
     }
 
-    /// Adds those of the `preferences` to the formulas that keep them satisfiable, greedily from the first one on.
+    /// Adds those of the `preferences` to the formulas that keep them satisfiable, greedily from
+    /// the first one on.
     fn prefer(&mut self, formulas: &mut Vec<Term>, preferences: &[Term]) {
         if self.check(&[formulas, preferences].concat()) == Answer::Possible {
             formulas.extend_from_slice(preferences);
@@ -178,7 +185,8 @@ impl<'f> StateFinder<'f> {
         match value {
             Symbolic::Scalar(term) => {
                 let number = self.number(term);
-                let symbols = FIRST_SYMBOL..FIRST_SYMBOL + self.evaluator.program.symbols.len() as i64;
+                let symbols =
+                    FIRST_SYMBOL..FIRST_SYMBOL + self.evaluator.program.symbols.len() as i64;
                 if symbols.contains(&number) {
                     Some(Value::Symbol(SymbolId((number - FIRST_SYMBOL) as u32)))
                 } else {
@@ -186,7 +194,8 @@ impl<'f> StateFinder<'f> {
                 }
             }
             Symbolic::Compound(shape, parts) => {
-                let parts: Vec<Value> = parts.iter().map(|part| self.value(part)).collect::<Option<_>>()?;
+                let parts: Vec<Value> =
+                    parts.iter().map(|part| self.value(part)).collect::<Option<_>>()?;
                 let constructor = match shape {
                     Shape::Tuple => Function::Tuple,
                     Shape::Set => Function::Set,
@@ -210,10 +219,13 @@ impl Symbolic {
     fn constant(value: Value) -> Symbolic {
         match value {
             Value::Int(integer) => Symbolic::Scalar(Term::integer(integer)),
-            Value::Symbol(symbol) => Symbolic::Scalar(Term::integer(FIRST_SYMBOL + i64::from(symbol.0))),
-            Value::Compound(compound) => {
-                Symbolic::Compound(compound.shape(), compound.parts().iter().copied().map(Symbolic::constant).collect())
+            Value::Symbol(symbol) => {
+                Symbolic::Scalar(Term::integer(FIRST_SYMBOL + i64::from(symbol.0)))
             }
+            Value::Compound(compound) => Symbolic::Compound(
+                compound.shape(),
+                compound.parts().iter().copied().map(Symbolic::constant).collect(),
+            ),
         }
     }
 
@@ -253,7 +265,8 @@ impl Comparison {
         }
     }
 
-    /// Returns, for each position, the formula that both sides agree before it and are related at it.
+    /// Returns, for each position, the formula that both sides agree before it and are related at
+    /// it.
     fn at_each_position(&self, related: impl Fn(Term, Term) -> Term) -> Vec<Term> {
         let formula = |(position, (left, right)): (usize, (&Term, &Term))| {
             let agree_before = Term::equal_rows(&self.left[..position], &self.right[..position]);
@@ -278,7 +291,8 @@ struct Constraints<'c> {
     comparisons: Vec<Comparison>,
     /// The constraints from types and patterns, and the definitions of intermediate results.
     required: Vec<Term>,
-    /// Whether every real match satisfies the constraints, because no shape was guessed and nothing was rounded.
+    /// Whether every real match satisfies the constraints, because no shape was guessed and nothing
+    /// was rounded.
     is_exact: bool,
 }
 
@@ -299,7 +313,9 @@ impl<'c> Constraints<'c> {
             is_exact: true,
         };
         match rule.location {
-            Some(checked::Term::Variable(variable)) => body.variables[variable.0 as usize] = Some(body.actor.clone()),
+            Some(checked::Term::Variable(variable)) => {
+                body.variables[variable.0 as usize] = Some(body.actor.clone())
+            }
             Some(checked::Term::Constant(node)) => body.actor = Symbolic::constant(node),
             Some(checked::Term::Anonymous) | None => {}
         }
@@ -319,7 +335,8 @@ impl<'c> Constraints<'c> {
             body.addressee = body.expression(addressee);
         }
         // A fact with a body is evaluated at the node of its head.
-        let has_location_column = rule.head.terms.len() > evaluator.program.relation(rule.head.relation).arity;
+        let has_location_column =
+            rule.head.terms.len() > evaluator.program.relation(rule.head.relation).arity;
         if has_location_column
             && rule.kind == RuleKind::Deductive
             && let HeadTerm::Expr(location) = &rule.head.terms[0]
@@ -332,17 +349,27 @@ impl<'c> Constraints<'c> {
 
     /// Returns the formulas under which the rule fires.
     fn conditions(&self) -> Vec<Term> {
-        self.comparisons.iter().map(Comparison::formula).chain(self.required.iter().cloned()).collect()
+        self.comparisons
+            .iter()
+            .map(Comparison::formula)
+            .chain(self.required.iter().cloned())
+            .collect()
     }
 
-    /// Returns variants of [`Self::conditions`] in which the sides of one comparison are equal, or differ by one.
+    /// Returns variants of [`Self::conditions`] in which the sides of one comparison are equal, or
+    /// differ by one.
     fn boundaries(&self) -> Vec<Vec<Term>> {
         let mut boundaries = Vec::new();
         for (index, comparison) in self.comparisons.iter().enumerate() {
             for offset in [-1, 0, 1] {
-                let formulas = comparison.at_each_position(|left, right| left.equals(right.plus(offset)));
-                boundaries
-                    .extend(formulas.into_iter().enumerate().map(|(position, formula)| (position, index, formula)));
+                let formulas =
+                    comparison.at_each_position(|left, right| left.equals(right.plus(offset)));
+                boundaries.extend(
+                    formulas
+                        .into_iter()
+                        .enumerate()
+                        .map(|(position, formula)| (position, index, formula)),
+                );
             }
         }
         // A comparison of wide tuples must not use up the share of the others.
@@ -357,7 +384,8 @@ impl<'c> Constraints<'c> {
         boundaries.into_iter().map(variant).collect()
     }
 
-    /// Gives the variables in columns that merge a value of their type, since a plain column may bind them first.
+    /// Gives the variables in columns that merge a value of their type, since a plain column may
+    /// bind them first.
     fn bind_lattice_values(&mut self, rule: &Rule) {
         let mut last_columns = Vec::new();
         for atom in &rule.positive {
@@ -385,7 +413,8 @@ impl<'c> Constraints<'c> {
                 checked::Term::Anonymous => self.any_in_column(atom.relation, from_end),
                 checked::Term::Variable(variable) => {
                     let known = self.variables[variable.0 as usize].take();
-                    let value = known.unwrap_or_else(|| self.any_in_column(atom.relation, from_end));
+                    let value =
+                        known.unwrap_or_else(|| self.any_in_column(atom.relation, from_end));
                     self.variables[variable.0 as usize] = Some(value.clone());
                     value
                 }
@@ -399,17 +428,25 @@ impl<'c> Constraints<'c> {
         let mut values = Vec::new();
         for (term, from_end) in atom.terms.iter().zip((0..atom.terms.len()).rev()) {
             values.push(match term {
-                NegatedTerm::Expr(expr) => self.expression(expr).unwrap_or_else(|| self.any_scalar()),
-                NegatedTerm::Existential(number) => {
-                    existentials.entry(number).or_insert_with(|| self.any_in_column(atom.relation, from_end)).clone()
+                NegatedTerm::Expr(expr) => {
+                    self.expression(expr).unwrap_or_else(|| self.any_scalar())
                 }
+                NegatedTerm::Existential(number) => existentials
+                    .entry(number)
+                    .or_insert_with(|| self.any_in_column(atom.relation, from_end))
+                    .clone(),
             });
         }
         self.negative.push(self.located(rule, atom.relation, values));
     }
 
     /// Puts the fact for an atom at the actor, unless an observer can read it anywhere.
-    fn located(&self, rule: &Rule, relation: RelationId, mut values: Vec<Symbolic>) -> SymbolicFact {
+    fn located(
+        &self,
+        rule: &Rule,
+        relation: RelationId,
+        mut values: Vec<Symbolic>,
+    ) -> SymbolicFact {
         let program = self.evaluator.program;
         if values.len() == program.relation(relation).arity {
             values.insert(0, self.actor.clone());
@@ -428,11 +465,15 @@ impl<'c> Constraints<'c> {
                 self.is_exact &= left.len() == 1 && right.len() == 1;
                 self.comparisons.push(Comparison { comparator: *comparator, left, right });
             }
-            Condition::Bind { variable, value, .. } => self.variables[variable.0 as usize] = self.expression(value),
+            Condition::Bind { variable, value, .. } => {
+                self.variables[variable.0 as usize] = self.expression(value)
+            }
             Condition::Member { pattern, value, each, .. } => {
                 self.is_exact = false;
                 match self.expression(value)? {
-                    Symbolic::Compound(_, parts) if *each => self.add_pattern(pattern, parts.first()?)?,
+                    Symbolic::Compound(_, parts) if *each => {
+                        self.add_pattern(pattern, parts.first()?)?
+                    }
                     value => self.add_pattern(pattern, &value)?,
                 }
             }
@@ -443,7 +484,9 @@ impl<'c> Constraints<'c> {
     fn add_pattern(&mut self, pattern: &Pattern, value: &Symbolic) -> Option<()> {
         match (pattern, value) {
             (Pattern::Any, _) | (Pattern::Tuple(_), Symbolic::Scalar(_)) => {}
-            (Pattern::Bind(variable), _) => self.variables[variable.0 as usize] = Some(value.clone()),
+            (Pattern::Bind(variable), _) => {
+                self.variables[variable.0 as usize] = Some(value.clone())
+            }
             (Pattern::Equal(expr), _) => {
                 let wanted = self.expression(expr)?;
                 self.required.push(Term::equal_rows(&wanted.scalars(), &value.scalars()));
@@ -466,27 +509,34 @@ impl<'c> Constraints<'c> {
                 compound if compound.scalars().len() > MAX_SCALARS => return None,
                 compound @ Symbolic::Compound(..) => return Some(compound),
             },
-            Expr::Negate(operand) => Term::operation(Operator::Subtract, [Term::integer(0), self.scalar(operand)?]),
+            Expr::Negate(operand) => {
+                Term::operation(Operator::Subtract, [Term::integer(0), self.scalar(operand)?])
+            }
             Expr::Binary(operator, left, right) => {
                 let left = self.scalar(left)?;
                 let right = self.scalar(right)?;
                 let apply = |operator| Term::operation(operator, [left.clone(), right.clone()]);
                 // The solver rounds negative quotients differently.
-                self.is_exact &= !matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
+                self.is_exact &=
+                    !matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
                 match operator {
                     BinaryOperator::Add => apply(Operator::Add),
                     BinaryOperator::Subtract => apply(Operator::Subtract),
                     BinaryOperator::Multiply => apply(Operator::Multiply),
                     BinaryOperator::Divide => apply(Operator::Divide),
                     BinaryOperator::Remainder => {
-                        let multiple = Term::operation(Operator::Multiply, [right.clone(), apply(Operator::Divide)]);
+                        let multiple = Term::operation(
+                            Operator::Multiply,
+                            [right.clone(), apply(Operator::Divide)],
+                        );
                         Term::operation(Operator::Subtract, [left, multiple])
                     }
                 }
             }
         };
 
-        // Without a name, each use would copy the term, which is exponential in a chain of bindings.
+        // Without a name, each use would copy the term, which is exponential in a chain of
+        // bindings.
         let name = Term::apply(format!("result{}", self.required.len()), Vec::new(), Sort::Int);
         self.required.push(name.clone().equals(term));
         Some(Symbolic::Scalar(name))
@@ -499,7 +549,8 @@ impl<'c> Constraints<'c> {
     fn application(&mut self, function: &Function, arguments: &[Expr]) -> Option<Symbolic> {
         use Symbolic::{Compound, Scalar};
         self.is_exact = false;
-        let arguments: Vec<Symbolic> = arguments.iter().map(|one| self.expression(one)).collect::<Option<_>>()?;
+        let arguments: Vec<Symbolic> =
+            arguments.iter().map(|one| self.expression(one)).collect::<Option<_>>()?;
         let choose = |condition, one: &Term, other: &Term| {
             Scalar(Term::operation(Operator::IfThenElse, [condition, one.clone(), other.clone()]))
         };
@@ -507,17 +558,28 @@ impl<'c> Constraints<'c> {
             (Function::Tuple, _) => Compound(Shape::Tuple, arguments),
             (Function::Set, _) => Compound(Shape::Set, arguments),
             (Function::Map, _) => Compound(Shape::Map, arguments),
-            (Function::Size, [Compound(Shape::Set, elements)]) => Scalar(Term::integer(elements.len() as i64)),
-            (Function::Size, [Compound(Shape::Map, parts)]) => Scalar(Term::integer(parts.len() as i64 / 2)),
-            (Function::Min, [Scalar(one), Scalar(other)]) => choose(one.clone().at_most(other.clone()), one, other),
-            (Function::Max, [Scalar(one), Scalar(other)]) => choose(one.clone().at_most(other.clone()), other, one),
-            (Function::Entries, [Compound(Shape::Map, parts)]) => {
-                Compound(Shape::Set, parts.chunks(2).map(|entry| Compound(Shape::Tuple, entry.to_vec())).collect())
+            (Function::Size, [Compound(Shape::Set, elements)]) => {
+                Scalar(Term::integer(elements.len() as i64))
             }
+            (Function::Size, [Compound(Shape::Map, parts)]) => {
+                Scalar(Term::integer(parts.len() as i64 / 2))
+            }
+            (Function::Min, [Scalar(one), Scalar(other)]) => {
+                choose(one.clone().at_most(other.clone()), one, other)
+            }
+            (Function::Max, [Scalar(one), Scalar(other)]) => {
+                choose(one.clone().at_most(other.clone()), other, one)
+            }
+            (Function::Entries, [Compound(Shape::Map, parts)]) => Compound(
+                Shape::Set,
+                parts.chunks(2).map(|entry| Compound(Shape::Tuple, entry.to_vec())).collect(),
+            ),
             // Equal values are enough to reach a threshold.
-            (Function::Above(_), [value, threshold]) => {
-                choose(Term::equal_rows(&value.scalars(), &threshold.scalars()), &Term::integer(1), &Term::integer(0))
-            }
+            (Function::Above(_), [value, threshold]) => choose(
+                Term::equal_rows(&value.scalars(), &threshold.scalars()),
+                &Term::integer(1),
+                &Term::integer(0),
+            ),
             _ => return None,
         })
     }
@@ -528,10 +590,12 @@ impl<'c> Constraints<'c> {
         Symbolic::Scalar(unknown)
     }
 
-    /// Returns a new value for a column, which is counted from the last one because only some atoms have a location.
+    /// Returns a new value for a column, which is counted from the last one because only some atoms
+    /// have a location.
     fn any_in_column(&mut self, relation: RelationId, from_end: usize) -> Symbolic {
         let Evaluator { program, rules } = self.evaluator;
-        let Some(&class) = rules.predicates[relation.0 as usize].classes.iter().rev().nth(from_end) else {
+        let Some(&class) = rules.predicates[relation.0 as usize].classes.iter().rev().nth(from_end)
+        else {
             return self.any_scalar();
         };
         match &program.relation(relation).lattice {
@@ -542,9 +606,12 @@ impl<'c> Constraints<'c> {
         }
     }
 
-    /// Returns a new value of the shape that rules expect in a [class](crate::translate::sorts) of columns.
+    /// Returns a new value of the shape that rules expect in a [class](crate::translate::sorts) of
+    /// columns.
     fn any_in_class(&mut self, class: usize, depth: usize) -> Symbolic {
-        let Some(fields) = self.evaluator.rules.compounds.get(&class) else { return self.any_scalar() };
+        let Some(fields) = self.evaluator.rules.compounds.get(&class) else {
+            return self.any_scalar();
+        };
         self.is_exact = false;
         match fields.first_key_value() {
             Some((&(0, _), &elements)) if depth < MAX_DEPTH => {
@@ -552,7 +619,8 @@ impl<'c> Constraints<'c> {
                 Symbolic::Compound(Shape::Set, elements.collect())
             }
             Some((&(width, _), _)) if depth < MAX_DEPTH => {
-                let fields = fields.values().take(width).map(|&field| self.any_in_class(field, depth + 1));
+                let fields =
+                    fields.values().take(width).map(|&field| self.any_in_class(field, depth + 1));
                 Symbolic::Compound(Shape::Tuple, fields.collect())
             }
             _ => self.any_scalar(),
@@ -566,7 +634,9 @@ impl<'c> Constraints<'c> {
             Lattice::Bool(only) => return Symbolic::constant(*only),
             Lattice::Order(order) => {
                 let value = self.any_scalar();
-                let is = |element: &Value| Term::equal_rows(&value.scalars(), &Symbolic::constant(*element).scalars());
+                let is = |element: &Value| {
+                    Term::equal_rows(&value.scalars(), &Symbolic::constant(*element).scalars())
+                };
                 self.required.push(Term::any(order.meaning.elements().iter().map(is)));
                 return value;
             }
@@ -575,9 +645,14 @@ impl<'c> Constraints<'c> {
             Lattice::Map(values) => (Shape::Map, [&Lattice::Max, values].repeat(self.set_size)),
             Lattice::Dom(types) => (Shape::Map, vec![&types.0, &types.1]),
             Lattice::Record(fields) => (Shape::Tuple, fields.iter().collect()),
-            Lattice::Own(own) => {
-                (Shape::Tuple, own.meaning.fields.iter().map(|field| field.as_ref().unwrap_or(&Lattice::Max)).collect())
-            }
+            Lattice::Own(own) => (
+                Shape::Tuple,
+                own.meaning
+                    .fields
+                    .iter()
+                    .map(|field| field.as_ref().unwrap_or(&Lattice::Max))
+                    .collect(),
+            ),
         };
         Symbolic::Compound(shape, types.into_iter().map(|part| self.any_in_lattice(part)).collect())
     }

@@ -1,4 +1,5 @@
-//! Evaluates a step encoding like a Datalog program: given the rows of its free predicates, computes those of the others.
+//! Evaluates a step encoding like a Datalog program: given the rows of its free predicates,
+//! computes those of the others.
 
 use super::evaluate::{Binding, Evaluator, Rows};
 use crate::induction::encoding::Definition;
@@ -27,7 +28,10 @@ impl Definitions {
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
             if let Some(place) = clause.place {
-                clause.body.insert(0, Literal::Positive(Atom { predicate: rules.node, arguments: vec![place] }));
+                clause.body.insert(
+                    0,
+                    Literal::Positive(Atom { predicate: rules.node, arguments: vec![place] }),
+                );
             }
             for atom in clause.body.iter().filter_map(Literal::atom) {
                 graph.add_edge(clause.head.predicate, atom.predicate, ());
@@ -79,15 +83,25 @@ impl<'m> Model<'m> {
         }
     }
 
-    /// Like [`Self::rows_of_copy`], for a copy of what rules write to a relation. If these are parts, they are merged.
-    pub fn facts(&mut self, evaluator: Evaluator<'_>, relation: RelationId, copy: Option<usize>) -> Option<Rows> {
+    /// Like [`Self::rows_of_copy`], for a copy of what rules write to a relation. If these are
+    /// parts, they are merged.
+    pub fn facts(
+        &mut self,
+        evaluator: Evaluator<'_>,
+        relation: RelationId,
+        copy: Option<usize>,
+    ) -> Option<Rows> {
         evaluator.summarized(relation.0 as usize, &self.rows_of_copy(copy)?)
     }
 
     /// Whether a body has a match.
     pub fn has_match(&mut self, body: &[Literal]) -> Option<bool> {
         let evaluator = Evaluator { program: self.program, rules: &self.definitions.rules };
-        Some(!evaluator.matches(body, self.constants.clone(), &mut |read| self.rows(read))?.is_empty())
+        Some(
+            !evaluator
+                .matches(body, self.constants.clone(), &mut |read| self.rows(read))?
+                .is_empty(),
+        )
     }
 
     fn rows(&mut self, predicate: usize) -> Option<Rc<Rows>> {
@@ -106,9 +120,11 @@ impl<'m> Model<'m> {
         self.known[&predicate].clone()
     }
 
-    /// Evaluates the predicates of a recursion in turn, starting without rows, until none of them changes.
+    /// Evaluates the predicates of a recursion in turn, starting without rows, until none of them
+    /// changes.
     fn find_fixpoint(&mut self, recursion: &[usize]) {
-        let members: Vec<usize> = recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
+        let members: Vec<usize> =
+            recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
         self.known.extend(members.iter().map(|&member| (member, Some(Rc::default()))));
 
         for _ in 0..MAX_ROUNDS {
@@ -133,14 +149,18 @@ impl<'m> Model<'m> {
             Role::Derived => {
                 let mut rows = Rows::new();
                 for (head, body) in &clauses[predicate] {
-                    for binding in evaluator.matches(body, self.constants.clone(), &mut |read| self.rows(read))? {
+                    for binding in evaluator
+                        .matches(body, self.constants.clone(), &mut |read| self.rows(read))?
+                    {
                         rows.insert(evaluator.values(head, &binding)?);
                     }
                 }
                 Some(rows)
             }
             Role::Aggregate(_, members) => evaluator.summarized(predicate, &*self.rows(members)?),
-            Role::BuiltIn("node") => Some(self.program.nodes.iter().map(|&node| vec![node]).collect()),
+            Role::BuiltIn("node") => {
+                Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
+            }
             Role::BuiltIn(_) | Role::Input | Role::Arbitrary | Role::Subset => None,
         }
     }

@@ -1,8 +1,9 @@
 //! Examines how the translation describes the network, timers and inputs, whatever the rules do.
 //!
-//! If a protocol rarely sets a timer, no short run shows what a restart does to it. So this part of the audit keeps the
-//! declarations of a program, such as `fifo`, `serial` and `durable`, and replaces its rules by ones that send, set, cancel
-//! and offer facts at random. The runs of that program are then compared with its translation like any others.
+//! If a protocol rarely sets a timer, no short run shows what a restart does to it. So this part of
+//! the audit keeps the declarations of a program, such as `fifo`, `serial` and `durable`, and
+//! replaces its rules by ones that send, set, cancel and offer facts at random. The runs of that
+//! program are then compared with its translation like any others.
 
 use super::clauses;
 use super::transitions::Transitions;
@@ -10,8 +11,8 @@ use crate::instances::trace::Trace;
 use crate::translate::rules::Structure;
 use crate::translate::translate;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind, Premises, Program, Relation, RelationId, Rule,
-    RuleKind, Term, Value, When,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind, Premises, Program, Relation,
+    RelationId, Rule, RuleKind, Term, Value, When,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -22,28 +23,31 @@ use std::collections::BTreeSet;
 const RUNS: usize = 4;
 const STEPS: usize = 16;
 
-/// Returns what the translation describes wrongly, if random traffic on the network of `instance` shows such a mistake.
+/// Returns what the translation describes wrongly, if random traffic on the network of `instance`
+/// shows such a mistake.
 pub fn mistranslated(instance: &Program, budget: &Budget) -> Option<String> {
     let program = with_random_traffic(instance)?;
     compare(&program, &program, budget)
 }
 
-/// Compares runs of `program` with the translation of `translated`, which is the same program except in tests.
+/// Compares runs of `program` with the translation of `translated`, which is the same program
+/// except in tests.
 pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Option<String> {
     let rules = translate(translated);
     let structure = Structure::of(&rules);
     let transitions = Transitions::new(translated, &rules);
 
     let random = &mut ChaCha8Rng::seed_from_u64(0);
-    let mut traces = (0..RUNS).filter_map(|_| Trace::with_many_restarts(program, STEPS, random, budget));
+    let mut traces =
+        (0..RUNS).filter_map(|_| Trace::with_many_restarts(program, STEPS, random, budget));
     traces.find_map(|trace| {
         clauses::mistranslated(program, &rules, &structure, &trace)
             .or_else(|| transitions.mistranslated(program, &trace, STEPS))
     })
 }
 
-/// Returns an instance with two rules for each relation that has an `@async` rule, and with random events that trigger them.
-/// Returns `None` if there is no such relation.
+/// Returns an instance with two rules for each relation that has an `@async` rule, and with random
+/// events that trigger them. Returns `None` if there is no such relation.
 pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     let sending = instance.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let mut relations: BTreeSet<RelationId> = sending.map(|rule| rule.head.relation).collect();
@@ -59,17 +63,27 @@ pub fn with_random_traffic(instance: &Program) -> Option<Program> {
         ..instance.clone()
     };
     program.facts.retain(|given| instance.premises.roles.contains(&given.fact.relation));
-    let trigger =
-        program.add_relation(Relation { kind: Kind::Event, ..Relation::derived("trigger".to_string(), 1, span) });
+    let trigger = program.add_relation(Relation {
+        kind: Kind::Event,
+        ..Relation::derived("trigger".to_string(), 1, span)
+    });
 
     let random = &mut ChaCha8Rng::seed_from_u64(1);
-    for (relation, first_value) in relations.into_iter().flat_map(|relation| [(relation, 100), (relation, 200)]) {
-        let event = Fact { relation: trigger, values: [Value::Int(program.rules.len() as i64)].into() };
+    for (relation, first_value) in
+        relations.into_iter().flat_map(|relation| [(relation, 100), (relation, 200)])
+    {
+        let event =
+            Fact { relation: trigger, values: [Value::Int(program.rules.len() as i64)].into() };
         program.rules.push(sender(instance, relation, first_value, &event));
         for node in instance.node_ids() {
             for step in 1..=STEPS as u64 {
                 if random.random_bool(0.3) {
-                    program.facts.push(InitialFact { node, when: When::Step(step), fact: event.clone(), span });
+                    program.facts.push(InitialFact {
+                        node,
+                        when: When::Step(step),
+                        fact: event.clone(),
+                        span,
+                    });
                 }
             }
         }
@@ -78,20 +92,28 @@ pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     Some(program)
 }
 
-/// Returns the rule that sends a fact of a relation when `event` happens. Its columns count up from `first_value`.
+/// Returns the rule that sends a fact of a relation when `event` happens. Its columns count up from
+/// `first_value`.
 fn sender(program: &Program, relation: RelationId, first_value: usize, event: &Fact) -> Rule {
     let Relation { arity, span, .. } = *program.relation(relation);
     let columns = match program.cancellation(relation) {
         Some(cancellation) => cancellation.columns.clone(),
         None => (0..arity).collect(),
     };
-    let constant = |column: usize| HeadTerm::Expr(Expr::Constant(Value::Int((first_value + column) as i64)));
-    let destination = if program.is_message(relation) { Destination::Everywhere } else { Destination::Here };
+    let constant =
+        |column: usize| HeadTerm::Expr(Expr::Constant(Value::Int((first_value + column) as i64)));
+    let destination =
+        if program.is_message(relation) { Destination::Everywhere } else { Destination::Here };
 
     let terms = event.values.iter().copied().map(Term::Constant).collect();
     Rule {
         kind: RuleKind::Async,
-        head: Head { relation, destination, terms: columns.into_iter().map(constant).collect(), span },
+        head: Head {
+            relation,
+            destination,
+            terms: columns.into_iter().map(constant).collect(),
+            span,
+        },
         location: None,
         positive: vec![Atom { relation: event.relation, terms, time: None, exact: false, span }],
         conditions: Vec::new(),

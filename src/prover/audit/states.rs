@@ -1,4 +1,5 @@
-//! The states on which single rules are examined. They need not be reachable, because a rule means the same in any state.
+//! The states on which single rules are examined. They need not be reachable, because a rule means
+//! the same in any state.
 
 use super::evaluate::Evaluator;
 use crate::instances::trace::Trace;
@@ -25,11 +26,22 @@ pub struct TestState {
 }
 
 impl TestState {
-    pub fn new(nodes: impl IntoIterator<Item = Value>, actor: Value, facts: BTreeSet<Fact>) -> Self {
-        TestState { nodes: nodes.into_iter().collect(), actor, facts, restarts: false, has_restarted: false }
+    pub fn new(
+        nodes: impl IntoIterator<Item = Value>,
+        actor: Value,
+        facts: BTreeSet<Fact>,
+    ) -> Self {
+        TestState {
+            nodes: nodes.into_iter().collect(),
+            actor,
+            facts,
+            restarts: false,
+            has_restarted: false,
+        }
     }
 
-    /// Returns the facts of a step of a run, together with what the snapshot after it shows of the rest of the network.
+    /// Returns the facts of a step of a run, together with what the snapshot after it shows of the
+    /// rest of the network.
     pub fn of_step(instance: &Program, trace: &Trace, index: usize) -> Self {
         let record = &trace.steps[index];
         let actor = instance.node_value(record.node);
@@ -40,10 +52,12 @@ impl TestState {
         TestState::new(instance.nodes.iter().copied(), actor, facts)
     }
 
-    /// Returns states that differ from this one in one respect. If a rule fires here, they show whether its translation
-    /// needs each fact, joins the right columns, and aggregates several matches correctly.
+    /// Returns states that differ from this one in one respect. If a rule fires here, they show
+    /// whether its translation needs each fact, joins the right columns, and aggregates several
+    /// matches correctly.
     pub fn neighbors(&self) -> Vec<TestState> {
-        let mut neighbors: Vec<TestState> = self.facts.iter().flat_map(|fact| self.varying(fact)).collect();
+        let mut neighbors: Vec<TestState> =
+            self.facts.iter().flat_map(|fact| self.varying(fact)).collect();
         neighbors.push(TestState { nodes: &self.nodes | &[STRANGER].into(), ..self.clone() });
         neighbors.push(TestState { nodes: BTreeSet::new(), ..self.clone() });
         neighbors.push(TestState { restarts: true, ..self.clone() });
@@ -54,7 +68,8 @@ impl TestState {
         neighbors
     }
 
-    /// Returns the states with and without a fact, and those that have a similar one instead of it or beside it.
+    /// Returns the states with and without a fact, and those that have a similar one instead of it
+    /// or beside it.
     pub fn varying(&self, fact: &Fact) -> Vec<TestState> {
         let replaced_by = |facts: &[&Fact]| {
             let mut state = self.clone();
@@ -73,8 +88,8 @@ impl TestState {
         states
     }
 
-    /// Establishes what is true of any state: locations are nodes, shared facts are everywhere, and each cell has one value.
-    /// Returns `None` if a value does not have the type of its column.
+    /// Establishes what is true of any state: locations are nodes, shared facts are everywhere, and
+    /// each cell has one value. Returns `None` if a value does not have the type of its column.
     pub fn well_formed(mut self, Evaluator { program, rules }: Evaluator<'_>) -> Option<TestState> {
         self.nodes.insert(self.actor);
         for fact in &self.facts {
@@ -88,7 +103,9 @@ impl TestState {
 
         if let Some(index) = program.relations.iter().position(|relation| relation.builtin) {
             let relation = RelationId(index as u32);
-            self.facts.extend(self.nodes.iter().map(|&node| Fact { relation, values: [node, node].into() }));
+            self.facts.extend(
+                self.nodes.iter().map(|&node| Fact { relation, values: [node, node].into() }),
+            );
         }
         if let Some(relation) = program.environment.restarted {
             let restarted = Fact { relation, values: [self.actor].into() };
@@ -105,7 +122,8 @@ impl TestState {
                 *last = lattice.admit(*last).ok()??;
             }
 
-            let is_shared = !relation.observer && !rules.predicates[fact.relation.0 as usize].is_located;
+            let is_shared =
+                !relation.observer && !rules.predicates[fact.relation.0 as usize].is_located;
             let locations = if program.environment.unlocated.contains(&fact.relation) {
                 &[NOWHERE].into()
             } else if is_shared || relation.builtin {
@@ -114,7 +132,8 @@ impl TestState {
                 &[fact.values[0]].into()
             };
             for &location in locations {
-                semantics::eval::naive::add(program, &mut facts, with_value(&fact, 0, location)).ok()?;
+                semantics::eval::naive::add(program, &mut facts, with_value(&fact, 0, location))
+                    .ok()?;
             }
         }
         Some(TestState { facts, ..self })
@@ -122,14 +141,17 @@ impl TestState {
 
     /// Returns the facts of the actor, without their location.
     pub fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
-        let is_local = |fact: &&Fact| fact.values[0] == self.actor && !program.relation(fact.relation).observer;
+        let is_local = |fact: &&Fact| {
+            fact.values[0] == self.actor && !program.relation(fact.relation).observer
+        };
         self.facts.iter().filter(is_local).map(without_location).collect()
     }
 
     /// Describes the state for a bug report.
     pub fn describe(&self, program: &Program) -> String {
         let show = |fact: &Fact| {
-            let values: Vec<String> = fact.values.iter().map(|&value| program.show_value(value)).collect();
+            let values: Vec<String> =
+                fact.values.iter().map(|&value| program.show_value(value)).collect();
             format!("{}(#{})", program.relation(fact.relation).name, values.join(", "))
         };
         let facts: Vec<String> = self.facts.iter().map(show).collect();

@@ -1,4 +1,5 @@
-//! Plants mistakes in the translation of rules that no run of a small instance fires, and checks that the audit finds them.
+//! Plants mistakes in the translation of rules that no run of a small instance fires, and checks
+//! that the audit finds them.
 
 use super::{Audit, cross_examine, examine, network};
 use crate::claims::Prover;
@@ -11,7 +12,8 @@ use dedalus::program::{Program, RuleKind, resolve};
 use dedalus::syntax::load::{Input, load};
 use semantics::budget::Budget;
 
-/// Everything depends on `heavy`, and random instances only have weights that the program mentions, or 1, 2 or 102.
+/// Everything depends on `heavy`, and random instances only have weights that the program mentions,
+/// or 1, 2 or 102.
 const PROGRAM: &str = "
     nodes a, b; never split; history crowned; timer retry; durable vote;
     weight(#a, 10); peer(#a, b); ban(#b, a, 3)@1;
@@ -30,20 +32,27 @@ const PROGRAM: &str = "
 
 fn read(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+    let (program, diagnostics) =
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     let mut program = program.unwrap_or_else(|| panic!("{diagnostics:?}"));
     program.faults.restarts = 1;
     program
 }
 
-/// Audits the translation of `translated` as if it were that of `program`, after `spoil` has changed its clauses.
-fn audit(program: &Program, translated: &Program, spoil: impl FnOnce(&mut Vec<Clause>)) -> Result<Audit, String> {
+/// Audits the translation of `translated` as if it were that of `program`, after `spoil` has
+/// changed its clauses.
+fn audit(
+    program: &Program,
+    translated: &Program,
+    spoil: impl FnOnce(&mut Vec<Clause>),
+) -> Result<Audit, String> {
     let analysis = analyse(program);
     let theory = Theory::read(RUNS);
     let budget = Budget::default();
     let task = Task { program, analysis: &analysis, properties: &[], outcome: false, theory: RUNS };
 
-    let mut prover = Prover::new(Task { program: translated, ..task }, &theory, Limits::FIRST, &budget);
+    let mut prover =
+        Prover::new(Task { program: translated, ..task }, &theory, Limits::FIRST, &budget);
     spoil(&mut prover.rules.clauses);
     prover.structure = Structure::of(&prover.rules);
     examine(task, Some(&prover), &budget)
@@ -83,7 +92,8 @@ fn a_mistake_in_a_rule_that_no_run_fires_is_found() {
     ];
     let program = read(PROGRAM);
     for (right, wrong) in mistakes {
-        let contradiction = audit(&program, &read(&PROGRAM.replace(right, wrong)), |_| ()).expect_err(right);
+        let contradiction =
+            audit(&program, &read(&PROGRAM.replace(right, wrong)), |_| ()).expect_err(right);
         assert!(contradiction.contains("in the state"), "{right}: {contradiction}");
     }
 }
@@ -101,15 +111,20 @@ fn a_fact_that_misses_the_first_state_is_found() {
 
 #[test]
 fn an_offer_that_its_own_input_disables_is_found() {
-    let program = read("nodes a; never go; weight(#a, 10); may go() :- weight(W), 2 * W > 101, W < 90, notin go();");
+    let program = read(
+        "nodes a; never go; weight(#a, 10); may go() :- weight(W), 2 * W > 101, W < 90, notin go();",
+    );
     let spoil = |clauses: &mut Vec<Clause>| {
         let guard = clauses.last().expect("the whole body of the `may` rule").clone();
-        let offer = clauses.iter_mut().find(|clause| clause.kind == RuleKind::Async).expect("the offer");
+        let offer =
+            clauses.iter_mut().find(|clause| clause.kind == RuleKind::Async).expect("the offer");
         offer.head.arguments = guard.head.arguments;
         offer.place = guard.place;
         offer.body = guard.body;
     };
-    assert!(audit(&program, &program, spoil).is_err_and(|why| why.contains("no input can disable")));
+    assert!(
+        audit(&program, &program, spoil).is_err_and(|why| why.contains("no input can disable"))
+    );
 }
 
 #[test]
@@ -119,9 +134,16 @@ fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
         ping()@next :- heavy(W), 2 * W > 101, W < 90; late()@next :- ping();",
     );
     let analysis = analyse(&program);
-    let task = Task { program: &program, analysis: &analysis, properties: &[0], outcome: false, theory: RUNS };
+    let task = Task {
+        program: &program,
+        analysis: &analysis,
+        properties: &[0],
+        outcome: false,
+        theory: RUNS,
+    };
 
-    let contradiction = cross_examine(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
+    let contradiction =
+        cross_examine(task, true, &Budget::default()).expect_err("a weight of 51 violates it");
     assert!(contradiction.contains("it concluded `never late`"), "{contradiction}");
 }
 
@@ -131,11 +153,17 @@ fn random_traffic_shows_a_wrong_declaration() {
         may 2 go() :- weight(W), 2 * W > 101, W < 90;
         one(#b)@async :- go(); two(#b)@async :- go(); late()@async :- one(), two();";
     let traffic = |text: &str| network::with_random_traffic(&read(text)).expect("messages");
-    let compare = |translated: &str| network::compare(&traffic(text), &traffic(translated), &Budget::default());
+    let compare = |translated: &str| {
+        network::compare(&traffic(text), &traffic(translated), &Budget::default())
+    };
 
     assert_eq!(compare(text), None);
-    let mistakes =
-        [("durable late;", ""), ("fifo one; fifo two;", "fifo;"), ("serial a;", "serial;"), ("may 2", "may 1")];
+    let mistakes = [
+        ("durable late;", ""),
+        ("fifo one; fifo two;", "fifo;"),
+        ("serial a;", "serial;"),
+        ("may 2", "may 1"),
+    ];
     for (right, wrong) in mistakes {
         assert!(compare(&text.replace(right, wrong)).is_some(), "{right}");
     }

@@ -1,8 +1,9 @@
-//! Compares the [transition system](System) that inductive invariants are about with the first state and the steps of a run.
+//! Compares the [transition system](System) that inductive invariants are about with the first
+//! state and the steps of a run.
 //!
-//! The system leaves open what a node has before a step and what it receives. The audit fills that in from the run, and the
-//! system must then derive, store, send and record exactly what the reference evaluator did, and its constraints, such as
-//! those for `fifo`, must allow the step.
+//! The system leaves open what a node has before a step and what it receives. The audit fills that
+//! in from the run, and the system must then derive, store, send and record exactly what the
+//! reference evaluator did, and its constraints, such as those for `fifo`, must allow the step.
 
 use super::evaluate::{Evaluator, Rows};
 use super::model::{Definitions, Model};
@@ -24,29 +25,48 @@ pub struct Transitions {
 
 impl Transitions {
     pub fn new(program: &Program, rules: &Rules) -> Self {
-        let mut tables: Vec<Table> = (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
+        let mut tables: Vec<Table> =
+            (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
         let system = System::new(program, rules, &tables).or_else(|| {
-            // No system describes an observer that reads `crashed`, for example, so no proof has used one.
+            // No system describes an observer that reads `crashed`, for example, so no proof has
+            // used one.
             let is_global = |table: &Table| rules.predicates[table.1].time == Time::Global;
-            tables.retain(|table| !is_global(table) || System::new(program, rules, &[*table]).is_some());
+            tables.retain(|table| {
+                !is_global(table) || System::new(program, rules, &[*table]).is_some()
+            });
             System::new(program, rules, &tables)
         });
         let system = system.expect("internal error: the rules of nodes have no transition system");
         Transitions { definitions: Definitions::new(system.encoding.rules.clone()), system }
     }
 
-    /// Returns what the system describes wrongly, if the first state or the first `max_steps` busy steps of a run show it.
-    pub fn mistranslated(&self, instance: &Program, trace: &Trace, max_steps: usize) -> Option<String> {
+    /// Returns what the system describes wrongly, if the first state or the first `max_steps` busy
+    /// steps of a run show it.
+    pub fn mistranslated(
+        &self,
+        instance: &Program,
+        trace: &Trace,
+        max_steps: usize,
+    ) -> Option<String> {
         let evaluator = Evaluator { program: instance, rules: &self.system.encoding.program };
 
-        // The system has an event of its own for a fact such as `r()@3`, which the run does not list.
+        // The system has an event of its own for a fact such as `r()@3`, which the run does not
+        // list.
         let has_late_fact = |record: &StepRecord| {
-            record.step > 1 && instance.premises.facts.iter().any(|given| given.when == When::Step(record.step))
+            record.step > 1
+                && instance.premises.facts.iter().any(|given| given.when == When::Step(record.step))
         };
         let is_idle = |record: &StepRecord| {
-            record.step > 1 && record.delivered.is_empty() && record.input.is_none() && record.faults.is_empty()
+            record.step > 1
+                && record.delivered.is_empty()
+                && record.input.is_none()
+                && record.faults.is_empty()
         };
-        let steps = trace.steps.iter().enumerate().filter(|(_, record)| !has_late_fact(record) && !is_idle(record));
+        let steps = trace
+            .steps
+            .iter()
+            .enumerate()
+            .filter(|(_, record)| !has_late_fact(record) && !is_idle(record));
 
         if let Some(relation) = self.wrong_at_start(evaluator, trace) {
             return Some(format!("`{}` in the first state", instance.relation(relation).name));
@@ -59,13 +79,19 @@ impl Transitions {
     }
 
     /// Iterates over the relations that change, and whose facts both the system and a run describe.
-    fn compared(&self, Evaluator { program, rules }: Evaluator<'_>) -> impl Iterator<Item = RelationId> {
+    fn compared(
+        &self,
+        Evaluator { program, rules }: Evaluator<'_>,
+    ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
             let written = rules.written(relation.0 as usize);
             let own = &rules.predicates[written];
-            let is_described = own.time == Time::Local || self.system.tables.contains_key(&(Aspect::Plain, written));
+            let is_described = own.time == Time::Local
+                || self.system.tables.contains_key(&(Aspect::Plain, written));
             let is_lemma = rules.lemmas.iter().any(|(lemma, _)| *lemma == relation);
-            let is_listed = !is_lemma && !program.is_built_in(relation) && program.cancellation(relation).is_none();
+            let is_listed = !is_lemma
+                && !program.is_built_in(relation)
+                && program.cancellation(relation).is_none();
             own.role == Role::Derived && own.time != Time::Static && is_described && is_listed
         })
     }
@@ -87,25 +113,38 @@ impl Transitions {
         self.compared(evaluator).find(|&relation| {
             let predicate = relation.0 as usize;
             let is_local = rules.predicates[predicate].time == Time::Local;
-            let table = if is_local { self.system.idle(predicate) } else { (Aspect::Plain, predicate) };
-            differ(model.rows_of_copy(self.copy(table, START)), evaluator.rows_among(predicate, snapshot))
+            let table =
+                if is_local { self.system.idle(predicate) } else { (Aspect::Plain, predicate) };
+            differ(
+                model.rows_of_copy(self.copy(table, START)),
+                evaluator.rows_among(predicate, snapshot),
+            )
         })
     }
 
-    fn wrong_in_step(&self, evaluator: Evaluator<'_>, trace: &Trace, index: usize) -> Option<String> {
+    fn wrong_in_step(
+        &self,
+        evaluator: Evaluator<'_>,
+        trace: &Trace,
+        index: usize,
+    ) -> Option<String> {
         let Evaluator { program, rules } = evaluator;
         let record = &trace.steps[index];
         let actor = program.node_value(record.node);
 
         let derived = at_node(program, record.node, &record.derived);
         let carried = at_node(program, record.node, &record.carried);
-        let mut in_flight = at_node(program, record.node, record.waiting.difference(&record.cancelled));
-        in_flight.extend(record.sent.iter().map(|message| located(program, message.node, &message.fact)));
+        let mut in_flight =
+            at_node(program, record.node, record.waiting.difference(&record.cancelled));
+        in_flight.extend(
+            record.sent.iter().map(|message| located(program, message.node, &message.fact)),
+        );
         let messages = Messages::before(program, trace, index);
         in_flight.extend(messages.waiting.iter().map(|message| message.fact.clone()));
         let history = history_after(program, &trace.steps[..=index]);
 
-        // All other choices of the system, such as the state of other nodes and the lost messages, are empty.
+        // All other choices of the system, such as the state of other nodes and the lost messages,
+        // are empty.
         let mut given = self.before_step(evaluator, trace, index, &derived);
         for message in messages.waiting.iter().chain(&messages.delivered) {
             message.add_to(&mut given, self.copy((Aspect::Flying, message.predicate()), BEFORE));
@@ -113,12 +152,19 @@ impl Transitions {
         for message in &messages.delivered {
             message.add_to(&mut given, self.system.delivered.get(&message.predicate()).copied());
         }
-        let is_choice = |copy: usize| self.system.encoding.rules.predicates[copy].role == Role::Subset;
+        let is_choice =
+            |copy: usize| self.system.encoding.rules.predicates[copy].role == Role::Subset;
         let given = |copy| given.get(&copy).cloned().or_else(|| is_choice(copy).then(Rows::new));
         let constants = vec![(self.system.actor.clone(), actor), (now(), Value::Int(index as i64))];
         let mut model = Model::new(&self.definitions, program, constants, &given);
 
-        if self.system.encoding.forbidden.iter().any(|(_, body)| model.has_match(body) == Some(true)) {
+        if self
+            .system
+            .encoding
+            .forbidden
+            .iter()
+            .any(|(_, body)| model.has_match(body) == Some(true))
+        {
             return Some("the steps that the network allows".to_string());
         }
         let wrong = self.compared(evaluator).find(|&relation| {
@@ -126,10 +172,15 @@ impl Transitions {
             let written = rules.written(predicate);
             let own = &rules.predicates[written];
             let mut is_wrong = |aspect: Aspect, expected: &BTreeSet<Fact>| {
-                let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else { return false };
+                let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else {
+                    return false;
+                };
                 // A message in flight has further columns for its sender and its time.
                 let rows = rows.iter().map(|row| row[..own.sorts.len()].to_vec()).collect();
-                differ(evaluator.summarized(predicate, &rows), evaluator.rows_among(predicate, expected))
+                differ(
+                    evaluator.summarized(predicate, &rows),
+                    evaluator.rows_among(predicate, expected),
+                )
             };
 
             if own.time == Time::Global {
@@ -140,13 +191,15 @@ impl Transitions {
             } else {
                 carried.iter().any(|fact| fact.relation == relation)
             };
-            carries_wrongly || is_wrong(Aspect::Latest, &derived) || is_wrong(Aspect::Flying, &in_flight)
+            carries_wrongly
+                || is_wrong(Aspect::Latest, &derived)
+                || is_wrong(Aspect::Flying, &in_flight)
         })?;
         Some(format!("`{}` after a step", program.relation(wrong).name))
     }
 
-    /// Returns the rows of the copies that say what the actor has before a step, and what it receives. `derived` has all facts
-    /// of the step.
+    /// Returns the rows of the copies that say what the actor has before a step, and what it
+    /// receives. `derived` has all facts of the step.
     fn before_step(
         &self,
         evaluator: Evaluator<'_>,
@@ -159,7 +212,8 @@ impl Transitions {
         let node = record.node;
         let previous = trace.latest(node, index).map(|index| &trace.steps[index]);
 
-        let initial = program.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
+        let initial =
+            program.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
         let stored = match previous {
             Some(previous) => at_node(program, node, &previous.carried),
             None => at_node(program, node, initial.map(|given| &given.fact)),
@@ -183,7 +237,10 @@ impl Transitions {
                 give(self.copy((Aspect::Flying, predicate), BEFORE), &timers);
                 give(self.system.delivered.get(&predicate).copied(), &arriving);
             }
-            give(self.system.batch.get(&predicate).copied(), if own.arrival.is_some() { &arriving } else { derived });
+            give(
+                self.system.batch.get(&predicate).copied(),
+                if own.arrival.is_some() { &arriving } else { derived },
+            );
         }
 
         let actor = Rows::from([vec![program.node_value(node)]]);
@@ -192,7 +249,8 @@ impl Transitions {
         {
             given.insert(self.system.batch[&restarts], actor.clone());
         }
-        if let Some(copy) = rules.restarted.and_then(|restarted| self.copy((Aspect::Kept, restarted), BEFORE))
+        if let Some(copy) =
+            rules.restarted.and_then(|restarted| self.copy((Aspect::Kept, restarted), BEFORE))
             && previous.is_some_and(|previous| previous.faults.contains(&Fault::Restart))
         {
             given.insert(copy, actor);
@@ -217,7 +275,8 @@ impl Stamped {
 
     fn add_to(&self, given: &mut BTreeMap<usize, Rows>, copy: Option<usize>) {
         if let Some(copy) = copy {
-            let row = [&self.fact.values[..], &[self.sender, Value::Int(self.sent_at as i64)]].concat();
+            let row =
+                [&self.fact.values[..], &[self.sender, Value::Int(self.sent_at as i64)]].concat();
             given.entry(copy).or_default().insert(row);
         }
     }
@@ -231,7 +290,8 @@ struct Messages {
 }
 
 impl Messages {
-    /// Returns the messages for the step with this index, or none after a duplication, whose copies have the same stamp.
+    /// Returns the messages for the step with this index, or none after a duplication, whose copies
+    /// have the same stamp.
     fn before(program: &Program, trace: &Trace, index: usize) -> Messages {
         let node = trace.steps[index].node;
         let mut messages = Messages::default();
@@ -241,11 +301,16 @@ impl Messages {
             }
             for message in record.sent.iter().filter(|message| message.node == node) {
                 let relation = message.fact.relation;
-                let is_plain = program.is_message(relation) && program.relation(relation).lattice.is_none();
+                let is_plain =
+                    program.is_message(relation) && program.relation(relation).lattice.is_none();
                 match record.copies(message) {
                     1 if is_plain => {
                         let fact = located(program, node, &message.fact);
-                        messages.waiting.push(Stamped { fact, sender: program.node_value(record.node), sent_at });
+                        messages.waiting.push(Stamped {
+                            fact,
+                            sender: program.node_value(record.node),
+                            sent_at,
+                        });
                     }
                     0 | 1 => {}
                     _ => return Messages::default(),
@@ -262,9 +327,11 @@ impl Messages {
         for message in &record.delivered {
             let fact = located(program, record.node, &message.fact);
             let is_copy = |copy: &mut Stamped| {
-                copy.fact == fact && message.from.is_none_or(|from| program.node_value(from) == copy.sender)
+                copy.fact == fact
+                    && message.from.is_none_or(|from| program.node_value(from) == copy.sender)
             };
-            self.delivered.extend(self.waiting.extract_if(.., is_copy).take(message.copies as usize));
+            self.delivered
+                .extend(self.waiting.extract_if(.., is_copy).take(message.copies as usize));
         }
     }
 }
@@ -274,7 +341,11 @@ fn differ(one: Option<Rows>, other: Option<Rows>) -> bool {
     one.zip(other).is_some_and(|(one, other)| one != other)
 }
 
-fn at_node<'f>(program: &Program, node: NodeId, facts: impl IntoIterator<Item = &'f Fact>) -> BTreeSet<Fact> {
+fn at_node<'f>(
+    program: &Program,
+    node: NodeId,
+    facts: impl IntoIterator<Item = &'f Fact>,
+) -> BTreeSet<Fact> {
     facts.into_iter().map(|fact| located(program, node, fact)).collect()
 }
 
@@ -284,6 +355,9 @@ fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
 
 /// Returns the rows of the static relations among some facts, by their predicates.
 fn static_rows(evaluator: Evaluator<'_>, facts: &BTreeSet<Fact>) -> BTreeMap<usize, Rows> {
-    let predicates = evaluator.rules.predicates.iter().enumerate().filter(|(_, own)| own.time == Time::Static);
-    predicates.filter_map(|(predicate, _)| Some((predicate, evaluator.rows_among(predicate, facts)?))).collect()
+    let predicates =
+        evaluator.rules.predicates.iter().enumerate().filter(|(_, own)| own.time == Time::Static);
+    predicates
+        .filter_map(|(predicate, _)| Some((predicate, evaluator.rows_among(predicate, facts)?)))
+        .collect()
 }

@@ -1,10 +1,12 @@
-//! Proves `finally` and confluence. For confluence, it takes the predicates in the order of their dependencies, and proves
-//! the claims `Ever`, `Late` and `Stays` as far as it can. Later queries use them.
+//! Proves `finally` and confluence. For confluence, it takes the predicates in the order of their
+//! dependencies, and proves the claims `Ever`, `Late` and `Stays` as far as it can. Later queries
+//! use them.
 //!
-//! **Outputs.** If two runs have the same facts in all late steps, the same facts become permanently true. If a relation only
-//! grows, it is enough that the same facts hold at some time.
+//! **Outputs.** If two runs have the same facts in all late steps, the same facts become
+//! permanently true. If a relation only grows, it is enough that the same facts hold at some time.
 //!
-//! **Cycles.** `Ever` is proved by induction along the first run, for all predicates of a component together.
+//! **Cycles.** `Ever` is proved by induction along the first run, for all predicates of a component
+//! together.
 
 use crate::claims::{Claim, Entry, Evidence, Lemma, Prover};
 use crate::commutativity::basis;
@@ -26,11 +28,14 @@ type Kind = fn(usize) -> Claim;
 
 /// Returns whether the flags of temporal polarity are true of all instances of a program.
 pub fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
-    program.is_within(analysis::theorem::supports) && program.computed_facts.is_none() && polarity.is_valid(program)
+    program.is_within(analysis::theorem::supports)
+        && program.computed_facts.is_none()
+        && polarity.is_valid(program)
 }
 
 impl Prover<'_> {
-    /// Tries to prove the goals about fair runs. Returns the result for confluence, if `outcome` asks for it.
+    /// Tries to prove the goals about fair runs. Returns the result for confluence, if `outcome`
+    /// asks for it.
     pub fn prove_fair(&mut self, goals: &[usize], outcome: bool) -> Option<Agreement> {
         for &goal in goals {
             if !self.entries[goal].claim.is_fair() {
@@ -45,27 +50,41 @@ impl Prover<'_> {
         outcome.then(|| self.prove_confluence())
     }
 
-    /// Tries the rule of commuting updates with its own work. For outputs that count, the axioms about runs are more promising.
+    /// Tries the rule of commuting updates with its own work. For outputs that count, the axioms
+    /// about runs are more promising.
     fn try_commuting(&mut self, claim: usize) {
         let (limits, start) = (self.limits, self.work);
-        let share = if self.entries[claim].property.is_none() && self.counts(claim) { 16 } else { 1 };
-        self.limits = Limits { work: start + limits.commuting / share, query: limits.commuting, ..limits };
+        let share =
+            if self.entries[claim].property.is_none() && self.counts(claim) { 16 } else { 1 };
+        self.limits =
+            Limits { work: start + limits.commuting / share, query: limits.commuting, ..limits };
         self.prove_commuting(claim, if limits.guesses { limits.commuting / 3 } else { 0 });
         let spent = self.work - start;
-        self.limits = Limits { work: limits.work + spent, commuting: limits.commuting.saturating_sub(spent), ..limits };
+        self.limits = Limits {
+            work: limits.work + spent,
+            commuting: limits.commuting.saturating_sub(spent),
+            ..limits
+        };
     }
 
     /// Whether a claim depends on a count, a sum or a set of facts that change.
     pub fn counts(&self, claim: usize) -> bool {
-        self.structure.cone(self.entries[claim].claim.predicates()).iter().any(|&at| self.rules.counts(at))
+        self.structure
+            .cone(self.entries[claim].claim.predicates())
+            .iter()
+            .any(|&at| self.rules.counts(at))
     }
 
-    /// Returns the claims `Ever` for some predicates, if all of them are proved. With `may_solve`, tries to prove them first.
+    /// Returns the claims `Ever` for some predicates, if all of them are proved. With `may_solve`,
+    /// tries to prove them first.
     pub fn prove_ever(&mut self, predicates: &[usize], may_solve: bool) -> Option<Vec<usize>> {
         if may_solve
-            && !predicates.iter().any(|&at| self.known(Claim::Ever, at).is_none() && self.is_doubted(Claim::Ever, at))
+            && !predicates.iter().any(|&at| {
+                self.known(Claim::Ever, at).is_none() && self.is_doubted(Claim::Ever, at)
+            })
         {
-            let claims: Vec<usize> = predicates.iter().map(|&at| self.number(Claim::Ever, at)).collect();
+            let claims: Vec<usize> =
+                predicates.iter().map(|&at| self.number(Claim::Ever, at)).collect();
             self.prove_together(&claims, self.effort(4));
         }
         predicates.iter().map(|&at| self.known(Claim::Ever, at)).collect()
@@ -94,21 +113,33 @@ impl Prover<'_> {
 
     /// Whether a claim depends on state that is updated in place.
     pub fn is_in_place(&self, claim: usize) -> bool {
-        self.structure.cone(self.entries[claim].claim.predicates()).iter().any(|&at| self.structure.is_carried[at])
+        self.structure
+            .cone(self.entries[claim].claim.predicates())
+            .iter()
+            .any(|&at| self.structure.is_carried[at])
     }
 
-    /// Whether a claim is a `converge` declaration about such state, which the axioms about runs hardly ever prove.
+    /// Whether a claim is a `converge` declaration about such state, which the axioms about runs
+    /// hardly ever prove.
     pub fn converges_in_place(&self, claim: usize) -> bool {
         let program = self.task.program;
-        self.entries[claim].property.is_some_and(|at| program.convergence(program.properties[at].relation).is_some())
+        self.entries[claim]
+            .property
+            .is_some_and(|at| program.convergence(program.properties[at].relation).is_some())
             && self.is_in_place(claim)
     }
 
     /// Returns the claims `Late` from which the outputs follow that are still open.
     pub fn output_claims(&mut self) -> Vec<usize> {
-        let open =
-            self.task.program.outputs.iter().map(|output| output.0 as usize).filter(|&at| self.settled(at).is_none());
-        let mut wanted = basis(&self.rules, &self.structure, &open.collect(), &Default::default(), false);
+        let open = self
+            .task
+            .program
+            .outputs
+            .iter()
+            .map(|output| output.0 as usize)
+            .filter(|&at| self.settled(at).is_none());
+        let mut wanted =
+            basis(&self.rules, &self.structure, &open.collect(), &Default::default(), false);
         wanted.retain(|&at| self.agrees(at).is_none());
         wanted.into_iter().map(|at| self.number(Claim::Late, at)).collect()
     }
@@ -120,9 +151,10 @@ impl Prover<'_> {
 
     fn find(&self, kind: Kind, predicate: usize) -> Option<usize> {
         let wanted = std::mem::discriminant(&kind(predicate));
-        self.entries
-            .iter()
-            .position(|entry| std::mem::discriminant(&entry.claim) == wanted && entry.claim.predicates() == [predicate])
+        self.entries.iter().position(|entry| {
+            std::mem::discriminant(&entry.claim) == wanted
+                && entry.claim.predicates() == [predicate]
+        })
     }
 
     fn known(&self, kind: Kind, predicate: usize) -> Option<usize> {
@@ -142,16 +174,19 @@ impl Prover<'_> {
         self.known(kind, predicate)
     }
 
-    /// Whether simulated runs refute a claim, or the same one about the relation for which a helper computes an aggregate.
+    /// Whether simulated runs refute a claim, or the same one about the relation for which a helper
+    /// computes an aggregate.
     fn is_doubted(&mut self, kind: Kind, mut predicate: usize) -> bool {
         if self.doubts.is_none() && self.limits.simulates {
-            let doubts = self.doubts.insert(Doubts::simulate(self.task.program, &self.rules, self.budget));
+            let doubts =
+                self.doubts.insert(Doubts::simulate(self.task.program, &self.rules, self.budget));
             self.work += doubts.work;
         }
         if matches!(self.rules.predicates[predicate].role, Role::Aggregate(..))
             && predicate >= self.task.program.relations.len()
         {
-            let readers = (0..self.rules.predicates.len()).filter(|&at| self.structure.reads(at).contains(&predicate));
+            let readers = (0..self.rules.predicates.len())
+                .filter(|&at| self.structure.reads(at).contains(&predicate));
             let is_copy = |&at: &usize| {
                 self.rules.clauses_of(at).all(|clause| clause.kind == RuleKind::Deductive)
                     && !self.rules.predicates[at].is_kept
@@ -170,7 +205,12 @@ impl Prover<'_> {
         let (program, polarity) = (self.task.program, &self.task.analysis.polarity);
         for choice in program.choices.iter().map(|choice| choice.0 as usize) {
             if self.structure.grows[choice] {
-                self.argue(Claim::Ever, choice, "only runs with the same choices are compared", Vec::new());
+                self.argue(
+                    Claim::Ever,
+                    choice,
+                    "only runs with the same choices are compared",
+                    Vec::new(),
+                );
             }
         }
         let inputs = &program.environment.inputs;
@@ -214,23 +254,36 @@ impl Prover<'_> {
     /// Draws the conclusions about a component that need no query.
     fn conclude(&mut self, component: &[usize]) {
         let is_function = |&at: &usize| {
-            let is_defined = matches!(self.rules.predicates[at].role, Role::Derived | Role::Aggregate(..))
-                && !self.rules.predicates[at].is_kept;
+            let is_defined =
+                matches!(self.rules.predicates[at].role, Role::Derived | Role::Aggregate(..))
+                    && !self.rules.predicates[at].is_kept;
             is_defined && self.rules.clauses_of(at).all(|clause| clause.kind == RuleKind::Deductive)
         };
-        let reads = component.iter().flat_map(|&at| self.structure.reads(at)).filter(|read| !component.contains(read));
+        let reads = component
+            .iter()
+            .flat_map(|&at| self.structure.reads(at))
+            .filter(|read| !component.contains(read));
         if let Some(needs) = reads
             .map(|&read| self.agrees(read))
             .collect::<Option<Vec<_>>>()
             .filter(|_| component.iter().all(is_function))
         {
             component.iter().for_each(|&at| {
-                self.argue(Claim::Late, at, "a step computes it from relations that agree", needs.concat())
+                self.argue(
+                    Claim::Late,
+                    at,
+                    "a step computes it from relations that agree",
+                    needs.concat(),
+                )
             });
         }
         for &at in component {
             let settles = self.structure.grows[at] && self.structure.is_finite[at];
-            match (self.known(Claim::Ever, at), self.known(Claim::Late, at), self.known(Claim::Stays, at)) {
+            match (
+                self.known(Claim::Ever, at),
+                self.known(Claim::Late, at),
+                self.known(Claim::Stays, at),
+            ) {
                 (Some(ever), None, _) if settles => {
                     self.argue(Claim::Late, at, "it only grows, and is finite", vec![ever])
                 }
@@ -245,7 +298,8 @@ impl Prover<'_> {
         }
     }
 
-    /// Tries to prove that the facts of a predicate stay. For an aggregate, it is enough that its groups never change.
+    /// Tries to prove that the facts of a predicate stay. For an aggregate, it is enough that its
+    /// groups never change.
     fn try_stays(&mut self, predicate: usize, effort: Effort) {
         if let Role::Aggregate(_, members) = self.rules.predicates[predicate].role
             && !self.is_doubted(Claim::Stays, predicate)
@@ -266,13 +320,21 @@ impl Prover<'_> {
         }
     }
 
-    /// Returns the argument by which a claim about fair runs follows from the proved ones without a query, if there is one.
+    /// Returns the argument by which a claim about fair runs follows from the proved ones without a
+    /// query, if there is one.
     pub fn argue_again(&mut self, claim: usize) -> Option<&'static str> {
-        let (Claim::Ever(at) | Claim::Late(at) | Claim::Stays(at)) = self.entries[claim].claim else { return None };
+        let (Claim::Ever(at) | Claim::Late(at) | Claim::Stays(at)) = self.entries[claim].claim
+        else {
+            return None;
+        };
         self.start();
         self.conclude(&self.structure.components[self.structure.component[at]].clone());
         self.conclude_stays(at);
-        if let Some(Evidence::Argument(argument, _)) = self.entries[claim].evidence { Some(argument) } else { None }
+        if let Some(Evidence::Argument(argument, _)) = self.entries[claim].evidence {
+            Some(argument)
+        } else {
+            None
+        }
     }
 
     /// Returns whether the proved claims make each output the same in all runs.
@@ -282,37 +344,49 @@ impl Prover<'_> {
 
     /// Returns the claim by which an output is the same in all runs. A common predicate needs none.
     fn settled(&self, output: usize) -> Option<Vec<usize>> {
-        // A cell that grows forever has no ultimate value (lattices §3), even if all runs agree on it.
-        let merges = self.task.program.relations.get(output).is_some_and(|relation| relation.lattice.is_some());
+        // A cell that grows forever has no ultimate value (lattices §3), even if all runs agree on
+        // it.
+        let merges = self
+            .task
+            .program
+            .relations
+            .get(output)
+            .is_some_and(|relation| relation.lattice.is_some());
         if merges && !self.structure.is_finite[output] {
             return None;
         }
-        self.agrees(output)
-            .or_else(|| Some(vec![self.known(Claim::Ever, output).filter(|_| self.structure.grows[output])?]))
+        self.agrees(output).or_else(|| {
+            Some(vec![self.known(Claim::Ever, output).filter(|_| self.structure.grows[output])?])
+        })
     }
 
     fn prove_confluence(&mut self) -> Agreement {
         self.start();
-        let outputs: Vec<usize> = self.task.program.outputs.iter().map(|output| output.0 as usize).collect();
+        let outputs: Vec<usize> =
+            self.task.program.outputs.iter().map(|output| output.0 as usize).collect();
         let cone = self.structure.cone(outputs.clone());
         let is_member = |prover: &Self, at: usize| {
             let is_of = |role: Role| matches!(role, Role::Aggregate(_, members) if members == at);
-            !prover.structure.grows[at] && prover.rules.predicates.iter().any(|other| is_of(other.role))
+            !prover.structure.grows[at]
+                && prover.rules.predicates.iter().any(|other| is_of(other.role))
         };
         // That a fact holds at some time says nothing about its negation, unless it stays.
         let is_useful = |prover: &Self, at: usize| {
             let is_read = |literal: &Literal| matches!(literal, Literal::Positive(atom) if atom.predicate == at);
-            prover.structure.grows[at] || prover.rules.clauses.iter().any(|clause| clause.body.iter().any(is_read))
+            prover.structure.grows[at]
+                || prover.rules.clauses.iter().any(|clause| clause.body.iter().any(is_read))
         };
         let mut components = self.structure.components.clone();
-        components.retain(|members| cone.contains(&members[0]) && !self.structure.is_common[members[0]]);
+        components
+            .retain(|members| cone.contains(&members[0]) && !self.structure.is_common[members[0]]);
         for effort in [
             Effort { depth: DEPTH, ..self.effort(if self.limits.guesses { 64 } else { 8 }) },
             self.effort(if self.limits.guesses { 4 } else { 1 }),
         ] {
             components.iter().for_each(|component| self.conclude(component));
             for claim in self.output_claims() {
-                // For state that only grows, the axioms come first, because they need fewer assumptions.
+                // For state that only grows, the axioms come first, because they need fewer
+                // assumptions.
                 if effort.depth > DEPTH || self.is_in_place(claim) {
                     self.try_commuting(claim);
                 }
@@ -320,10 +394,13 @@ impl Prover<'_> {
             }
             for component in &components {
                 self.conclude(component);
-                if self.is_confluent() || self.rules.predicates[component[0]].role == Role::Arbitrary {
+                if self.is_confluent()
+                    || self.rules.predicates[component[0]].role == Role::Arbitrary
+                {
                     continue;
                 }
-                let wanted: Vec<usize> = component.iter().copied().filter(|&at| !is_member(self, at)).collect();
+                let wanted: Vec<usize> =
+                    component.iter().copied().filter(|&at| !is_member(self, at)).collect();
                 for &at in &wanted {
                     if self.known(Claim::Late, at).is_some()
                         && self.known(Claim::Ever, at).is_none()
@@ -335,9 +412,13 @@ impl Prover<'_> {
                 self.conclude(component);
                 let wanted: Vec<usize> = wanted
                     .into_iter()
-                    .filter(|&at| outputs.contains(&at) || is_useful(self, at) && !self.is_doubted(Claim::Ever, at))
+                    .filter(|&at| {
+                        outputs.contains(&at)
+                            || is_useful(self, at) && !self.is_doubted(Claim::Ever, at)
+                    })
                     .collect();
-                let ever: Vec<usize> = wanted.iter().map(|&at| self.number(Claim::Ever, at)).collect();
+                let ever: Vec<usize> =
+                    wanted.iter().map(|&at| self.number(Claim::Ever, at)).collect();
                 if ever.iter().any(|&claim| self.is_worth_trying(claim, effort)) {
                     self.prove_together(&ever, effort);
                 }
@@ -350,9 +431,12 @@ impl Prover<'_> {
             }
         }
         let needs: Option<Vec<Vec<usize>>> = outputs.iter().map(|&at| self.settled(at)).collect();
-        let open = self.structure.cone(outputs.iter().copied().filter(|&at| self.settled(at).is_none()));
+        let open =
+            self.structure.cone(outputs.iter().copied().filter(|&at| self.settled(at).is_none()));
         let differs = |&at: &usize| {
-            open.contains(&at) && self.rules.predicates[at].relation.is_some() && self.settled(at).is_none()
+            open.contains(&at)
+                && self.rules.predicates[at].relation.is_some()
+                && self.settled(at).is_none()
         };
         needs
             .map(|needs| needs.concat())
@@ -361,10 +445,17 @@ impl Prover<'_> {
 
     /// Returns the failed claim that says best how runs may differ on a predicate.
     pub fn difference(&self, predicate: usize) -> Option<usize> {
-        let is_in_place = self.structure.cone([predicate]).iter().any(|&at| self.structure.is_carried[at]);
-        let has_story =
-            |claim: &Entry| matches!(claim.claim, Claim::Late(_)) && claim.evidence.is_none() && claim.story.is_some();
-        let by_axioms = self.find(if self.structure.grows[predicate] { Claim::Ever } else { Claim::Late }, predicate);
+        let is_in_place =
+            self.structure.cone([predicate]).iter().any(|&at| self.structure.is_carried[at]);
+        let has_story = |claim: &Entry| {
+            matches!(claim.claim, Claim::Late(_))
+                && claim.evidence.is_none()
+                && claim.story.is_some()
+        };
+        let by_axioms = self.find(
+            if self.structure.grows[predicate] { Claim::Ever } else { Claim::Late },
+            predicate,
+        );
         self.entries.iter().position(has_story).filter(|_| is_in_place).or(by_axioms)
     }
 }

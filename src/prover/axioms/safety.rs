@@ -1,8 +1,9 @@
 //! Proves `never` properties and lemmas, and guesses further lemmas if that fails.
 //!
-//! **Induction.** Suppose that some lemmas of a set are false in a run. Take a violation whose subject comes first in the run.
-//! Then no lemma of the set has a violation with an earlier subject, although its other atoms may lie in the future. So it
-//! is enough to refute each lemma under this hypothesis. A proof counts if all hypotheses that it uses have such proofs too.
+//! **Induction.** Suppose that some lemmas of a set are false in a run. Take a violation whose
+//! subject comes first in the run. Then no lemma of the set has a violation with an earlier
+//! subject, although its other atoms may lie in the future. So it is enough to refute each lemma
+//! under this hypothesis. A proof counts if all hypotheses that it uses have such proofs too.
 
 use super::guess::guesses;
 use crate::claims::{Claim, Evidence, Lemma, Prover};
@@ -33,7 +34,8 @@ impl Prover<'_> {
 
     /// Proves as many of some claims as possible, each under the hypotheses for all of them.
     pub fn prove_together(&mut self, claims: &[usize], effort: Effort) {
-        let mut alive: Vec<usize> = claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect();
+        let mut alive: Vec<usize> =
+            claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect();
         let mut pending: BTreeMap<usize, (Refutation, BTreeSet<usize>)> = BTreeMap::new();
         while let Some(&claim) = alive.iter().find(|claim| !pending.contains_key(claim)) {
             let Some(mut refutation) = self.attempt(claim, &alive, effort) else {
@@ -42,7 +44,9 @@ impl Prover<'_> {
                 continue;
             };
             let needs = |prover: &Self, refutation: &Refutation| -> BTreeSet<usize> {
-                Self::claims_in(refutation).filter(|&other| other != claim && !prover.is_proved(other)).collect()
+                Self::claims_in(refutation)
+                    .filter(|&other| other != claim && !prover.is_proved(other))
+                    .collect()
             };
             if !needs(self, &refutation).is_empty() {
                 self.work += refutation.trim(effort.work, self.budget);
@@ -79,29 +83,37 @@ impl Prover<'_> {
         goals.iter().all(|&goal| self.is_proved(goal) || self.entries[goal].claim.is_fair())
     }
 
-    /// Returns the open claims about all runs that the program states. Those that others need come first.
+    /// Returns the open claims about all runs that the program states. Those that others need come
+    /// first.
     fn stated(&self) -> Vec<usize> {
         let is_open = |&claim: &usize| {
-            self.entries[claim].guess.is_none() && !self.entries[claim].claim.is_fair() && !self.is_proved(claim)
+            self.entries[claim].guess.is_none()
+                && !self.entries[claim].claim.is_fair()
+                && !self.is_proved(claim)
         };
-        let is_covered = |&claim: &usize| self.entries[claim].instead.iter().any(|&lemma| !self.is_proved(lemma));
+        let is_covered = |&claim: &usize| {
+            self.entries[claim].instead.iter().any(|&lemma| !self.is_proved(lemma))
+        };
         let mut claims: Vec<usize> =
             (0..self.entries.len()).filter(|claim| is_open(claim) && !is_covered(claim)).collect();
         claims.sort_by_key(|&claim| {
-            self.entries[claim]
-                .property
-                .map_or(1, |index| if self.task.program.properties[index].promise.is_none() { 2 } else { 0 })
+            self.entries[claim].property.map_or(1, |index| {
+                if self.task.program.properties[index].promise.is_none() { 2 } else { 0 }
+            })
         });
         claims
     }
 
     /// Tries to prove the properties about all runs, and the lemmas of the program.
     pub fn prove_safety(&mut self, goals: &[usize]) {
-        let helps_fair_goals = self.task.outcome || goals.iter().any(|&goal| self.entries[goal].claim.is_fair());
-        // Together with the keys of tables and the lemmas about states, many goals are inductive as they stand.
+        let helps_fair_goals =
+            self.task.outcome || goals.iter().any(|&goal| self.entries[goal].claim.is_fair());
+        // Together with the keys of tables and the lemmas about states, many goals are inductive as
+        // they stand.
         for &goal in goals {
-            let is_promise =
-                self.entries[goal].property.is_some_and(|index| self.task.program.properties[index].promise.is_some());
+            let is_promise = self.entries[goal]
+                .property
+                .is_some_and(|index| self.task.program.properties[index].promise.is_some());
             if !self.counts(goal) || is_promise || !self.rules.hints.is_empty() {
                 self.find_invariant(goal, 0);
             }
@@ -109,7 +121,8 @@ impl Prover<'_> {
         for claim in self.stated() {
             self.add_stronger(claim, true);
         }
-        // With guesses, the rest of the work comes after them. The lemmas of the program are more promising than guesses.
+        // With guesses, the rest of the work comes after them. The lemmas of the program are more
+        // promising than guesses.
         let has_lemmas = !self.rules.lemmas.is_empty();
         for fraction in if !self.limits.guesses {
             vec![6, 1]
@@ -124,15 +137,19 @@ impl Prover<'_> {
 
     fn prove_stated(&mut self, goals: &[usize], effort: Effort) {
         self.prove_each(effort, goals);
-        let lemmas: Vec<usize> =
-            self.stated().into_iter().filter(|&claim| matches!(self.entries[claim].claim, Claim::Never(_))).collect();
+        let lemmas: Vec<usize> = self
+            .stated()
+            .into_iter()
+            .filter(|&claim| matches!(self.entries[claim].claim, Claim::Never(_)))
+            .collect();
         if lemmas.len() > 1 && (goals.is_empty() || !self.is_safe(goals)) {
             self.prove_together(&lemmas, effort);
             self.prove_each(effort, goals);
         }
     }
 
-    /// Adds the lemmas of [`Self::stronger`]. Exact ones are tried instead of a property about snapshots.
+    /// Adds the lemmas of [`Self::stronger`]. Exact ones are tried instead of a property about
+    /// snapshots.
     fn add_stronger(&mut self, goal: usize, is_exact: bool) {
         if self.entries.iter().any(|entry| entry.stronger.is_some_and(|(of, ..)| of == goal)) {
             return;
@@ -147,15 +164,18 @@ impl Prover<'_> {
         }
     }
 
-    /// Returns a lemma for each rule of a property about snapshots. It says more, because its atoms need not hold at the same
-    /// time. With `is_exact`, does so only if all these atoms stay true. With `notin`, the lemma looks back, which makes "B happens only after A" its own induction hypothesis.
+    /// Returns a lemma for each rule of a property about snapshots. It says more, because its atoms
+    /// need not hold at the same time. With `is_exact`, does so only if all these atoms stay true.
+    /// With `notin`, the lemma looks back, which makes "B happens only after A" its own induction
+    /// hypothesis.
     pub fn stronger(&self, goal: usize, is_exact: bool) -> Vec<Lemma> {
         let changes = |literal: &Literal| matches!(literal, Literal::Negative(atom) if self.rules.predicates[atom.predicate].time == Time::Local || self.rules.histories.contains_key(&atom.predicate));
         let looking_back = |mut lemma: Lemma| {
             lemma.looks_back = lemma.body.iter().any(changes);
             for literal in &mut lemma.body {
                 if let Literal::Negative(atom) = literal {
-                    atom.predicate = *self.rules.histories.get(&atom.predicate).unwrap_or(&atom.predicate);
+                    atom.predicate =
+                        *self.rules.histories.get(&atom.predicate).unwrap_or(&atom.predicate);
                 }
             }
             lemma
@@ -173,7 +193,9 @@ impl Prover<'_> {
                 let stays = own.time == Time::Static || self.structure.grows[atom.predicate];
                 own.has_first_step() && (stays || !is_exact)
             }
-            Literal::Negative(atom) => self.rules.predicates[atom.predicate].time == Time::Static || changes(literal),
+            Literal::Negative(atom) => {
+                self.rules.predicates[atom.predicate].time == Time::Static || changes(literal)
+            }
             _ => true,
         };
         let (bodies, others): (Vec<_>, Vec<_>) =
@@ -181,43 +203,61 @@ impl Prover<'_> {
         if is_exact && !others.is_empty() {
             return Vec::new();
         }
-        bodies.into_iter().map(|clause| looking_back(Lemma::new(&self.rules, clause.body.clone()))).collect()
+        bodies
+            .into_iter()
+            .map(|clause| looking_back(Lemma::new(&self.rules, clause.body.clone())))
+            .collect()
     }
 
-    /// Guesses invariants and lemmas, and tries the goals about all runs again. With `outcome`, also guesses lemmas about outputs.
+    /// Guesses invariants and lemmas, and tries the goals about all runs again. With `outcome`,
+    /// also guesses lemmas about outputs.
     pub fn guess(&mut self, goals: &[usize], outcome: bool) {
-        let open: Vec<usize> = goals.iter().copied().filter(|&goal| !self.is_proved(goal)).collect();
-        let outputs = self.task.program.outputs.iter().map(|output| output.0 as usize).filter(|_| outcome);
-        let cone =
-            self.structure.cone(open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).chain(outputs));
-        let samples = Samples::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
+        let open: Vec<usize> =
+            goals.iter().copied().filter(|&goal| !self.is_proved(goal)).collect();
+        let outputs =
+            self.task.program.outputs.iter().map(|output| output.0 as usize).filter(|_| outcome);
+        let cone = self.structure.cone(
+            open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).chain(outputs),
+        );
+        let samples =
+            Samples::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
         self.work += samples.work;
-        let is_violated =
-            |goal: &usize| self.entries[*goal].property.is_some_and(|index| samples.violated.contains(&index));
+        let is_violated = |goal: &usize| {
+            self.entries[*goal].property.is_some_and(|index| samples.violated.contains(&index))
+        };
         if self.limits.simulates && open.iter().any(is_violated) {
             return;
         }
-        let helps_fair_goals = outcome || open.iter().any(|&goal| self.entries[goal].claim.is_fair());
-        let (wanted, counts) =
-            (if helps_fair_goals { &[] } else { goals }, cone.iter().any(|&at| self.rules.counts(at)));
+        let helps_fair_goals =
+            outcome || open.iter().any(|&goal| self.entries[goal].claim.is_fair());
+        let (wanted, counts) = (
+            if helps_fair_goals { &[] } else { goals },
+            cone.iter().any(|&at| self.rules.counts(at)),
+        );
         if !counts {
             open.iter().for_each(|&goal| self.find_invariant(goal, self.limits.work / 3));
         }
         let mut guessed = Vec::new();
-        for guess in guesses(self.task.program, &self.rules, &self.structure, &cone, &samples, self.budget) {
+        for guess in
+            guesses(self.task.program, &self.rules, &self.structure, &cone, &samples, self.budget)
+        {
             let Some(lemma) = crate::induction::cubes::lemma(&guess, &self.rules) else { continue };
             guessed.push(self.add(Claim::Never(lemma)));
             self.entries[guessed[guessed.len() - 1]].guess = Some(guess);
         }
         open.iter().for_each(|&goal| self.add_stronger(goal, false));
-        let stated: Vec<usize> = self.stated().into_iter().filter(|&claim| self.is_lemma(claim)).collect();
-        // A guess about a relation that only copies another one is easy as soon as the guess about that one is proved.
+        let stated: Vec<usize> =
+            self.stated().into_iter().filter(|&claim| self.is_lemma(claim)).collect();
+        // A guess about a relation that only copies another one is easy as soon as the guess about
+        // that one is proved.
         let mut promising: Vec<usize> = guessed
             .iter()
             .copied()
             .filter(|&claim| !self.rules.is_copy(self.entries[claim].claim.predicates()[0]))
             .collect();
-        promising.sort_by_key(|&claim| self.rules.predicates[self.entries[claim].claim.predicates()[0]].sorts.len());
+        promising.sort_by_key(|&claim| {
+            self.rules.predicates[self.entries[claim].claim.predicates()[0]].sorts.len()
+        });
         for fraction in [256, 32, 6] {
             let effort = Effort { depth: GUESS_DEPTH, ..self.effort(fraction) };
             let is_done = |prover: &Self| !helps_fair_goals && prover.is_safe(goals);

@@ -1,7 +1,8 @@
-//! Builds queries about a few steps. Each step gets its own copy of the predicates, so all clauses are static.
+//! Builds queries about a few steps. Each step gets its own copy of the predicates, so all clauses
+//! are static.
 //!
-//! A copy that is known to be empty is `None`, and copies with the same definition are shared. Many obligations therefore hold
-//! without a query, because they compare a predicate with itself.
+//! A copy that is known to be empty is `None`, and copies with the same definition are shared. Many
+//! obligations therefore hold without a query, because they compare a predicate with itself.
 
 use crate::smt::terms::{Sort, Source, Term};
 use crate::translate::rules::{Atom, Clause, Literal, Role, Rules, Structure, Time};
@@ -15,7 +16,8 @@ pub type State = BTreeMap<usize, usize>;
 /// The columns of a head, and a body.
 pub type Definition = (Vec<Term>, Vec<Literal>);
 
-/// What a step derives. Apart from `sent`, these copies may also have facts at other nodes, which mean nothing.
+/// What a step derives. Apart from `sent`, these copies may also have facts at other nodes, which
+/// mean nothing.
 #[derive(Debug, Clone, Default)]
 pub struct Step {
     pub facts: State,
@@ -57,10 +59,13 @@ pub fn simplified(mut body: Vec<Literal>) -> Option<Vec<Literal>> {
 }
 
 impl Encoding {
-    /// Starts with the static clauses of a program. Its events now mean "at some time", which is how assumptions read them.
+    /// Starts with the static clauses of a program. Its events now mean "at some time", which is
+    /// how assumptions read them.
     pub fn new(program: Rules) -> Encoding {
         let mut rules = program.clone();
-        rules.clauses.retain(|clause| program.predicates[clause.head.predicate].time == Time::Static);
+        rules
+            .clauses
+            .retain(|clause| program.predicates[clause.head.predicate].time == Time::Static);
         for own in rules.predicates.iter_mut().filter(|own| own.time != Time::Static) {
             own.time = Time::Static;
             own.role = Role::Input;
@@ -97,15 +102,21 @@ impl Encoding {
         Term::apply(format!("some!{}", self.constants), Vec::new(), sort)
     }
 
-    /// Returns the literal that a copy has a row. If the copy has more columns, its first ones are the parameters of its step.
+    /// Returns the literal that a copy has a row. If the copy has more columns, its first ones are
+    /// the parameters of its step.
     pub fn has(&self, copy: Option<&usize>, row: &[Term]) -> Literal {
         let Some(&predicate) = copy else { return Literal::Test(Term::truth(false)) };
-        Literal::Positive(Atom { predicate, arguments: [&self.parameters(predicate, row.len()), row].concat() })
+        Literal::Positive(Atom {
+            predicate,
+            arguments: [&self.parameters(predicate, row.len()), row].concat(),
+        })
     }
 
     fn parameters(&self, copy: usize, width: usize) -> Vec<Term> {
         let sorts = &self.rules.predicates[copy].sorts;
-        (0..sorts.len() - width).map(|at| Term::variable(format!("P{at}_"), sorts[at].clone())).collect()
+        (0..sorts.len() - width)
+            .map(|at| Term::variable(format!("P{at}_"), sorts[at].clone()))
+            .collect()
     }
 
     /// Returns the guard for a step of a node, or with [`anywhere`] of each node.
@@ -124,17 +135,36 @@ impl Encoding {
     /// Adds a predicate without clauses for such rows. It is named after the predicate `of`.
     pub fn declare(&mut self, of: usize, role: Role, row: &[Term]) -> usize {
         let sorts = row.iter().map(Term::sort).collect();
-        self.rules.add(&self.program.predicates[of].name, Time::Static, false, role, (Vec::new(), sorts))
+        self.rules.add(
+            &self.program.predicates[of].name,
+            Time::Static,
+            false,
+            role,
+            (Vec::new(), sorts),
+        )
     }
 
     pub fn derive(&mut self, predicate: usize, (arguments, body): Definition) {
         let head = Atom { predicate, arguments };
-        let clause = |body| Clause { head, kind: RuleKind::Deductive, place: None, step: None, body, span: None };
+        let clause = |body| Clause {
+            head,
+            kind: RuleKind::Deductive,
+            place: None,
+            step: None,
+            body,
+            span: None,
+        };
         self.rules.clauses.extend(simplified(body).map(clause));
     }
 
-    /// Returns a predicate with these clauses, unless it is empty. Each [`Role::Subset`] is a new one.
-    pub fn define(&mut self, of: usize, role: Role, clauses: impl IntoIterator<Item = Definition>) -> Option<usize> {
+    /// Returns a predicate with these clauses, unless it is empty. Each [`Role::Subset`] is a new
+    /// one.
+    pub fn define(
+        &mut self,
+        of: usize,
+        role: Role,
+        clauses: impl IntoIterator<Item = Definition>,
+    ) -> Option<usize> {
         let clauses: Vec<Definition> =
             clauses.into_iter().filter_map(|(row, body)| Some((row, simplified(body)?))).collect();
         let key = (role, clauses);
@@ -151,7 +181,12 @@ impl Encoding {
     }
 
     /// Returns a predicate with the rows that match one of the bodies.
-    pub fn union<const N: usize>(&mut self, of: usize, row: &[Term], bodies: [Vec<Literal>; N]) -> Option<usize> {
+    pub fn union<const N: usize>(
+        &mut self,
+        of: usize,
+        row: &[Term],
+        bodies: [Vec<Literal>; N],
+    ) -> Option<usize> {
         self.define(of, Role::Derived, bodies.map(|body| (row.to_vec(), body)))
     }
 
@@ -162,69 +197,113 @@ impl Encoding {
 
     /// Returns the copy of a predicate in a state. A static one needs none.
     pub fn copy<'s>(&self, state: &'s State, predicate: &'s usize) -> Option<&'s usize> {
-        state.get(predicate).or((self.program.predicates[*predicate].time == Time::Static).then_some(predicate))
+        state
+            .get(predicate)
+            .or((self.program.predicates[*predicate].time == Time::Static).then_some(predicate))
     }
 
     /// Returns a clause as the node `here` evaluates it on some facts.
     pub fn instantiate(&self, clause: &Clause, here: &Term, facts: &State) -> Definition {
-        let images = Vec::from_iter(clause.place.clone().filter(Term::is_variable).map(|place| (place, here.clone())));
+        let images = Vec::from_iter(
+            clause.place.clone().filter(Term::is_variable).map(|place| (place, here.clone())),
+        );
         let read = |mut literal: Literal| {
             literal.terms_mut().into_iter().for_each(|term| *term = term.replacing(&images));
             match &literal {
-                Literal::Positive(atom) => self.has(self.copy(facts, &atom.predicate), &atom.arguments),
-                Literal::Negative(atom) => !self.has(self.copy(facts, &atom.predicate), &atom.arguments),
+                Literal::Positive(atom) => {
+                    self.has(self.copy(facts, &atom.predicate), &atom.arguments)
+                }
+                Literal::Negative(atom) => {
+                    !self.has(self.copy(facts, &atom.predicate), &atom.arguments)
+                }
                 _ => literal,
             }
         };
-        let place = clause.place.iter().flat_map(|place| [self.is_node(here), equal(&place.replacing(&images), here)]);
+        let place = clause
+            .place
+            .iter()
+            .flat_map(|place| [self.is_node(here), equal(&place.replacing(&images), here)]);
         let row = clause.head.arguments.iter().map(|term| term.replacing(&images)).collect();
         (row, place.chain(clause.body.iter().cloned().map(read)).collect())
     }
 
-    /// Returns a history predicate after a step of `actor`. `facts` has the facts of this step, and the history before it.
+    /// Returns a history predicate after a step of `actor`. `facts` has the facts of this step, and
+    /// the history before it.
     pub fn history_after(&mut self, history: usize, actor: &Term, facts: &State) -> Option<usize> {
         let row = self.row(history);
         let mut clauses = vec![(row.clone(), vec![self.has(facts.get(&history), &row)])];
-        clauses.extend(self.program.clauses_of(history).map(|clause| self.instantiate(clause, actor, facts)));
+        clauses.extend(
+            self.program.clauses_of(history).map(|clause| self.instantiate(clause, actor, facts)),
+        );
         self.define(history, Role::Derived, clauses)
     }
 
-    /// Evaluates one step for each match of `guard`, whose first column is the node and whose others are the parameters `P0_`,
-    /// `P1_`, and so on. Only the rules for the predicates in `cone` apply. A clause for a numbered step is no rule:
-    /// [`super::system`] makes it part of the first state, or replaces its number by an event.
-    pub fn step(&mut self, guard: &Atom, state: &State, batch: &State, cone: &BTreeSet<usize>) -> Step {
+    /// Evaluates one step for each match of `guard`, whose first column is the node and whose
+    /// others are the parameters `P0_`, `P1_`, and so on. Only the rules for the predicates in
+    /// `cone` apply. A clause for a numbered step is no rule: [`super::system`] makes it part of
+    /// the first state, or replaces its number by an event.
+    pub fn step(
+        &mut self,
+        guard: &Atom,
+        state: &State,
+        batch: &State,
+        cone: &BTreeSet<usize>,
+    ) -> Step {
         let (program, structure) = (self.program.clone(), self.structure.clone());
         let here = &guard.arguments[0];
-        let mut order: Vec<usize> =
-            cone.iter().copied().filter(|&at| program.predicates[at].time != Time::Static).collect();
+        let mut order: Vec<usize> = cone
+            .iter()
+            .copied()
+            .filter(|&at| program.predicates[at].time != Time::Static)
+            .collect();
         order.sort_by_key(|&at| structure.within_step[at]);
         let mut step = Step { facts: state.clone(), ..Step::default() };
-        let clauses = |encoding: &Self, at: usize, kind: RuleKind, facts: &State, sources: &[&State]| {
-            let row = || encoding.row_at(at, here);
-            let given = sources.iter().filter_map(|source| source.get(&at));
-            let given = given.map(|copy| (row(), vec![encoding.is_node(here), encoding.has(Some(copy), &row())]));
-            let rules = program.clauses_of(at).filter(|clause| clause.kind == kind && clause.step.is_none());
-            given.chain(rules.map(|clause| encoding.instantiate(clause, here, facts))).collect::<Vec<_>>()
-        };
+        let clauses =
+            |encoding: &Self, at: usize, kind: RuleKind, facts: &State, sources: &[&State]| {
+                let row = || encoding.row_at(at, here);
+                let given = sources.iter().filter_map(|source| source.get(&at));
+                let given = given.map(|copy| {
+                    (row(), vec![encoding.is_node(here), encoding.has(Some(copy), &row())])
+                });
+                let rules = program
+                    .clauses_of(at)
+                    .filter(|clause| clause.kind == kind && clause.step.is_none());
+                given
+                    .chain(rules.map(|clause| encoding.instantiate(clause, here, facts)))
+                    .collect::<Vec<_>>()
+            };
         for &at in order.iter().filter(|&&at| structure.is_recursive[at]) {
-            step.facts.insert(at, self.declare(at, Role::Derived, &[&guard.arguments[1..], &self.row(at)].concat()));
+            step.facts.insert(
+                at,
+                self.declare(at, Role::Derived, &[&guard.arguments[1..], &self.row(at)].concat()),
+            );
         }
         for &at in &order {
             let deductive = clauses(self, at, RuleKind::Deductive, &step.facts, &[state, batch]);
             let copy = match (program.predicates[at].role, structure.is_recursive[at]) {
                 (Role::Aggregate(summary, members), true) => {
-                    self.rules.predicates[step.facts[&at]].role =
-                        step.facts.get(&members).map_or(Role::Derived, |&copy| Role::Aggregate(summary, copy));
+                    self.rules.predicates[step.facts[&at]].role = step
+                        .facts
+                        .get(&members)
+                        .map_or(Role::Derived, |&copy| Role::Aggregate(summary, copy));
                     continue;
                 }
                 (_, true) => {
-                    deductive.into_iter().for_each(|clause| self.derive(step.facts[&at], guarded(guard, clause)));
+                    deductive
+                        .into_iter()
+                        .for_each(|clause| self.derive(step.facts[&at], guarded(guard, clause)));
                     continue;
                 }
-                (Role::Aggregate(summary, members), false) => step.facts.get(&members).and_then(|&copy| {
-                    let row = [self.parameters(copy, program.predicates[members].sorts.len()), self.row(at)].concat();
-                    self.define(at, Role::Aggregate(summary, copy), [(row, Vec::new())])
-                }),
+                (Role::Aggregate(summary, members), false) => {
+                    step.facts.get(&members).and_then(|&copy| {
+                        let row = [
+                            self.parameters(copy, program.predicates[members].sorts.len()),
+                            self.row(at),
+                        ]
+                        .concat();
+                        self.define(at, Role::Aggregate(summary, copy), [(row, Vec::new())])
+                    })
+                }
                 (_, false) => self.in_step(at, guard, deductive, true),
             };
             step.facts.extend(copy.map(|copy| (at, copy)));
@@ -240,9 +319,16 @@ impl Encoding {
         step
     }
 
-    /// Defines a copy, which has the parameters of the guard if it depends on them. With `is_local`, only the facts at the
-    /// guard's node matter, so a clause that merely repeats a predicate is replaced by that predicate.
-    fn in_step(&mut self, of: usize, guard: &Atom, clauses: Vec<Definition>, is_local: bool) -> Option<usize> {
+    /// Defines a copy, which has the parameters of the guard if it depends on them. With
+    /// `is_local`, only the facts at the guard's node matter, so a clause that merely repeats a
+    /// predicate is replaced by that predicate.
+    fn in_step(
+        &mut self,
+        of: usize,
+        guard: &Atom,
+        clauses: Vec<Definition>,
+        is_local: bool,
+    ) -> Option<usize> {
         let clauses: Vec<Definition> =
             clauses.into_iter().filter_map(|(row, body)| Some((row, simplified(body)?))).collect();
         let here = &guard.arguments[0];
@@ -259,17 +345,28 @@ impl Encoding {
             return Some(atom.predicate);
         }
         let mut atoms = clauses.iter().flat_map(|(_, body)| body).filter_map(Literal::atom);
-        let has_parameters =
-            guard.arguments.get(1).is_some_and(|first| atoms.any(|atom| atom.arguments.contains(first)));
+        let has_parameters = guard
+            .arguments
+            .get(1)
+            .is_some_and(|first| atoms.any(|atom| atom.arguments.contains(first)));
         self.define(
             of,
             Role::Derived,
-            clauses.into_iter().map(|clause| if has_parameters { guarded(guard, clause) } else { clause }),
+            clauses
+                .into_iter()
+                .map(|clause| if has_parameters { guarded(guard, clause) } else { clause }),
         )
     }
 
-    /// Returns, for some predicates, the facts that one state has at the node of the guard and another one lacks.
-    pub fn without(&mut self, guard: &Atom, one: &State, other: &State, predicates: &BTreeSet<usize>) -> State {
+    /// Returns, for some predicates, the facts that one state has at the node of the guard and
+    /// another one lacks.
+    pub fn without(
+        &mut self,
+        guard: &Atom,
+        one: &State,
+        other: &State,
+        predicates: &BTreeSet<usize>,
+    ) -> State {
         let only = |at: &usize| {
             let row = self.row_at(*at, &guard.arguments[0]);
             let body = vec![
@@ -298,7 +395,11 @@ impl Encoding {
         let signed = |literal: &Literal, sign: bool| {
             Some((literal.atom()?.predicate, matches!(literal, Literal::Positive(_)) == sign))
         };
-        let forbidden = self.forbidden.iter().filter(|(source, _)| *source == Source::Goal).flat_map(|(_, body)| body);
+        let forbidden = self
+            .forbidden
+            .iter()
+            .filter(|(source, _)| *source == Source::Goal)
+            .flat_map(|(_, body)| body);
         let mut open: Vec<(usize, bool)> = self
             .given
             .iter()
@@ -312,7 +413,10 @@ impl Encoding {
                 Role::Aggregate(_, members) => open.extend([(members, true), (members, false)]),
                 Role::Subset if !sign => {}
                 _ => open.extend(
-                    self.rules.clauses_of(at).flat_map(|clause| &clause.body).filter_map(|one| signed(one, sign)),
+                    self.rules
+                        .clauses_of(at)
+                        .flat_map(|clause| &clause.body)
+                        .filter_map(|one| signed(one, sign)),
                 ),
             }
         }
@@ -320,7 +424,13 @@ impl Encoding {
     }
 
     /// Returns the facts that a state has at one node, as facts of another node.
-    pub fn moved(&mut self, state: &State, from: &Term, to: &Term, predicates: &BTreeSet<usize>) -> State {
+    pub fn moved(
+        &mut self,
+        state: &State,
+        from: &Term,
+        to: &Term,
+        predicates: &BTreeSet<usize>,
+    ) -> State {
         let moved = |at: &usize| {
             let body = vec![self.has(self.copy(state, at), &self.row_at(*at, from))];
             Some((*at, self.union(*at, &self.row_at(*at, to), [body])?))
@@ -331,5 +441,8 @@ impl Encoding {
 
 /// Gives a clause the parameters of a guard as its first columns.
 pub fn guarded(guard: &Atom, (row, body): Definition) -> Definition {
-    ([&guard.arguments[1..], &row].concat(), [vec![Literal::Positive(guard.clone())], body].concat())
+    (
+        [&guard.arguments[1..], &row].concat(),
+        [vec![Literal::Positive(guard.clone())], body].concat(),
+    )
 }

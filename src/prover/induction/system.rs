@@ -1,17 +1,22 @@
-//! A program as a transition system: any state of the network, one step of the node `actor`, and the state after it.
+//! A program as a transition system: any state of the network, one step of the node `actor`, and
+//! the state after it.
 //!
-//! Each real step is a model of this encoding. A state has the tables of [`Aspect`], and each copy of a message is a row of its
-//! own, because its stamp says who sent it and when. `fifo` is then a constraint on stamps. Unless the program has omissions, a
-//! lost message counts as one that stays in flight, which is why a proof covers omissions if it does not use `fifo`.
+//! Each real step is a model of this encoding. A state has the tables of [`Aspect`], and each copy
+//! of a message is a row of its own, because its stamp says who sent it and when. `fifo` is then a
+//! constraint on stamps. Unless the program has omissions, a lost message counts as one that stays
+//! in flight, which is why a proof covers omissions if it does not use `fifo`.
 //!
-//! **Snapshots.** Each state also derives the next idle step of all nodes, from what they keep. What else a snapshot depends on
-//! is left open, and changes only when the node takes a step: the events of its next step, whether it has just started, and which
-//! facts an arrival has changed. The real snapshot results from one of these choices, and a goal must hold for all of them.
+//! **Snapshots.** Each state also derives the next idle step of all nodes, from what they keep.
+//! What else a snapshot depends on is left open, and changes only when the node takes a step: the
+//! events of its next step, whether it has just started, and which facts an arrival has changed.
+//! The real snapshot results from one of these choices, and a goal must hold for all of them.
 
 use super::encoding::{Encoding, State, Step, anywhere, equal};
 use crate::axioms::snapshots::ReadAt;
 use crate::smt::terms::{Operator, Sort, Source, Term};
-use crate::translate::rules::{Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time};
+use crate::translate::rules::{
+    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Summary, Time,
+};
 use crate::translate::sorts::overloaded;
 use dedalus::program::cube::{Aspect, Table};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
@@ -32,7 +37,8 @@ pub struct System {
     /// The local predicates that the system describes, and the observers.
     pub local: BTreeSet<usize>,
     pub observers: BTreeSet<usize>,
-    /// The predicates that are worth a guess as [`Aspect::Kept`]: the carried ones, and the views that are cheap to compute.
+    /// The predicates that are worth a guess as [`Aspect::Kept`]: the carried ones, and the views
+    /// that are cheap to compute.
     pub guessed: BTreeSet<usize>,
     pub tables: BTreeMap<Table, Versions>,
     /// What arrives in the step, including its events, and the copies of the messages among that.
@@ -49,56 +55,100 @@ fn number(name: &str) -> Term {
     Term::apply(name, Vec::new(), Sort::Int)
 }
 
-/// Returns the rules with an event in place of each number of a step but the first. Only its one real timing is of interest,
-/// so whatever holds for all timings is true of the program.
+/// Returns the rules with an event in place of each number of a step but the first. Only its one
+/// real timing is of interest, so whatever holds for all timings is true of the program.
 fn without_step_numbers(mut rules: Rules) -> Rules {
     for at in 0..rules.clauses.len() {
         if rules.clauses[at].step.take_if(|step| *step > 1).is_some() {
-            let predicate =
-                rules.add("due", Time::Local, true, Role::Input, (vec![rules.node_class], vec![rules.node_sort()]));
+            let predicate = rules.add(
+                "due",
+                Time::Local,
+                true,
+                Role::Input,
+                (vec![rules.node_class], vec![rules.node_sort()]),
+            );
             rules.predicates[predicate].ends = true;
             let Clause { place, body, .. } = &mut rules.clauses[at];
-            body.push(Literal::Positive(Atom { predicate, arguments: Vec::from_iter(place.clone()) }));
+            body.push(Literal::Positive(Atom {
+                predicate,
+                arguments: Vec::from_iter(place.clone()),
+            }));
         }
     }
     rules
 }
 
 impl System {
-    /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`, or an aggregate over history in a history rule.
+    /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`,
+    /// or an aggregate over history in a history rule.
     pub fn new(program: &Program, rules: &Rules, wanted: &[Table]) -> Option<System> {
         let mut encoding = Encoding::new(without_step_numbers(rules.clone()));
         let rules = encoding.program.clone();
-        let cone = rules.needed(wanted.iter().map(|table| table.1).chain(rules.restarts), &BTreeSet::new(), true);
-        let [fixed, local, global] = [Time::Static, Time::Local, Time::Global]
-            .map(|time| cone.iter().copied().filter(|&at| rules.predicates[at].time == time).collect::<BTreeSet<_>>());
+        let cone = rules.needed(
+            wanted.iter().map(|table| table.1).chain(rules.restarts),
+            &BTreeSet::new(),
+            true,
+        );
+        let [fixed, local, global] = [Time::Static, Time::Local, Time::Global].map(|time| {
+            cone.iter()
+                .copied()
+                .filter(|&at| rules.predicates[at].time == time)
+                .collect::<BTreeSet<_>>()
+        });
         let (history, observers): (BTreeSet<usize>, BTreeSet<usize>) =
             global.iter().partition(|&&at| rules.predicates[at].is_kept);
         let is_arbitrary = |&at: &usize| rules.predicates[at].role == Role::Arbitrary;
-        if global.iter().any(is_arbitrary) || local.iter().any(|&at| !encoding.structure.reads(at).is_disjoint(&global))
+        if global.iter().any(is_arbitrary)
+            || local.iter().any(|&at| !encoding.structure.reads(at).is_disjoint(&global))
         {
             return None;
         }
         let actor = Term::apply("actor", Vec::new(), rules.node_sort());
         encoding.given.push(encoding.is_node(&actor));
         // A counterexample shows the value of a constant only if the query mentions it.
-        let mention = |term: &Term| Literal::Test(Term::operation(Operator::Equal, [term.clone(), term.clone()]));
+        let mention = |term: &Term| {
+            Literal::Test(Term::operation(Operator::Equal, [term.clone(), term.clone()]))
+        };
         encoding.given.extend(rules.constants.iter().map(|constant| mention(&constant.term)));
         let tables = fixed.into_iter().map(|at| ((Aspect::Plain, at), [Some(at); 3])).collect();
         let (batch, delivered, step, shown, past) = Default::default();
-        let carried: BTreeSet<usize> = local.iter().copied().filter(|&at| rules.has_state(at)).collect();
+        let carried: BTreeSet<usize> =
+            local.iter().copied().filter(|&at| rules.has_state(at)).collect();
         let is_cheap = |&at: &usize| {
             !rules.predicates[at].is_event
-                && crate::commutativity::basis(&rules, &encoding.structure, &[at].into(), &carried, false).contains(&at)
+                && crate::commutativity::basis(
+                    &rules,
+                    &encoding.structure,
+                    &[at].into(),
+                    &carried,
+                    false,
+                )
+                .contains(&at)
         };
         let guessed = &local.iter().copied().filter(is_cheap).collect() | &carried;
-        let mut system =
-            System { encoding, guessed, actor, local, observers, tables, batch, delivered, step, shown, past };
+        let mut system = System {
+            encoding,
+            guessed,
+            actor,
+            local,
+            observers,
+            tables,
+            batch,
+            delivered,
+            step,
+            shown,
+            past,
+        };
         let coming = system.add_state();
         system.add_idle_steps(&coming, BEFORE);
         system.add_batch(&coming[BEFORE]);
         let kept = system.kept(BEFORE);
-        system.step = system.encoding.step(&system.encoding.at(&system.actor), &kept, &system.batch, &system.local);
+        system.step = system.encoding.step(
+            &system.encoding.at(&system.actor),
+            &kept,
+            &system.batch,
+            &system.local,
+        );
         for at in system.local.clone() {
             system.add_effects(program, at);
         }
@@ -117,7 +167,10 @@ impl System {
 
     /// Returns what the nodes carry, without the views of it.
     pub fn kept(&self, version: usize) -> State {
-        self.state(Aspect::Kept, version).into_iter().filter(|(at, _)| self.encoding.program.has_state(*at)).collect()
+        self.state(Aspect::Kept, version)
+            .into_iter()
+            .filter(|(at, _)| self.encoding.program.has_state(*at))
+            .collect()
     }
 
     /// Whether a snapshot may show facts of a predicate from the latest step.
@@ -135,19 +188,28 @@ impl System {
         self.encoding.has(self.tables[&table][BEFORE].as_ref(), row)
     }
 
-    /// Returns a copy with any facts at nodes. Those of an event are among the ones that the instance gives.
+    /// Returns a copy with any facts at nodes. Those of an event are among the ones that the
+    /// instance gives.
     fn any_facts(&mut self, at: usize) -> Option<usize> {
         let row = self.encoding.row(at);
         let is_event = self.encoding.program.predicates[at].role == Role::Input;
-        let bound = if is_event { self.encoding.has(Some(&at), &row) } else { self.encoding.is_node(&row[0]) };
-        self.encoding.subset(at, &row, [bound].into_iter().chain(self.is_not_bottom(at, &row)).collect())
+        let bound = if is_event {
+            self.encoding.has(Some(&at), &row)
+        } else {
+            self.encoding.is_node(&row[0])
+        };
+        self.encoding.subset(
+            at,
+            &row,
+            [bound].into_iter().chain(self.is_not_bottom(at, &row)).collect(),
+        )
     }
 
-    /// If a predicate has what rules merge into a `max` or `min` column, returns the test that a row is not ⊥, which is no fact.
+    /// If a predicate has what rules merge into a `max` or `min` column, returns the test that a
+    /// row is not ⊥, which is no fact.
     fn is_not_bottom(&self, at: usize, row: &[Term]) -> Option<Literal> {
         let predicates = &self.encoding.program.predicates;
-        let is_best =
-            |role: Role| matches!(role, Role::Aggregate(Summary::Least | Summary::Greatest, parts) if parts == at);
+        let is_best = |role: Role| matches!(role, Role::Aggregate(Summary::Least | Summary::Greatest, parts) if parts == at);
         let is_merged = predicates[at].is_part
             && predicates[at].role == Role::Derived
             && predicates.iter().any(|whole| is_best(whole.role));
@@ -163,7 +225,10 @@ impl System {
         encoding.union(
             at,
             &row,
-            [vec![encoding.has(old.as_ref(), &row), !acts.clone()], vec![encoding.has(new.as_ref(), &row), acts]],
+            [
+                vec![encoding.has(old.as_ref(), &row), !acts.clone()],
+                vec![encoding.has(new.as_ref(), &row), acts],
+            ],
         )
     }
 
@@ -173,7 +238,8 @@ impl System {
         [before, self.replaced(at, before, new), start]
     }
 
-    /// Adds the state before the step, and the first state. Returns the versions of the events in each node's next step.
+    /// Adds the state before the step, and the first state. Returns the versions of the events in
+    /// each node's next step.
     fn add_state(&mut self) -> [State; 3] {
         let rules = self.encoding.program.clone();
         let mut coming = <[State; 3]>::default();
@@ -186,9 +252,13 @@ impl System {
             }
             if rules.has_state(at) {
                 let first = rules.clauses_of(at).filter(|clause| clause.step.is_some());
-                let first: Vec<_> =
-                    first.map(|clause| self.encoding.instantiate(clause, &anywhere(&rules), &State::new())).collect();
-                let versions = [self.any_facts(at), None, self.encoding.define(at, Role::Derived, first)];
+                let first: Vec<_> = first
+                    .map(|clause| {
+                        self.encoding.instantiate(clause, &anywhere(&rules), &State::new())
+                    })
+                    .collect();
+                let versions =
+                    [self.any_facts(at), None, self.encoding.define(at, Role::Derived, first)];
                 self.tables.insert((Aspect::Kept, at), versions);
             }
             if rules.predicates[at].role == Role::Input {
@@ -201,8 +271,9 @@ impl System {
         coming
     }
 
-    /// Adds what was sent, set or offered so far, or with `RuleKind::Deductive` the facts of a helper on the way there. Of the rule
-    /// that did so, the static literals are still known, and so are the events and such helpers.
+    /// Adds what was sent, set or offered so far, or with `RuleKind::Deductive` the facts of a
+    /// helper on the way there. Of the rule that did so, the static literals are still known, and
+    /// so are the events and such helpers.
     fn add_past(&mut self, at: usize, kind: RuleKind) {
         let rules = self.encoding.program.clone();
         let is_message = rules.predicates[at].arrival == Some(Arrival::Message);
@@ -221,14 +292,18 @@ impl System {
                     self.add_past(read, RuleKind::Deductive);
                 }
                 own.time == Time::Static
-                    || matches!(literal, Literal::Positive(_)) && (is_helper || own.role == Role::Input)
+                    || matches!(literal, Literal::Positive(_))
+                        && (is_helper || own.role == Role::Input)
             });
             let (mut head, mut body) = self.encoding.instantiate(&clause, &sender, &self.past);
             body.push(self.encoding.is_node(&head[0]));
             if is_message {
                 head.extend([sender.clone(), time.clone()]);
                 body.push(Literal::Test(time.clone().less(number("now"))));
-                body.push(equal(&sender, &Term::apply("actor-at", vec![time.clone()], sender.sort())));
+                body.push(equal(
+                    &sender,
+                    &Term::apply("actor-at", vec![time.clone()], sender.sort()),
+                ));
             }
             causes.push((head, body));
         }
@@ -239,10 +314,12 @@ impl System {
         }
     }
 
-    /// Adds the next idle step of each node. What it derives for a carried predicate is listed as [`Aspect::Plain`].
+    /// Adds the next idle step of each node. What it derives for a carried predicate is listed as
+    /// [`Aspect::Plain`].
     fn add_idle_steps(&mut self, coming: &[State; 3], version: usize) {
         let everywhere = self.encoding.at(&anywhere(&self.encoding.rules));
-        let idle = self.encoding.step(&everywhere, &self.kept(version), &coming[version], &self.local);
+        let idle =
+            self.encoding.step(&everywhere, &self.kept(version), &coming[version], &self.local);
         for at in self.local.clone() {
             self.set(self.idle(at), version, idle.facts.get(&at).copied());
         }
@@ -256,7 +333,9 @@ impl System {
     /// Returns variables for the columns of a message or timer in flight.
     pub fn stamped(&self, at: usize, letter: &str) -> Vec<Term> {
         let columns = self.encoding.program.columns((Aspect::Flying, at)).into_iter().enumerate();
-        columns.map(|(column, (_, sort))| Term::variable(format!("{letter}.{column}"), sort)).collect()
+        columns
+            .map(|(column, (_, sort))| Term::variable(format!("{letter}.{column}"), sort))
+            .collect()
     }
 
     fn add_batch(&mut self, events: &State) {
@@ -285,7 +364,11 @@ impl System {
                         vec![acts, !takes_input.clone(), self.had((Aspect::Flying, at), &copy)],
                     );
                     self.delivered.extend(delivered.map(|delivered| (at, delivered)));
-                    self.encoding.union(at, &row, [vec![self.encoding.has(delivered.as_ref(), &copy)]])
+                    self.encoding.union(
+                        at,
+                        &row,
+                        [vec![self.encoding.has(delivered.as_ref(), &copy)]],
+                    )
                 }
             };
             self.batch.extend(arriving.map(|arriving| (at, arriving)));
@@ -294,7 +377,8 @@ impl System {
 
     /// Returns a test that only one row of one predicate can pass.
     fn is_alone(&mut self, at: usize, row: &[Term]) -> Literal {
-        let only: Vec<Term> = row.iter().map(|column| self.encoding.constant(column.sort())).collect();
+        let only: Vec<Term> =
+            row.iter().map(|column| self.encoding.constant(column.sort())).collect();
         Literal::Test(Term::all([
             number("only-arrival").equals(Term::integer(at as i64)),
             Term::equal_rows(row, &only),
@@ -310,12 +394,18 @@ impl System {
         let versions = [latest, self.replaced(at, latest, self.step.facts.get(&at).copied()), None];
         self.tables.insert((Aspect::Latest, at), versions);
         if rules.has_state(at) {
-            let kept = self.replaced(at, self.tables[&(Aspect::Kept, at)][BEFORE], self.step.carried.get(&at).copied());
+            let kept = self.replaced(
+                at,
+                self.tables[&(Aspect::Kept, at)][BEFORE],
+                self.step.carried.get(&at).copied(),
+            );
             self.set((Aspect::Kept, at), AFTER, kept);
         }
         if own.role == Role::Input {
-            let now = vec![self.encoding.has(self.batch.get(&at), &row), equal(&row[0], &self.actor)];
-            let happened = self.encoding.union(at, &row, [vec![self.had((Aspect::Happened, at), &row)], now]);
+            let now =
+                vec![self.encoding.has(self.batch.get(&at), &row), equal(&row[0], &self.actor)];
+            let happened =
+                self.encoding.union(at, &row, [vec![self.had((Aspect::Happened, at), &row)], now]);
             self.set((Aspect::Happened, at), AFTER, happened);
         }
         let flying = match own.arrival {
@@ -328,7 +418,8 @@ impl System {
 
     fn messages_after(&mut self, program: &Program, at: usize) -> Option<usize> {
         let (row, copy) = (self.encoding.row(at), self.stamped(at, "X"));
-        let [was_sent, was_flying] = [Aspect::Sent, Aspect::Flying].map(|aspect| self.had((aspect, at), &copy));
+        let [was_sent, was_flying] =
+            [Aspect::Sent, Aspect::Flying].map(|aspect| self.had((aspect, at), &copy));
         let encoding = &mut self.encoding;
         let new = [&row[..], &[self.actor.clone(), number("now")]].concat();
         let sent = encoding.union(at, &new, [vec![encoding.has(self.step.sent.get(&at), &row)]]);
@@ -340,11 +431,14 @@ impl System {
         if !program.has(Feature::Duplications) {
             encoding.forbid(Source::NoDuplicates, vec![is_doubled.clone()]);
         }
-        let may_be_lost =
-            vec![Literal::Test(Term::truth(program.has(Feature::Omissions))), !equal(&row[0], &self.actor)];
+        let may_be_lost = vec![
+            Literal::Test(Term::truth(program.has(Feature::Omissions))),
+            !equal(&row[0], &self.actor),
+        ];
         let lost = encoding.subset(at, &copy, may_be_lost);
         let departs = vec![is_sent.clone(), !encoding.has(lost.as_ref(), &copy)];
-        let flying = encoding.union(at, &copy, [vec![was_flying, !is_delivered], vec![is_doubled], departs]);
+        let flying =
+            encoding.union(at, &copy, [vec![was_flying, !is_delivered], vec![is_doubled], departs]);
         let sent = encoding.union(at, &copy, [vec![was_sent], vec![is_sent]]);
         self.set((Aspect::Sent, at), AFTER, sent);
         flying
@@ -353,14 +447,21 @@ impl System {
     fn timers_after(&mut self, program: &Program, at: usize) -> Option<usize> {
         let rules = self.encoding.program.clone();
         let row = self.encoding.row(at);
-        let restarts =
-            rules.restarts.filter(|_| !program.is_durable(RelationId(at as u32))).map(|restarts| (restarts, vec![0]));
-        let survives = rules.predicates[at].cancellations.iter().chain(&restarts).map(|(helper, columns)| {
-            !self
-                .encoding
-                .has(self.step.facts.get(helper), &Vec::from_iter(columns.iter().map(|&column| row[column].clone())))
-        });
-        let waits = vec![self.had((Aspect::Flying, at), &row), !self.encoding.has(self.delivered.get(&at), &row)];
+        let restarts = rules
+            .restarts
+            .filter(|_| !program.is_durable(RelationId(at as u32)))
+            .map(|restarts| (restarts, vec![0]));
+        let survives =
+            rules.predicates[at].cancellations.iter().chain(&restarts).map(|(helper, columns)| {
+                !self.encoding.has(
+                    self.step.facts.get(helper),
+                    &Vec::from_iter(columns.iter().map(|&column| row[column].clone())),
+                )
+            });
+        let waits = vec![
+            self.had((Aspect::Flying, at), &row),
+            !self.encoding.has(self.delivered.get(&at), &row),
+        ];
         let bodies = [waits, vec![self.encoding.has(self.step.sent.get(&at), &row)]]
             .map(|body| body.into_iter().chain(survives.clone()).collect());
         let set = self.encoding.union(at, &row, bodies);
@@ -384,32 +485,50 @@ impl System {
                 ReadAt::Either => (self.unknown(at), &row[..], BEFORE..START),
             };
             for version in mixed {
-                let [in_idle, in_latest] =
-                    [versions, latest].map(|copies| self.encoding.has(copies[version].as_ref(), &row));
+                let [in_idle, in_latest] = [versions, latest]
+                    .map(|copies| self.encoding.has(copies[version].as_ref(), &row));
                 let is_idle = self.encoding.has(reads_idle[version].as_ref(), key);
-                versions[version] =
-                    self.encoding.union(at, &row, [vec![in_idle, is_idle.clone()], vec![in_latest, !is_idle]]);
+                versions[version] = self.encoding.union(
+                    at,
+                    &row,
+                    [vec![in_idle, is_idle.clone()], vec![in_latest, !is_idle]],
+                );
             }
             if structure.shows_joins(&rules, at) {
                 versions = self.unknown(at);
             }
-            shown.iter_mut().zip(versions).for_each(|(state, copy)| state.extend(copy.map(|copy| (at, copy))));
+            shown
+                .iter_mut()
+                .zip(versions)
+                .for_each(|(state, copy)| state.extend(copy.map(|copy| (at, copy))));
         }
         for &at in history {
-            shown[BEFORE].extend(self.encoding.subset(at, &self.encoding.row(at), Vec::new()).map(|copy| (at, copy)));
+            shown[BEFORE].extend(
+                self.encoding.subset(at, &self.encoding.row(at), Vec::new()).map(|copy| (at, copy)),
+            );
         }
         for version in [BEFORE, AFTER, START] {
             // History rules read the facts of the step, and the history before it.
-            let earlier = self.state(Aspect::Plain, BEFORE).into_iter().filter(|(at, _)| !self.local.contains(at));
+            let earlier = self
+                .state(Aspect::Plain, BEFORE)
+                .into_iter()
+                .filter(|(at, _)| !self.local.contains(at));
             let facts: State = earlier.chain(self.step.facts.clone()).collect();
             if version == AFTER {
                 for &at in history {
-                    shown[AFTER].extend(self.encoding.history_after(at, &self.actor, &facts).map(|copy| (at, copy)));
+                    shown[AFTER].extend(
+                        self.encoding.history_after(at, &self.actor, &facts).map(|copy| (at, copy)),
+                    );
                 }
             }
             let seen = self
                 .encoding
-                .step(&self.encoding.at(&self.actor), &shown[version], &State::new(), &self.observers)
+                .step(
+                    &self.encoding.at(&self.actor),
+                    &shown[version],
+                    &State::new(),
+                    &self.observers,
+                )
                 .facts;
             (&self.observers | history)
                 .into_iter()
@@ -421,11 +540,13 @@ impl System {
     /// Replaces the assumptions about single steps by constraints.
     fn add_assumptions(&mut self, program: &Program) {
         let rules = self.encoding.program.clone();
-        let copies: Vec<usize> = self.delivered.keys().copied().filter(|&at| !rules.predicates[at].is_part).collect();
+        let copies: Vec<usize> =
+            self.delivered.keys().copied().filter(|&at| !rules.predicates[at].is_part).collect();
         for (number, (_, statement)) in rules.assumptions.iter().enumerate() {
             let mut bodies = Vec::new();
             let has = |table: Table, version: usize, row: &[Term]| {
-                self.encoding.has(self.tables.get(&table).and_then(|copies| copies[version].as_ref()), row)
+                self.encoding
+                    .has(self.tables.get(&table).and_then(|copies| copies[version].as_ref()), row)
             };
             match *statement {
                 Statement::Once(at) => bodies.extend([BEFORE, AFTER].map(|version| {
@@ -444,43 +565,53 @@ impl System {
                     ]);
                 }
                 Statement::Serial(ref some) => {
-                    let ways: Vec<Literal> =
-                        some.as_ref().map_or(vec![Literal::Test(Term::truth(true))], |(roles, nodes)| {
-                            let roles = roles
-                                .iter()
-                                .map(|role| self.encoding.has(Some(role), std::slice::from_ref(&self.actor)));
+                    let ways: Vec<Literal> = some.as_ref().map_or(
+                        vec![Literal::Test(Term::truth(true))],
+                        |(roles, nodes)| {
+                            let roles = roles.iter().map(|role| {
+                                self.encoding.has(Some(role), std::slice::from_ref(&self.actor))
+                            });
                             roles.chain(nodes.iter().map(|node| equal(node, &self.actor))).collect()
-                        });
+                        },
+                    );
                     for &at in &copies {
                         let copy = self.stamped(at, "X");
-                        let has_company =
-                            [self.encoding.has(self.delivered.get(&at), &copy), !self.is_alone(at, &copy)];
-                        bodies.extend(
-                            ways.iter().map(|is_serial| has_company.iter().chain([is_serial]).cloned().collect()),
-                        );
+                        let has_company = [
+                            self.encoding.has(self.delivered.get(&at), &copy),
+                            !self.is_alone(at, &copy),
+                        ];
+                        bodies.extend(ways.iter().map(|is_serial| {
+                            has_company.iter().chain([is_serial]).cloned().collect()
+                        }));
                     }
                 }
                 Statement::Fifo => {
                     let connection = |at: usize| program.connection(RelationId(at as u32));
                     for &early in copies.iter().filter(|&&at| connection(at).is_some()) {
-                        let beside = copies.iter().filter(|&&at| connection(at) == connection(early));
+                        let beside =
+                            copies.iter().filter(|&&at| connection(at) == connection(early));
                         bodies.extend(beside.map(|&late| self.overtakes(late, early)));
                     }
                 }
                 _ => continue,
             }
-            self.encoding.rules.assumptions[number].1 = Statement::Never(vec![Literal::Test(Term::truth(false))]);
-            bodies.into_iter().for_each(|body| self.encoding.forbid(Source::Assumption(number), body));
+            self.encoding.rules.assumptions[number].1 =
+                Statement::Never(vec![Literal::Test(Term::truth(false))]);
+            bodies
+                .into_iter()
+                .for_each(|body| self.encoding.forbid(Source::Assumption(number), body));
         }
     }
 
-    /// Returns the body in which a message arrives, and an older one on the same channel is still in flight afterwards.
+    /// Returns the body in which a message arrives, and an older one on the same channel is still
+    /// in flight afterwards.
     fn overtakes(&self, late: usize, early: usize) -> Vec<Literal> {
         let (one, other) = (self.stamped(late, "X"), self.stamped(early, "Y"));
         let ([to, .., from, at], [same_to, .., same_from, earlier]) = (&one[..], &other[..]) else {
             unreachable!("internal error: a message without a stamp")
         };
-        let waits = self.encoding.has(self.tables[&(Aspect::Flying, early)][AFTER].as_ref(), &other);
+        let waits =
+            self.encoding.has(self.tables[&(Aspect::Flying, early)][AFTER].as_ref(), &other);
         let is_older = Literal::Test(earlier.clone().less(at.clone()));
         vec![
             self.encoding.has(self.delivered.get(&late), &one),

@@ -1,5 +1,9 @@
 //! A random run that continues fairly, until it repeats itself.
-#![expect(clippy::disallowed_fields, clippy::disallowed_methods, reason = "this module runs single instances")]
+#![expect(
+    clippy::disallowed_fields,
+    clippy::disallowed_methods,
+    reason = "this module runs single instances"
+)]
 
 use super::samples::{deliverable, random_step};
 use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId};
@@ -42,9 +46,9 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Takes random steps, in which a message arrives with the probability `haste`, and then rounds in which each node receives
-    /// all its messages, until the run repeats itself or has evaluated `max_work` rules and facts. Returns `None` if a rule fails or
-    /// a limit is reached.
+    /// Takes random steps, in which a message arrives with the probability `haste`, and then rounds
+    /// in which each node receives all its messages, until the run repeats itself or has evaluated
+    /// `max_work` rules and facts. Returns `None` if a rule fails or a limit is reached.
     pub fn simulate(
         program: &Program,
         haste: f64,
@@ -53,7 +57,8 @@ impl Trace {
         random: &mut ChaCha8Rng,
         budget: &Budget,
     ) -> Option<Trace> {
-        let mut simulation = Simulation::remembering(program, &Budget { max_facts: MAX_FACTS, ..budget.clone() });
+        let mut simulation =
+            Simulation::remembering(program, &Budget { max_facts: MAX_FACTS, ..budget.clone() });
         let mut trace = Trace::default();
         trace.observe(&mut simulation)?;
         while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
@@ -75,7 +80,8 @@ impl Trace {
             if !trace.take_round(&mut simulation, max_work)? {
                 return Some(trace);
             }
-            // Finitely many values make finitely many facts. Those of the instance appear early, and are no sign of growth.
+            // Finitely many values make finitely many facts. Those of the instance appear early,
+            // and are no sign of growth.
             let facts = trace.steps[start..].iter().flat_map(|record| &record.derived);
             for fact in facts.filter(|fact| is_watched(fact.relation)) {
                 for &value in &fact.values {
@@ -85,12 +91,15 @@ impl Trace {
                 }
             }
         }
-        trace.growing = latest_growth.filter(|(at, _)| MAX_ROUNDS <= at + QUIET_ROUNDS).map(|(_, relation)| relation);
+        trace.growing = latest_growth
+            .filter(|(at, _)| MAX_ROUNDS <= at + QUIET_ROUNDS)
+            .map(|(_, relation)| relation);
         Some(trace)
     }
 
-    /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the program has restarts, every
-    /// fifth step ends with one. Returns `None` if a rule fails or a limit is reached.
+    /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the
+    /// program has restarts, every fifth step ends with one. Returns `None` if a rule fails or a
+    /// limit is reached.
     pub fn with_many_restarts(
         program: &Program,
         steps: usize,
@@ -123,12 +132,16 @@ impl Trace {
     fn observe(&mut self, simulation: &mut Simulation<'_>) -> Option<()> {
         let is_read = !simulation.program().properties.is_empty();
         // A snapshot is undefined only if a rule fails.
-        self.snapshots.push(if is_read { Some(simulation.whole_snapshot(false).ok()??) } else { None });
+        self.snapshots.push(if is_read {
+            Some(simulation.whole_snapshot(false).ok()??)
+        } else {
+            None
+        });
         Some(())
     }
 
-    /// Lets each node take its `must` steps and receive all messages that are in flight to it, one at a time if it is serial.
-    /// Returns whether the round was completed within `max_work`.
+    /// Lets each node take its `must` steps and receive all messages that are in flight to it, one
+    /// at a time if it is serial. Returns whether the round was completed within `max_work`.
     fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<bool> {
         for node in simulation.program().node_ids() {
             for offer in simulation.obligations(node).ok()? {
@@ -136,7 +149,10 @@ impl Trace {
                 if simulation.obligations(node).ok()?.contains(&offer) {
                     self.take(
                         simulation,
-                        &ScheduledStep { input: Some(offer), ..ScheduledStep::of(node, Vec::new()) },
+                        &ScheduledStep {
+                            input: Some(offer),
+                            ..ScheduledStep::of(node, Vec::new())
+                        },
                     )?;
                 }
             }
@@ -145,19 +161,25 @@ impl Trace {
                 self.take(simulation, &ScheduledStep::of(node, waiting))?;
                 continue;
             }
-            for message in waiting.iter().flat_map(|message| (0..message.copies).map(move |_| message)) {
+            for message in
+                waiting.iter().flat_map(|message| (0..message.copies).map(move |_| message))
+            {
                 if self.work > max_work {
                     return Some(false);
                 }
-                // An earlier step of this round may have cancelled a timer. On an ordered channel, the oldest message goes first.
-                let connection = |message: &Delivered| simulation.program().connection(message.fact.relation);
+                // An earlier step of this round may have cancelled a timer. On an ordered channel,
+                // the oldest message goes first.
+                let connection =
+                    |message: &Delivered| simulation.program().connection(message.fact.relation);
                 let is_next = |next: &Delivered| {
                     next.from == message.from
                         && connection(next) == connection(message)
                         && (next.from.is_some() || next.fact == message.fact)
                 };
-                let one =
-                    deliverable(simulation, node).into_iter().find(is_next).map(|next| Delivered { copies: 1, ..next });
+                let one = deliverable(simulation, node)
+                    .into_iter()
+                    .find(is_next)
+                    .map(|next| Delivered { copies: 1, ..next });
                 self.take(simulation, &ScheduledStep::of(node, Vec::from_iter(one)))?;
             }
         }
@@ -200,7 +222,11 @@ impl Trace {
 }
 
 /// Whether all fair runs among `traces` have the same `summary` of a relation.
-pub fn agree(traces: &[Trace], relation: RelationId, summary: fn(&Trace, RelationId) -> Option<Located<'_>>) -> bool {
+pub fn agree(
+    traces: &[Trace],
+    relation: RelationId,
+    summary: fn(&Trace, RelationId) -> Option<Located<'_>>,
+) -> bool {
     let summaries: Vec<_> = traces.iter().filter_map(|trace| summary(trace, relation)).collect();
     summaries.windows(2).all(|pair| pair[0] == pair[1])
 }

@@ -1,7 +1,9 @@
-//! Splits cases until each assumption about facts is true for all valuations of a case, or for none.
+//! Splits cases until each assumption about facts is true for all valuations of a case, or for
+//! none.
 //!
-//! `assume never` is an observer rule over the inputs, so the argument of [`super`] applies to it. `assume shared` and
-//! `assume once` depend only on which facts are equal, and `assume ring` only on which node each successor is.
+//! `assume never` is an observer rule over the inputs, so the argument of [`super`] applies to it.
+//! `assume shared` and `assume once` depend only on which facts are equal, and `assume ring` only
+//! on which node each successor is.
 
 use crate::path_conditions::oracle::{Halt, Oracle};
 use crate::path_conditions::possible::decide_relations;
@@ -9,8 +11,8 @@ use dedalus::program::{InitialFact, Premise, Program, Rule};
 use semantics::assumptions::program_for;
 use semantics::budget::Bound;
 
-/// Asks the oracle every question on which the assumptions depend. If this succeeds, any valuation of its current case
-/// shows whether all of them are allowed.
+/// Asks the oracle every question on which the assumptions depend. If this succeeds, any valuation
+/// of its current case shows whether all of them are allowed.
 ///
 /// # Errors
 /// Returns the first question with two possible answers, or the limit that was reached.
@@ -26,7 +28,11 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
     result
 }
 
-fn decide_premise(program: &Program, premise: &Premise, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+fn decide_premise(
+    program: &Program,
+    premise: &Premise,
+    oracle: &mut Oracle<'_>,
+) -> Result<(), Halt> {
     let is_read = program.cone_of_influence(premise.reads().into_iter());
     let facts: Vec<&InitialFact> =
         program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
@@ -63,7 +69,8 @@ fn compare_pairs(
         oracle.spend()?;
         for other in facts[..index].iter().filter(|other| matters(one, other)) {
             let columns = one.fact.values.iter().zip(&other.fact.values);
-            let pairs: Vec<_> = columns.map(|(&left, &right)| (oracle.term(left), oracle.term(right))).collect();
+            let pairs: Vec<_> =
+                columns.map(|(&left, &right)| (oracle.term(left), oracle.term(right))).collect();
             oracle.all_equal(&pairs)?;
         }
     }
@@ -71,7 +78,11 @@ fn compare_pairs(
 }
 
 /// Asks which node, if any, is in the only column of each fact.
-fn compare_with_nodes(program: &Program, facts: &[&InitialFact], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+fn compare_with_nodes(
+    program: &Program,
+    facts: &[&InitialFact],
+    oracle: &mut Oracle<'_>,
+) -> Result<(), Halt> {
     for given in facts {
         let successor = oracle.term(given.fact.values[0]);
         for &node in &program.nodes {

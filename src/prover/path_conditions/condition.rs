@@ -1,9 +1,10 @@
 //! Conditions on unknown constants, and their translation to SMT-LIB.
 //!
-//! Each value has a place on a line of integers, so that the order is the one of the language (semantics §1). The place
-//! of an integer is the integer itself. Symbols follow from 2⁶³ on, in the order of their bytes. There are free places
-//! between two neighboring symbols of the program, for other symbols. Their number is the number of symbols that lie
-//! between the two, or the number of unknowns if this is less. More places would not make a difference.
+//! Each value has a place on a line of integers, so that the order is the one of the language
+//! (semantics §1). The place of an integer is the integer itself. Symbols follow from 2⁶³ on, in
+//! the order of their bytes. There are free places between two neighboring symbols of the program,
+//! for other symbols. Their number is the number of symbols that lie between the two, or the number
+//! of unknowns if this is less. More places would not make a difference.
 
 use crate::path_conditions::term::{Term, TermId, Terms};
 use dedalus::program::rule::{BinaryOperator, Comparator};
@@ -35,7 +36,8 @@ pub type Condition = (Question, bool);
 /// The unknown constants of a program, and the places of all symbols.
 #[derive(Debug, Clone)]
 pub struct Line {
-    /// The names of the unknowns, without the question mark. The number of an unknown is its index here.
+    /// The names of the unknowns, without the question mark. The number of an unknown is its index
+    /// here.
     pub names: Vec<String>,
     /// The symbols that stand for unknowns in the program, with the number of the unknown.
     pub stand_ins: Vec<(SymbolId, u32)>,
@@ -45,12 +47,14 @@ pub struct Line {
     end: i128,
     /// The declarations of the unknowns in SMT-LIB.
     pub declarations: String,
-    /// Assertions that hold in every case: the ranges of the unknowns, and the assumptions of the program.
+    /// Assertions that hold in every case: the ranges of the unknowns, and the assumptions of the
+    /// program.
     pub given: Vec<String>,
 }
 
 impl Line {
-    /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for `unknowns`.
+    /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for
+    /// `unknowns`.
     pub fn new(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
         let names: Vec<String> = unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
         let most = names.len().max(1);
@@ -77,14 +81,22 @@ impl Line {
             before = Some(symbol);
         }
         let end = next + i128::try_from(most).unwrap_or(0);
-        let mut line = Line { names, stand_ins: found, places, end, declarations: String::new(), given: Vec::new() };
+        let mut line = Line {
+            names,
+            stand_ins: found,
+            places,
+            end,
+            declarations: String::new(),
+            given: Vec::new(),
+        };
         let integers = line.integers(program);
         for (number, integer) in integers.into_iter().enumerate() {
             let _ = write!(line.declarations, "(declare-const u{number} Int)");
             let end = if integer { SYMBOLS } else { line.end };
             line.given.push(format!("(and (<= (- {SYMBOLS}) u{number}) (< u{number} {end}))"));
         }
-        let assumed: Vec<String> = unknowns.assumptions.iter().map(|one| line.assumption(program, one)).collect();
+        let assumed: Vec<String> =
+            unknowns.assumptions.iter().map(|one| line.assumption(program, one)).collect();
         line.given.extend(assumed);
         line
     }
@@ -114,7 +126,8 @@ impl Line {
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {
                 if let Some(number) = self.unknown(value) {
-                    integers[number as usize] |= program.integers[given.fact.relation.0 as usize][column];
+                    integers[number as usize] |=
+                        program.integers[given.fact.relation.0 as usize][column];
                 }
             }
         }
@@ -126,8 +139,12 @@ impl Line {
         let mut needs = Vec::new();
         let left = self.assumed(program, &assumption.left, &mut needs);
         let right = self.assumed(program, &assumption.right, &mut needs);
-        // A computed integer is below every symbol, even if it is so large that it has the place of one.
-        let placed = |own: &ast::Expr, text: &str, other: &ast::Expr, other_text: &str| match (&own.kind, &other.kind) {
+        // A computed integer is below every symbol, even if it is so large that it has the place of
+        // one.
+        let placed = |own: &ast::Expr, text: &str, other: &ast::Expr, other_text: &str| match (
+            &own.kind,
+            &other.kind,
+        ) {
             (ExprKind::Negate(_) | ExprKind::Binary(..), ExprKind::Term(_)) => {
                 format!("(ite (< {other_text} {SYMBOLS}) {text} 0)")
             }
@@ -144,17 +161,28 @@ impl Line {
     fn assumed(&self, program: &Program, expr: &ast::Expr, needs: &mut Vec<String>) -> String {
         let mut operand = |expr: &ast::Expr| {
             let text = self.assumed(program, expr, needs);
-            needs.extend(matches!(expr.kind, ExprKind::Term(_)).then(|| format!("(< {text} {SYMBOLS})")));
+            needs.extend(
+                matches!(expr.kind, ExprKind::Term(_)).then(|| format!("(< {text} {SYMBOLS})")),
+            );
             text
         };
         match &expr.kind {
             ExprKind::Term(TermKind::Unknown(name)) => {
                 let number = self.names.iter().position(|known| known == name);
-                format!("u{}", number.expect("internal error: an assumption about an unknown that stands in no fact"))
+                format!(
+                    "u{}",
+                    number.expect(
+                        "internal error: an assumption about an unknown that stands in no fact"
+                    )
+                )
             }
             ExprKind::Term(term) => {
                 let value = term.constant().and_then(|constant| program.symbols.value(constant));
-                number(self.place(value.expect("internal error: an assumption about a variable or a foreign symbol")))
+                number(self.place(
+                    value.expect(
+                        "internal error: an assumption about a variable or a foreign symbol",
+                    ),
+                ))
             }
             ExprKind::Apply(..) => dedalus::program::rule::refused_before(),
             ExprKind::Negate(inner) => format!("(- {})", operand(inner)),
@@ -183,8 +211,12 @@ impl Line {
     /// Translates a condition to SMT-LIB.
     pub fn condition(&self, terms: &Terms, (question, holds): Condition) -> String {
         let text = match question {
-            Question::Less(left, right) => format!("(< {} {})", self.term(terms, left), self.term(terms, right)),
-            Question::Equal(left, right) => format!("(= {} {})", self.term(terms, left), self.term(terms, right)),
+            Question::Less(left, right) => {
+                format!("(< {} {})", self.term(terms, left), self.term(terms, right))
+            }
+            Question::Equal(left, right) => {
+                format!("(= {} {})", self.term(terms, left), self.term(terms, right))
+            }
             Question::Integer(term) => format!("(< {} {SYMBOLS})", self.term(terms, term)),
             Question::Fits(term) => {
                 let term = self.term(terms, term);
@@ -196,18 +228,32 @@ impl Line {
 }
 
 /// Describes a condition for users.
-pub fn show((question, holds): Condition, terms: &Terms, program: &Program, names: &[String]) -> String {
+pub fn show(
+    (question, holds): Condition,
+    terms: &Terms,
+    program: &Program,
+    names: &[String],
+) -> String {
     let term = |id: TermId| terms.show(id, program, names);
     match question {
-        Question::Less(left, right) => format!("{} {} {}", term(left), if holds { "<" } else { ">=" }, term(right)),
-        Question::Equal(left, right) => format!("{} {} {}", term(left), if holds { "==" } else { "!=" }, term(right)),
-        Question::Integer(id) => format!("{} is {}", term(id), if holds { "an integer" } else { "a symbol" }),
-        Question::Fits(id) => format!("{} {} in 64 bits", term(id), if holds { "fits" } else { "does not fit" }),
+        Question::Less(left, right) => {
+            format!("{} {} {}", term(left), if holds { "<" } else { ">=" }, term(right))
+        }
+        Question::Equal(left, right) => {
+            format!("{} {} {}", term(left), if holds { "==" } else { "!=" }, term(right))
+        }
+        Question::Integer(id) => {
+            format!("{} is {}", term(id), if holds { "an integer" } else { "a symbol" })
+        }
+        Question::Fits(id) => {
+            format!("{} {} in 64 bits", term(id), if holds { "fits" } else { "does not fit" })
+        }
     }
 }
 
-/// Returns the number of symbols between two symbols, or before the second one. `usize::MAX` stands for infinitely
-/// many. The next symbol after `s` is `s` with a zero byte, so only such symbols have finitely many between them.
+/// Returns the number of symbols between two symbols, or before the second one. `usize::MAX` stands
+/// for infinitely many. The next symbol after `s` is `s` with a zero byte, so only such symbols
+/// have finitely many between them.
 fn between(before: Option<&str>, symbol: &str) -> usize {
     let (rest, own) = match before {
         None => (Some(symbol), 0),
@@ -235,10 +281,11 @@ fn compared(comparator: Comparator, left: &str, right: &str) -> String {
     }
 }
 
-/// Translates an arithmetic operation. Division truncates toward zero, and the remainder has the sign of the dividend.
-/// In SMT-LIB, the remainder is never negative.
+/// Translates an arithmetic operation. Division truncates toward zero, and the remainder has the
+/// sign of the dividend. In SMT-LIB, the remainder is never negative.
 fn arithmetic(operator: BinaryOperator, left: &str, right: &str) -> String {
-    let quotient = || format!("(ite (>= {left} 0) (div {left} {right}) (- (div (- {left}) {right})))");
+    let quotient =
+        || format!("(ite (>= {left} 0) (div {left} {right}) (- (div (- {left}) {right})))");
     match operator {
         BinaryOperator::Add => format!("(+ {left} {right})"),
         BinaryOperator::Subtract => format!("(- {left} {right})"),

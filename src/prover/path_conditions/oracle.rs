@@ -1,8 +1,8 @@
 //! Answers questions about unknown constants, for one case after another.
 //!
-//! A question is answered from its terms alone, if possible. Otherwise it is answered from the conditions and earlier
-//! answers of the case, and then by a solver. If both answers are possible, the question stays open, and the case must
-//! be split.
+//! A question is answered from its terms alone, if possible. Otherwise it is answered from the
+//! conditions and earlier answers of the case, and then by a solver. If both answers are possible,
+//! the question stays open, and the case must be split.
 
 use crate::path_conditions::condition::{Condition, Line, Question};
 use crate::path_conditions::term::{Term, TermId, Terms};
@@ -80,7 +80,14 @@ impl<'l> Oracle<'l> {
     /// Creates an oracle for the unknowns of `line`. Its first case contains all valuations.
     pub fn new(line: &'l Line, budget: &'l Budget) -> Self {
         let solver = Questions::new(line.declarations.clone());
-        Oracle { terms: Terms::default(), case: Case::default(), counts: Counts::default(), line, budget, solver }
+        Oracle {
+            terms: Terms::default(),
+            case: Case::default(),
+            counts: Counts::default(),
+            line,
+            budget,
+            solver,
+        }
     }
 
     /// Returns the unknowns.
@@ -115,7 +122,8 @@ impl<'l> Oracle<'l> {
     /// # Errors
     /// Returns an error if the solver finds no answer.
     pub fn is_possible(&mut self, more: &[Condition]) -> Result<bool, Halt> {
-        let conditions = self.case.path.iter().chain(more).map(|&one| self.line.condition(&self.terms, one));
+        let conditions =
+            self.case.path.iter().chain(more).map(|&one| self.line.condition(&self.terms, one));
         let assertions: Vec<String> = self.line.given.iter().cloned().chain(conditions).collect();
         self.counts.solved += 1;
         match self.solver.ask(&assertions, self.budget) {
@@ -131,13 +139,15 @@ impl<'l> Oracle<'l> {
         }
     }
 
-    /// Returns a place for each unknown so that the conditions of the case hold. Small integers are preferred.
+    /// Returns a place for each unknown so that the conditions of the case hold. Small integers are
+    /// preferred.
     ///
     /// # Errors
     /// Returns an error if the solver finds no places.
     pub fn places(&mut self) -> Result<Vec<i128>, Halt> {
         let conditions = self.case.path.iter().map(|&one| self.line.condition(&self.terms, one));
-        let mut assertions: Vec<String> = self.line.given.iter().cloned().chain(conditions).collect();
+        let mut assertions: Vec<String> =
+            self.line.given.iter().cloned().chain(conditions).collect();
         let unknowns = self.line.names.len();
         let mut places = Vec::new();
         for number in 0..unknowns {
@@ -154,8 +164,10 @@ impl<'l> Oracle<'l> {
                 Some(place) => place,
                 None => {
                     let name = format!("u{number}");
-                    let place =
-                        self.solver.value(&assertions, &name, self.budget).ok_or(Halt::Stopped(Bound::Solver))?;
+                    let place = self
+                        .solver
+                        .value(&assertions, &name, self.budget)
+                        .ok_or(Halt::Stopped(Bound::Solver))?;
                     assertions.push(format!("(= {name} {})", super::condition::number(place)));
                     place
                 }
@@ -165,8 +177,8 @@ impl<'l> Oracle<'l> {
         Ok(places)
     }
 
-    /// Returns further [places](Self::places) in the current case, at most `count` of them. Each avoids one of the integers
-    /// that were chosen before, for one unknown after another.
+    /// Returns further [places](Self::places) in the current case, at most `count` of them. Each
+    /// avoids one of the integers that were chosen before, for one unknown after another.
     pub fn other_places(&mut self, count: usize) -> Vec<Vec<i128>> {
         let whole = self.case.clone();
         let mut found = Vec::new();
@@ -174,8 +186,10 @@ impl<'l> Oracle<'l> {
 
         for unknown in (0..latest.len()).cycle().take(count) {
             let Ok(integer) = i64::try_from(latest[unknown]) else { continue };
-            let is_same =
-                equal(self.terms.id(Term::Unknown(unknown as u32)), self.terms.id(Term::Known(Value::Int(integer))));
+            let is_same = equal(
+                self.terms.id(Term::Unknown(unknown as u32)),
+                self.terms.id(Term::Known(Value::Int(integer))),
+            );
             if self.is_possible(&[(is_same, false)]) == Ok(true) {
                 self.case = self.case.with(is_same, false);
                 let Ok(places) = self.places() else { break };
@@ -193,8 +207,12 @@ impl<'l> Oracle<'l> {
         let simple = match question {
             Question::Equal(left, right) if left == right => Some(true),
             Question::Less(left, right) if left == right => Some(false),
-            Question::Equal(left, right) => known(left).zip(known(right)).map(|(left, right)| left == right),
-            Question::Less(left, right) => known(left).zip(known(right)).map(|(left, right)| left < right),
+            Question::Equal(left, right) => {
+                known(left).zip(known(right)).map(|(left, right)| left == right)
+            }
+            Question::Less(left, right) => {
+                known(left).zip(known(right)).map(|(left, right)| left < right)
+            }
             Question::Integer(term) => match self.terms.get(term) {
                 Term::Known(value) => Some(value.integer().is_some()),
                 Term::Unknown(_) => None,
@@ -209,12 +227,12 @@ impl<'l> Oracle<'l> {
         let answers = &self.case.answers;
         let told = |question: Question, answer: bool| answers.get(&question) == Some(&answer);
         let answer = answers.get(&question).copied().or_else(|| match question {
-            Question::Less(left, right) => {
-                (told(equal(left, right), true) || told(Question::Less(right, left), true)).then_some(false)
-            }
-            Question::Equal(left, right) => {
-                (told(Question::Less(left, right), true) || told(Question::Less(right, left), true)).then_some(false)
-            }
+            Question::Less(left, right) => (told(equal(left, right), true)
+                || told(Question::Less(right, left), true))
+            .then_some(false),
+            Question::Equal(left, right) => (told(Question::Less(left, right), true)
+                || told(Question::Less(right, left), true))
+            .then_some(false),
             Question::Integer(_) | Question::Fits(_) => None,
         });
         self.counts.cached += u64::from(answer.is_some());
@@ -256,7 +274,8 @@ impl<'l> Oracle<'l> {
         self.ask(Question::Less(left, right))
     }
 
-    /// Returns whether the terms of each pair are equal. If one pair is known to differ, no question is asked.
+    /// Returns whether the terms of each pair are equal. If one pair is known to differ, no
+    /// question is asked.
     ///
     /// # Errors
     /// Returns the same errors as [`Oracle::ask`].

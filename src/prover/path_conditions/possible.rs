@@ -1,9 +1,9 @@
-//! Computes all facts that may hold in some step of some run, over terms. This leaves a question open, or settles the
-//! case.
+//! Computes all facts that may hold in some step of some run, over terms. This leaves a question
+//! open, or settles the case.
 //!
-//! Rules of all kinds are applied to all possible facts at once, until they derive nothing new. A negated atom counts
-//! as true, unless a matching fact holds at every step. So the result contains the facts of every run, and possibly
-//! more.
+//! Rules of all kinds are applied to all possible facts at once, until they derive nothing new. A
+//! negated atom counts as true, unless a matching fact holds at every step. So the result contains
+//! the facts of every run, and possibly more.
 
 mod aggregates;
 
@@ -12,13 +12,14 @@ use crate::path_conditions::oracle::{Halt, Oracle};
 use crate::path_conditions::term::{Term as Symbolic, TermId};
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, Feature, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId, Program, RelationId,
-    Rule, RuleKind, Term, Value, VariableId, When,
+    Atom, Condition, Destination, Expr, Feature, HeadTerm, Kind, NegatedAtom, NegatedTerm, NodeId,
+    Program, RelationId, Rule, RuleKind, Term, Value, VariableId, When,
 };
 use rustc_hash::FxHashSet;
 use semantics::budget::Bound;
 
-/// The maximum number of possible facts. If there are more, arithmetic probably creates new values forever.
+/// The maximum number of possible facts. If there are more, arithmetic probably creates new values
+/// forever.
 const MAX_FACTS: usize = 2_000;
 /// The maximum number of terms that arithmetic on unknowns creates, for the same reason.
 const MAX_MADE: usize = 40;
@@ -42,8 +43,8 @@ struct Rows {
 pub struct Possible<'p, 'o, 'l> {
     program: &'p Program,
     oracle: &'o mut Oracle<'l>,
-    /// The possible facts by place and relation. There is a place for each node, and a last one for global snapshots.
-    /// In snapshots, the first column is the location.
+    /// The possible facts by place and relation. There is a place for each node, and a last one for
+    /// global snapshots. In snapshots, the first column is the location.
     rows: Vec<Vec<Rows>>,
     /// The relations that an output, a property, a declared race or a runtime error depends on.
     relevant: &'p [bool],
@@ -52,7 +53,8 @@ pub struct Possible<'p, 'o, 'l> {
     count: usize,
     /// The terms that arithmetic on unknowns has created.
     made: FxHashSet<TermId>,
-    /// Whether the facts are those of one local step. Then negated atoms are decided exactly, and groups are complete.
+    /// Whether the facts are those of one local step. Then negated atoms are decided exactly, and
+    /// groups are complete.
     exact: bool,
     /// If set, derived facts are collected here instead of being added to the possible facts.
     outbox: Option<Vec<(NodeId, RelationId, Row)>>,
@@ -76,8 +78,13 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
     decide_relations(program, &relevant(program), oracle)
 }
 
-/// Like [`decide_conditions`], but evaluates the relations that `relevant` marks. They must include all that their rules read.
-pub(super) fn decide_relations(program: &Program, relevant: &[bool], oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+/// Like [`decide_conditions`], but evaluates the relations that `relevant` marks. They must include
+/// all that their rules read.
+pub(super) fn decide_relations(
+    program: &Program,
+    relevant: &[bool],
+    oracle: &mut Oracle<'_>,
+) -> Result<(), Halt> {
     let mut possible = Possible::new(program, oracle, relevant, false);
     possible.given()?;
     loop {
@@ -100,16 +107,19 @@ pub(super) fn decide_relations(program: &Program, relevant: &[bool], oracle: &mu
     }
 }
 
-/// Returns for each relation whether an output, a property, a declared race or a runtime error depends on it. With
-/// `timely`, any rule can keep the system busy, with `serial`, any message takes up a step, and so does any `must` rule.
-/// Then all relations are relevant.
+/// Returns for each relation whether an output, a property, a declared race or a runtime error
+/// depends on it. With `timely`, any rule can keep the system busy, with `serial`, any message
+/// takes up a step, and so does any `must` rule. Then all relations are relevant.
 pub fn relevant(program: &Program) -> Vec<bool> {
-    let all_matter = program.is_timely() || program.has(Feature::Serial) || program.has(Feature::Must);
+    let all_matter =
+        program.is_timely() || program.has(Feature::Serial) || program.has(Feature::Must);
     let mut relevant = vec![all_matter; program.relations.len()];
     let rules = || program.rules.iter().chain(&program.observers);
     let erring = rules().filter(|rule| rule.can_err).map(|rule| rule.head.relation);
     let compared = program.outputs.iter().chain(&program.choices).copied();
-    for relation in compared.chain(program.properties.iter().map(|property| property.relation)).chain(erring) {
+    for relation in
+        compared.chain(program.properties.iter().map(|property| property.relation)).chain(erring)
+    {
         relevant[relation.0 as usize] = true;
     }
     loop {
@@ -127,7 +137,8 @@ pub fn relevant(program: &Program) -> Vec<bool> {
 }
 
 fn fixed(program: &Program) -> Vec<bool> {
-    let mut fixed: Vec<bool> = program.relations.iter().map(|relation| relation.kind == Kind::Static).collect();
+    let mut fixed: Vec<bool> =
+        program.relations.iter().map(|relation| relation.kind == Kind::Static).collect();
     for rule in program.rules.iter().chain(&program.observers) {
         fixed[rule.head.relation.0 as usize] = false;
     }
@@ -138,7 +149,12 @@ fn fixed(program: &Program) -> Vec<bool> {
 }
 
 impl<'p, 'o, 'l> Possible<'p, 'o, 'l> {
-    fn new(program: &'p Program, oracle: &'o mut Oracle<'l>, relevant: &'p [bool], exact: bool) -> Self {
+    fn new(
+        program: &'p Program,
+        oracle: &'o mut Oracle<'l>,
+        relevant: &'p [bool],
+        exact: bool,
+    ) -> Self {
         Possible {
             program,
             oracle,
@@ -214,7 +230,9 @@ impl Possible<'_, '_, '_> {
     /// Adds the facts of the built-in relation `node/1`.
     fn builtin(&mut self) -> Result<(), Halt> {
         let program = self.program;
-        for (relation, _) in (0..).map(RelationId).zip(&program.relations).filter(|(_, relation)| relation.builtin) {
+        for (relation, _) in
+            (0..).map(RelationId).zip(&program.relations).filter(|(_, relation)| relation.builtin)
+        {
             for node in program.node_ids() {
                 for &other in &program.nodes {
                     let row = Box::new([self.oracle.term(other)]);
@@ -241,10 +259,12 @@ impl Possible<'_, '_, '_> {
         }
         let is_open = row.iter().any(|&term| self.oracle.terms.known(term).is_none());
         let others = &self.rows[place][column];
-        let compared: Vec<usize> = if is_open { (0..others.list.len()).collect() } else { others.open.clone() };
+        let compared: Vec<usize> =
+            if is_open { (0..others.list.len()).collect() } else { others.open.clone() };
         for other in compared {
             let other = &self.rows[place][column].list[other];
-            let pairs: Vec<(TermId, TermId)> = row.iter().copied().zip(other.iter().copied()).collect();
+            let pairs: Vec<(TermId, TermId)> =
+                row.iter().copied().zip(other.iter().copied()).collect();
             if self.oracle.all_equal(&pairs)? {
                 return Ok(());
             }
@@ -303,7 +323,9 @@ impl Possible<'_, '_, '_> {
     ) -> Result<Option<Vec<Option<NodeId>>>, Halt> {
         let expr = match &rule.head.destination {
             Destination::Here => return Ok(Some(vec![node])),
-            Destination::Everywhere => return Ok(Some(self.program.node_ids().map(Some).collect())),
+            Destination::Everywhere => {
+                return Ok(Some(self.program.node_ids().map(Some).collect()));
+            }
             Destination::At(expr) => expr,
         };
         debug_assert!(rule.kind == RuleKind::Async);
@@ -350,7 +372,12 @@ impl Possible<'_, '_, '_> {
         Ok(satisfying)
     }
 
-    fn matched(&mut self, atom: &Atom, row: &[TermId], binding: &Binding) -> Result<Option<Binding>, Halt> {
+    fn matched(
+        &mut self,
+        atom: &Atom,
+        row: &[TermId],
+        binding: &Binding,
+    ) -> Result<Option<Binding>, Halt> {
         if atom.time.is_some() {
             return Ok(None);
         }
@@ -369,9 +396,14 @@ impl Possible<'_, '_, '_> {
         Ok(self.oracle.all_equal(&pairs)?.then_some(extended))
     }
 
-    /// Returns whether the conditions hold and no negated atom is certainly false. Binds the variables that conditions
-    /// define.
-    fn may_hold(&mut self, rule: &Rule, node: Option<NodeId>, binding: &mut Binding) -> Result<bool, Halt> {
+    /// Returns whether the conditions hold and no negated atom is certainly false. Binds the
+    /// variables that conditions define.
+    fn may_hold(
+        &mut self,
+        rule: &Rule,
+        node: Option<NodeId>,
+        binding: &mut Binding,
+    ) -> Result<bool, Halt> {
         for condition in &rule.conditions {
             match condition {
                 Condition::Compare { comparator, left, right, checked, .. } => {
@@ -390,7 +422,8 @@ impl Possible<'_, '_, '_> {
         }
         for atom in &rule.negative {
             let Some(found) = self.some_row_matches(atom, node, binding)? else { return Ok(false) };
-            // For `finally`, a snapshot contains no facts of a crashed node, not even those that hold at every step.
+            // For `finally`, a snapshot contains no facts of a crashed node, not even those that
+            // hold at every step.
             let always = node.is_some() && self.fixed[atom.relation.0 as usize];
             if found && (self.exact || always) {
                 return Ok(false);
@@ -438,14 +471,16 @@ impl Possible<'_, '_, '_> {
         Ok(Some(some))
     }
 
-    /// Returns the value of an expression. Returns `None` if it has none. Then the rule fails with a runtime error,
-    /// which the explored instance of the case will show.
+    /// Returns the value of an expression. Returns `None` if it has none. Then the rule fails with
+    /// a runtime error, which the explored instance of the case will show.
     fn value(&mut self, expr: &Expr, binding: &Binding) -> Result<Option<TermId>, Halt> {
         let term = match expr {
             Expr::Constant(value) => return Ok(Some(self.oracle.term(*value))),
             Expr::Variable(variable) => {
                 let value = binding[index(*variable)];
-                return Ok(Some(value.expect("internal error: a checked rule reads a variable that nothing binds")));
+                return Ok(Some(value.expect(
+                    "internal error: a checked rule reads a variable that nothing binds",
+                )));
             }
             Expr::Apply(..) => dedalus::program::rule::refused_before(),
             Expr::Negate(inner) => {
@@ -461,7 +496,9 @@ impl Possible<'_, '_, '_> {
             Expr::Binary(operator, left, right) => {
                 let Some(left) = self.value(left, binding)? else { return Ok(None) };
                 let Some(right) = self.value(right, binding)? else { return Ok(None) };
-                if !self.oracle.ask(Question::Integer(left))? || !self.oracle.ask(Question::Integer(right))? {
+                if !self.oracle.ask(Question::Integer(left))?
+                    || !self.oracle.ask(Question::Integer(right))?
+                {
                     return Ok(None);
                 }
                 if matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder) {
@@ -472,7 +509,9 @@ impl Possible<'_, '_, '_> {
                 }
                 let known = |id| self.oracle.terms.known(id).and_then(Value::integer);
                 match (known(left), known(right)) {
-                    (Some(left), Some(right)) => return Ok(self.integer(operate(*operator, left, right))),
+                    (Some(left), Some(right)) => {
+                        return Ok(self.integer(operate(*operator, left, right)));
+                    }
                     _ => Symbolic::Binary(*operator, left, right),
                 }
             }
@@ -488,13 +527,22 @@ impl Possible<'_, '_, '_> {
         value.map(|value| self.oracle.term(Value::Int(value)))
     }
 
-    fn compare(&mut self, comparator: Comparator, left: TermId, right: TermId, checked: bool) -> Result<bool, Halt> {
+    fn compare(
+        &mut self,
+        comparator: Comparator,
+        left: TermId,
+        right: TermId,
+        checked: bool,
+    ) -> Result<bool, Halt> {
         match comparator {
             Comparator::Eq => return self.oracle.equal(left, right),
             Comparator::Ne => return Ok(!self.oracle.equal(left, right)?),
             Comparator::Lt | Comparator::Le | Comparator::Gt | Comparator::Ge => {}
         }
-        if checked && self.oracle.ask(Question::Integer(left))? != self.oracle.ask(Question::Integer(right))? {
+        if checked
+            && self.oracle.ask(Question::Integer(left))?
+                != self.oracle.ask(Question::Integer(right))?
+        {
             return Ok(false);
         }
         match comparator {

@@ -1,11 +1,14 @@
-//! Evaluates the steps of all runs over terms. This is used if [`super::possible`] finds no end or too many facts.
+//! Evaluates the steps of all runs over terms. This is used if [`super::possible`] finds no end or
+//! too many facts.
 //!
-//! It is a breadth-first search of the transition system (semantics §2), with rows instead of facts. Each local step is
-//! evaluated exactly, so negated atoms are decided by the facts of the step. This makes a difference if a program
-//! removes facts: an amount that was withdrawn once is not withdrawn again.
+//! It is a breadth-first search of the transition system (semantics §2), with rows instead of
+//! facts. Each local step is evaluated exactly, so negated atoms are decided by the facts of the
+//! step. This makes a difference if a program removes facts: an amount that was withdrawn once is
+//! not withdrawn again.
 //!
-//! Deliveries are simplified. A step delivers at most one copy of each message. Two copies in flight stand for any
-//! number of copies, so this number never decreases. This adds steps, and leaves none out.
+//! Deliveries are simplified. A step delivers at most one copy of each message. Two copies in
+//! flight stand for any number of copies, so this number never decreases. This adds steps, and
+//! leaves none out.
 
 use crate::path_conditions::oracle::{Halt, Oracle};
 use crate::path_conditions::possible::{Possible, Row, relevant};
@@ -16,7 +19,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The maximum number of states.
 const MAX_STATES: usize = 5_000;
-/// The maximum number of different messages in flight to one node. All subsets of them are delivered.
+/// The maximum number of different messages in flight to one node. All subsets of them are
+/// delivered.
 const MAX_IN_FLIGHT: usize = 10;
 /// This number of copies stands for any larger number, too.
 const MANY: u8 = 2;
@@ -64,10 +68,13 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
         return Err(Halt::Stopped(Bound::Facts));
     }
     let met = vec![FxHashMap::default(); program.nodes.len()];
-    let mut reach = Reach { program, oracle, relevant: relevant(program), met, steps: FxHashMap::default() };
+    let mut reach =
+        Reach { program, oracle, relevant: relevant(program), met, steps: FxHashMap::default() };
     let local = Local { carried: BTreeSet::new(), step: 1 };
-    let initial =
-        State { nodes: vec![local; program.nodes.len()], in_flight: vec![BTreeMap::new(); program.nodes.len()] };
+    let initial = State {
+        nodes: vec![local; program.nodes.len()],
+        in_flight: vec![BTreeMap::new(); program.nodes.len()],
+    };
     let mut seen: FxHashSet<State> = FxHashSet::default();
     seen.insert(initial.clone());
     let mut queue = VecDeque::from([initial]);
@@ -95,7 +102,12 @@ pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(
 }
 
 impl Reach<'_, '_, '_> {
-    fn successor(&mut self, state: &State, node: NodeId, delivered: BTreeSet<Fact>) -> Result<State, Halt> {
+    fn successor(
+        &mut self,
+        state: &State,
+        node: NodeId,
+        delivered: BTreeSet<Fact>,
+    ) -> Result<State, Halt> {
         let index = node.0 as usize;
         let mut successor = state.clone();
         let buffer = &mut successor.in_flight[index];
@@ -119,7 +131,12 @@ impl Reach<'_, '_, '_> {
     }
 
     /// Evaluates a local step (semantics §2).
-    fn step(&mut self, node: NodeId, local: &Local, delivered: BTreeSet<Fact>) -> Result<StepResult, Halt> {
+    fn step(
+        &mut self,
+        node: NodeId,
+        local: &Local,
+        delivered: BTreeSet<Fact>,
+    ) -> Result<StepResult, Halt> {
         let key = (node, local.clone(), delivered);
         if let Some(outcome) = self.steps.get(&key) {
             return Ok(outcome.clone());
@@ -137,7 +154,8 @@ impl Reach<'_, '_, '_> {
             }
         }
         let derived = Possible::local_step(program, self.oracle, &self.relevant, node, input)?;
-        // Facts of different steps must also be compared, because a permanently true fact holds in many steps.
+        // Facts of different steps must also be compared, because a permanently true fact holds in
+        // many steps.
         for (relation, row) in derived.holds {
             self.one(node, relation, row)?;
         }
@@ -160,7 +178,9 @@ impl Reach<'_, '_, '_> {
         if met.contains(&row) {
             return Ok(row);
         }
-        let is_known = |oracle: &Oracle<'_>, row: &Row| row.iter().all(|&term| oracle.terms.known(term).is_some());
+        let is_known = |oracle: &Oracle<'_>, row: &Row| {
+            row.iter().all(|&term| oracle.terms.known(term).is_some())
+        };
         for other in met.iter() {
             if is_known(self.oracle, &row) && is_known(self.oracle, other) {
                 continue;

@@ -1,4 +1,5 @@
-//! Terms over unknown constants. Equal terms have the same number, so a term is never compared with itself.
+//! Terms over unknown constants. Equal terms have the same number, so a term is never compared with
+//! itself.
 
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{Program, Value};
@@ -59,7 +60,11 @@ impl Terms {
             Term::Binary(operator, left, right) => {
                 let side = |id: TermId| {
                     let shown = self.show(id, program, names);
-                    if matches!(self.get(id), Term::Binary(..)) { format!("({shown})") } else { shown }
+                    if matches!(self.get(id), Term::Binary(..)) {
+                        format!("({shown})")
+                    } else {
+                        shown
+                    }
                 };
                 format!("{} {operator} {}", side(left), side(right))
             }

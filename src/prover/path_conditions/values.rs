@@ -1,5 +1,5 @@
-//! Chooses values for the unknowns of a case from their places in the order of values. Integers stand for themselves.
-//! If a symbol does not occur in the program, a new name is chosen.
+//! Chooses values for the unknowns of a case from their places in the order of values. Integers
+//! stand for themselves. If a symbol does not occur in the program, a new name is chosen.
 
 use crate::path_conditions::condition::{Line, SYMBOLS};
 use dedalus::program::Program;
@@ -11,10 +11,14 @@ const LETTERS: &str = "abcdefghijklmnopqrstuvwxyz";
 
 /// Returns the value for each of `places`.
 pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> {
-    let symbols: BTreeMap<i128, &str> = line.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
+    let symbols: BTreeMap<i128, &str> =
+        line.symbols().map(|(id, place)| (place, program.symbols.name(id))).collect();
     let mut made_up: BTreeMap<i128, String> = BTreeMap::new();
-    let free: BTreeSet<i128> =
-        places.iter().copied().filter(|place| *place >= SYMBOLS && !symbols.contains_key(place)).collect();
+    let free: BTreeSet<i128> = places
+        .iter()
+        .copied()
+        .filter(|place| *place >= SYMBOLS && !symbols.contains_key(place))
+        .collect();
     let mut free = free.into_iter().peekable();
     while let Some(first) = free.next() {
         let above = symbols.range(first..).next();
@@ -23,13 +27,15 @@ pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> 
             here.push(next);
         }
         let below = symbols.range(..first).next_back().map(|(_, symbol)| *symbol);
-        let names = between(below, above.map(|(_, symbol)| *symbol), here.len(), &program.constant_names);
+        let names =
+            between(below, above.map(|(_, symbol)| *symbol), here.len(), &program.constant_names);
         made_up.extend(here.into_iter().zip(names));
     }
     let value = |place: &i128| match i64::try_from(*place) {
         Ok(integer) => integer.into(),
         Err(_) => {
-            let symbol = symbols.get(place).map(ToString::to_string).or_else(|| made_up.get(place).cloned());
+            let symbol =
+                symbols.get(place).map(ToString::to_string).or_else(|| made_up.get(place).cloned());
             let symbol = symbol.expect("internal error: a symbol's place without a symbol");
             symbol.into()
         }
@@ -37,9 +43,14 @@ pub fn values(program: &Program, line: &Line, places: &[i128]) -> Vec<TermKind> 
     places.iter().map(value).collect()
 }
 
-/// Returns `count` symbols between two others, in ascending order. They consist of letters if there are enough such
-/// names outside `taken`. Otherwise they are the next ones in byte order.
-fn between(below: Option<&str>, above: Option<&str>, count: usize, taken: &[String]) -> Vec<String> {
+/// Returns `count` symbols between two others, in ascending order. They consist of letters if there
+/// are enough such names outside `taken`. Otherwise they are the next ones in byte order.
+fn between(
+    below: Option<&str>,
+    above: Option<&str>,
+    count: usize,
+    taken: &[String],
+) -> Vec<String> {
     let fits = |name: &String| {
         !taken.contains(name)
             && below.is_none_or(|below| name.as_str() > below)

@@ -1,4 +1,5 @@
-//! Asks cvc5 for a second opinion, in another process. That is the command `cvc5`, or else its Python package.
+//! Asks cvc5 for a second opinion, in another process. That is the command `cvc5`, or else its
+//! Python package.
 
 use super::script::Answer;
 use semantics::budget::Budget;
@@ -21,16 +22,20 @@ for query in sys.stdin.read().split('\\n(reset)\\n'):
         print(command.invoke(solver, parser.getSymbolManager()), end='', flush=True)
 ";
 
-/// Returns an answer for each script, or `None` if cvc5 is not installed. A script has declarations and assertions of the logic
-/// `QF_UFLIA`. Answers have no models, and are unknown after an error, after a minute, or after the end of the budget.
+/// Returns an answer for each script, or `None` if cvc5 is not installed. A script has declarations
+/// and assertions of the logic `QF_UFLIA`. Answers have no models, and are unknown after an error,
+/// after a minute, or after the end of the budget.
 pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<Answer>> {
-    let input: String =
-        scripts.iter().map(|script| format!("(set-logic QF_UFLIA)\n{script}(check-sat)\n(reset)\n")).collect();
+    let input: String = scripts
+        .iter()
+        .map(|script| format!("(set-logic QF_UFLIA)\n{script}(check-sat)\n(reset)\n"))
+        .collect();
     let output =
-        run(Command::new("cvc5").args(["--lang=smt2", "--tlimit-per=60000"]), &input, budget).or_else(|| {
-            let output = run(Command::new("python3").args(["-c", PYTHON]), &input, budget)?;
-            Some(output.strip_prefix("installed")?.trim_start().to_string())
-        })?;
+        run(Command::new("cvc5").args(["--lang=smt2", "--tlimit-per=60000"]), &input, budget)
+            .or_else(|| {
+                let output = run(Command::new("python3").args(["-c", PYTHON]), &input, budget)?;
+                Some(output.strip_prefix("installed")?.trim_start().to_string())
+            })?;
     let mut lines = output.lines();
     let answer = |_| match lines.next() {
         Some("unsat") => Answer::Unsatisfiable,
@@ -40,9 +45,11 @@ pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<Answer>> {
     Some(scripts.iter().map(answer).collect())
 }
 
-/// Returns what a process prints until it ends or the budget does. Returns `None` if it cannot be started.
+/// Returns what a process prints until it ends or the budget does. Returns `None` if it cannot be
+/// started.
 fn run(command: &mut Command, input: &str, budget: &Budget) -> Option<String> {
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
     let mut stdin = child.stdin.take()?;
     let mut stdout = child.stdout.take()?;
     let mut output = String::new();

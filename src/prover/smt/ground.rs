@@ -12,11 +12,13 @@ use z3::{Config, FuncDecl, Model, Params, SatResult, Solver, StatisticsValue};
 /// Whether this build has a solver.
 pub const IS_AVAILABLE: bool = true;
 
-/// The work for a question beside what Z3 counts, for each term of a model, and for reading a value.
+/// The work for a question beside what Z3 counts, for each term of a model, and for reading a
+/// value.
 const CHECKING: u64 = 300;
 const READING: u64 = 8;
 
-/// Calls a function with a solver that remembers nothing, so that earlier work of this thread does not affect the result.
+/// Calls a function with a solver that remembers nothing, so that earlier work of this thread does
+/// not affect the result.
 pub fn afresh<T: Send + Sync>(work: impl FnOnce() -> T + Send + Sync) -> T {
     z3::with_z3_config(&Config::new(), work)
 }
@@ -78,14 +80,19 @@ impl GroundSolver {
         }
         let (op, parts) = arena.node(id);
         let parts: Vec<Dynamic> = parts.iter().map(|&part| self.term(arena, part)).collect();
-        let (truths, at) = (|| parts.iter().map(truth).collect::<Vec<_>>(), |at: usize| integer(&parts[at]));
+        let (truths, at) =
+            (|| parts.iter().map(truth).collect::<Vec<_>>(), |at: usize| integer(&parts[at]));
         let term = match op {
             Op::Integer(value) => Int::from_i64(value).into(),
             Op::Function(number) => {
                 let function = arena.function(number);
                 let declared = self.functions.entry(number).or_insert_with(|| {
                     let sorts: Vec<z3::Sort> = function.parameters.iter().map(sort).collect();
-                    FuncDecl::new(&*function.name, &sorts.iter().collect::<Vec<_>>(), &sort(&function.result))
+                    FuncDecl::new(
+                        &*function.name,
+                        &sorts.iter().collect::<Vec<_>>(),
+                        &sort(&function.result),
+                    )
                 });
                 declared.apply(&parts.iter().map(|part| part as &dyn Ast).collect::<Vec<_>>())
             }
@@ -166,18 +173,28 @@ impl GroundSolver {
         answer
     }
 
-    /// Returns the value of a term in the latest model. Truth values are 0 and 1, and other values get numbers.
+    /// Returns the value of a term in the latest model. Truth values are 0 and 1, and other values
+    /// get numbers.
     pub fn value(&mut self, arena: &Arena, id: Id) -> i64 {
         let term = self.term(arena, id);
         let value = self.model.as_ref().and_then(|model| model.eval(&term, true)).unwrap_or(term);
         self.work += READING;
         let number = value.as_bool().and_then(|truth| truth.as_bool()).map(i64::from);
         let next = i64::MAX / 2 + self.values.len() as i64;
-        number.or_else(|| value.as_int()?.as_i64()).unwrap_or_else(|| *self.values.entry(value).or_insert(next))
+        number
+            .or_else(|| value.as_int()?.as_i64())
+            .unwrap_or_else(|| *self.values.entry(value).or_insert(next))
     }
 
-    /// Returns, for formulas without a model, which of them are enough for that. `None` if the solver gives up.
-    pub fn core(&mut self, arena: &Arena, formulas: &[Id], work: u64, budget: &Budget) -> Option<Vec<bool>> {
+    /// Returns, for formulas without a model, which of them are enough for that. `None` if the
+    /// solver gives up.
+    pub fn core(
+        &mut self,
+        arena: &Arena,
+        formulas: &[Id],
+        work: u64,
+        budget: &Budget,
+    ) -> Option<Vec<bool>> {
         let switches: Vec<Bool> = (0..formulas.len() as u32).map(Bool::new_const).collect();
         for (switch, &formula) in switches.iter().zip(formulas) {
             let formula = truth(&self.term(arena, formula));

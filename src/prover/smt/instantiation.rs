@@ -1,11 +1,13 @@
 //! Shows that axioms contradict each other, by finding instances of them that do.
 //!
-//! The solver only sees instances, which have no quantifiers. Whenever it finds a model of the instances so far, a
-//! [`round`] reads this model as a part of a run, and adds the instances that the run needs or violates.
+//! The solver only sees instances, which have no quantifiers. Whenever it finds a model of the
+//! instances so far, a [`round`] reads this model as a part of a run, and adds the instances that
+//! the run needs or violates.
 //!
-//! **Soundness.** Each instance follows from its axiom, after bound variables have become new functions. So if the solver
-//! finds no model, the axioms have none. Everything else in this module only selects instances, and cannot make a proof
-//! wrong. Work is counted and not timed, so the same axioms always give the same instances.
+//! **Soundness.** Each instance follows from its axiom, after bound variables have become new
+//! functions. So if the solver finds no model, the axioms have none. Everything else in this module
+//! only selects instances, and cannot make a proof wrong. Work is counted and not timed, so the
+//! same axioms always give the same instances.
 
 pub(crate) mod arena;
 mod compile;
@@ -34,7 +36,8 @@ pub struct Effort {
 }
 
 impl Effort {
-    /// Whether only the work is limited. Such a query is about a few steps, and its last model should be a real counterexample.
+    /// Whether only the work is limited. Such a query is about a few steps, and its last model
+    /// should be a real counterexample.
     fn is_exact(self) -> bool {
         self.depth == u32::MAX
     }
@@ -74,7 +77,8 @@ struct Instances {
     asserted: Vec<u32>,
     /// The terms in these.
     mentioned: FxHashSet<Id>,
-    /// For each function and kind of trigger: the axiom, the alternative and the position of each such trigger.
+    /// For each function and kind of trigger: the axiom, the alternative and the position of each
+    /// such trigger.
     watches: FxHashMap<(u32, compile::Kind), Vec<[usize; 3]>>,
     work: u64,
 }
@@ -85,7 +89,11 @@ impl Instances {
         let mut names = FxHashSet::default();
         for (number, axiom) in axioms.iter().enumerate() {
             // Axioms with one name would share their Skolem functions.
-            assert!(names.insert(&axiom.name), "internal error: two axioms are named {}", axiom.name);
+            assert!(
+                names.insert(&axiom.name),
+                "internal error: two axioms are named {}",
+                axiom.name
+            );
             let compiled = Compiled::new(axiom, &mut instances.arena);
             for (alternative, patterns) in compiled.triggers.iter().enumerate() {
                 for (at, pattern) in patterns.iter().enumerate() {
@@ -111,7 +119,13 @@ impl Instances {
         let (number, before) = (self.all.len() as u32, self.arena.len());
         let formula = self.arena.substitute(self.axioms[axiom].formula, terms);
         self.work += 2 + (self.arena.len() - before) as u64;
-        self.all.push(Instance { axiom: key.0, terms: key.1.clone(), formula, is_asserted: false, round: 0 });
+        self.all.push(Instance {
+            axiom: key.0,
+            terms: key.1.clone(),
+            formula,
+            is_asserted: false,
+            round: 0,
+        });
         self.numbers.insert(key, number);
         number
     }
@@ -145,7 +159,8 @@ impl Instances {
         }
     }
 
-    /// Also asserts the causes of the atoms in a formula, up to a cost. The next rounds would probably add them one by one.
+    /// Also asserts the causes of the atoms in a formula, up to a cost. The next rounds would
+    /// probably add them one by one.
     fn look_ahead(&mut self, formula: Id, allowance: u32) {
         let (op, parts) = self.arena.node(formula);
         let parts = parts.to_vec();
@@ -161,7 +176,9 @@ impl Instances {
                 {
                     let compiled = &self.axioms[axiom];
                     let left = allowance.checked_sub(1 + u32::from(cost) + compiled.cost);
-                    if let Some((left, terms)) = left.zip(compiled.unfolding(alternative, &arguments)) {
+                    if let Some((left, terms)) =
+                        left.zip(compiled.unfolding(alternative, &arguments))
+                    {
                         let number = self.number(axiom, &terms);
                         if self.assert(number) {
                             self.look_ahead(self.all[number as usize].formula, left);
@@ -198,14 +215,23 @@ impl Attempt {
                 instances.assert(roots[roots.len() - 1]);
             }
         }
-        Attempt { axioms, instances, solver: GroundSolver::new(), roots, told: 0, rounds: 0, picture: None }
+        Attempt {
+            axioms,
+            instances,
+            solver: GroundSolver::new(),
+            roots,
+            told: 0,
+            rounds: 0,
+            picture: None,
+        }
     }
 
     fn work(&self) -> u64 {
         self.instances.work + self.solver.work()
     }
 
-    /// Asks the solver, and reads its model. Returns `None` if there are new instances, or if this has taken all of `effort`.
+    /// Asks the solver, and reads its model. Returns `None` if there are new instances, or if this
+    /// has taken all of `effort`.
     fn round(&mut self, effort: Effort, budget: &Budget) -> Option<Answer> {
         let Attempt { instances, solver, .. } = self;
         for &number in &instances.asserted[self.told..] {
@@ -224,19 +250,23 @@ impl Attempt {
     }
 }
 
-/// Tries to refute one of several lists of axioms. They take turns, and each gets a share of the work in proportion to its
-/// number. The last list must have all axioms. Also returns the work that this took.
+/// Tries to refute one of several lists of axioms. They take turns, and each gets a share of the
+/// work in proportion to its number. The last list must have all axioms. Also returns the work that
+/// this took.
 pub fn refute(parts: Vec<(Vec<Axiom>, u64)>, effort: Effort, budget: &Budget) -> (Refuted, u64) {
     /// The work that a list gets before the next one starts.
     const HEAD_START: u64 = 8_000;
-    let mut parts: Vec<_> =
-        (0..).zip(parts).map(|(at, (axioms, share))| (Err(axioms), share, at * HEAD_START)).collect();
+    let mut parts: Vec<_> = (0..)
+        .zip(parts)
+        .map(|(at, (axioms, share))| (Err(axioms), share, at * HEAD_START))
+        .collect();
     let (mut work, mut picture) = (0, None);
     let turn = |(attempt, share, start): &(Result<Attempt, _>, u64, u64)| {
         start + attempt.as_ref().map_or(0, Attempt::work) / share
     };
-    while let Some(at) =
-        (0..parts.len()).min_by_key(|&at| turn(&parts[at])).filter(|_| work < effort.work && budget.check().is_ok())
+    while let Some(at) = (0..parts.len())
+        .min_by_key(|&at| turn(&parts[at]))
+        .filter(|_| work < effort.work && budget.check().is_ok())
     {
         let (attempt, share, start) = parts.remove(at);
         let before = attempt.as_ref().map_or(0, Attempt::work);
@@ -245,9 +275,14 @@ pub fn refute(parts: Vec<(Vec<Axiom>, u64)>, effort: Effort, budget: &Budget) ->
         work += attempt.work() - before;
         match (answer, attempt.picture.take()) {
             (Some(Answer::Impossible), _) => {
-                return (Refuted::Unsatisfiable(Refutation::new(attempt.axioms, attempt.instances)), work);
+                return (
+                    Refuted::Unsatisfiable(Refutation::new(attempt.axioms, attempt.instances)),
+                    work,
+                );
             }
-            (Some(Answer::Possible), Some(picture)) if at == parts.len() => return (Refuted::Saturated(picture), work),
+            (Some(Answer::Possible), Some(picture)) if at == parts.len() => {
+                return (Refuted::Saturated(picture), work);
+            }
             (Some(Answer::Possible), _) => {}
             (Some(Answer::Unknown), _) => break,
             (None, latest) => {
@@ -274,7 +309,8 @@ impl Refutation {
         Refutation { axioms, arena, instances: all, is_trimmed: false }
     }
 
-    /// Drops the instances that the solver does not need, if it finds them within `work`. Returns the work that this took.
+    /// Drops the instances that the solver does not need, if it finds them within `work`. Returns
+    /// the work that this took.
     pub fn trim(&mut self, work: u64, budget: &Budget) -> u64 {
         if std::mem::replace(&mut self.is_trimmed, true) {
             return 0;
@@ -293,16 +329,17 @@ impl Refutation {
         self.instances.iter().map(|instance| self.axioms[instance.axiom as usize].source).collect()
     }
 
-    /// Returns a script in SMT-LIB without quantifiers, to which a solver answers `unsat`. It defines each axiom as a
-    /// function of its variables, and each assertion applies one of them.
+    /// Returns a script in SMT-LIB without quantifiers, to which a solver answers `unsat`. It
+    /// defines each axiom as a function of its variables, and each assertion applies one of them.
     pub fn script(&self) -> String {
         let used: BTreeSet<u32> = self.instances.iter().map(|instance| instance.axiom).collect();
-        let mut text = definitions(used.into_iter().map(|axiom| &self.axioms[axiom as usize]), |declare| {
-            self.instances
-                .iter()
-                .flat_map(|instance| &instance.terms)
-                .for_each(|&term| self.arena.each_function(term, declare));
-        });
+        let mut text =
+            definitions(used.into_iter().map(|axiom| &self.axioms[axiom as usize]), |declare| {
+                self.instances
+                    .iter()
+                    .flat_map(|instance| &instance.terms)
+                    .for_each(|&term| self.arena.each_function(term, declare));
+            });
         let (mut names, mut assertions) = (FxHashMap::default(), String::new());
         for Instance { axiom, terms, .. } in &self.instances {
             let arguments: Vec<String> =
@@ -317,7 +354,8 @@ impl Refutation {
     }
 }
 
-/// Declares the sorts and functions of some axioms, and those that `more` names, and defines the axioms.
+/// Declares the sorts and functions of some axioms, and those that `more` names, and defines the
+/// axioms.
 pub fn definitions<'a>(
     axioms: impl Iterator<Item = &'a Axiom>,
     more: impl FnOnce(&mut dyn FnMut(&Function)),
@@ -327,18 +365,32 @@ pub fn definitions<'a>(
     for axiom in axioms {
         let formula = axiom.premise.clone().implies(axiom.skolemized());
         formula.visit(&mut |term: &Term| match term.head() {
-            crate::smt::terms::Head::Function(function) => _ = functions.insert((**function).clone()),
+            crate::smt::terms::Head::Function(function) => {
+                _ = functions.insert((**function).clone())
+            }
             _ => _ = sorts.insert(term.sort()),
         });
         sorts.extend(axiom.variables().iter().map(Term::sort));
         if !axiom.comment.is_empty() {
             let _ = writeln!(defined, "; {}", axiom.comment.replace(['\n', '\r'], " "));
         }
-        let _ = writeln!(defined, "(define-fun {} {} Bool {formula})", axiom.name, binders(&axiom.variables()));
+        let _ = writeln!(
+            defined,
+            "(define-fun {} {} Bool {formula})",
+            axiom.name,
+            binders(&axiom.variables())
+        );
     }
-    sorts.extend(functions.iter().flat_map(|function| function.parameters.iter().chain([&function.result])).cloned());
-    let sorts =
-        sorts.iter().filter(|sort| matches!(sort, Sort::Named(_))).map(|sort| format!("(declare-sort {sort} 0)\n"));
+    sorts.extend(
+        functions
+            .iter()
+            .flat_map(|function| function.parameters.iter().chain([&function.result]))
+            .cloned(),
+    );
+    let sorts = sorts
+        .iter()
+        .filter(|sort| matches!(sort, Sort::Named(_)))
+        .map(|sort| format!("(declare-sort {sort} 0)\n"));
     let declared = functions.iter().map(|Function { name, parameters, result }| {
         let parameters: Vec<String> = parameters.iter().map(Sort::to_string).collect();
         format!("(declare-fun {name} ({}) {result})\n", parameters.join(" "))

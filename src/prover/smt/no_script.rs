@@ -22,6 +22,11 @@ pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budg
 }
 
 /// Returns [`Answer::Unknown`], because there is no solver.
-pub fn try_satisfiable(script: &str, assertions: usize, work: u32, budget: &Budget) -> Option<Answer> {
+pub fn try_satisfiable(
+    script: &str,
+    assertions: usize,
+    work: u32,
+    budget: &Budget,
+) -> Option<Answer> {
     Some(satisfiable(script, assertions, work, budget))
 }

@@ -1,8 +1,9 @@
 //! Asks Z3 questions about integers that have most of their assertions in common.
 //!
-//! Each thread has one solver for these questions, which keeps its assertions on a stack. A question reuses the
-//! assertions at the start that it has in common with the question before. Each text is read once, by another solver.
-//! This is necessary because of an error in Z3 5.4: if a solver has scopes, it ignores every second text that it reads.
+//! Each thread has one solver for these questions, which keeps its assertions on a stack. A
+//! question reuses the assertions at the start that it has in common with the question before. Each
+//! text is read once, by another solver. This is necessary because of an error in Z3 5.4: if a
+//! solver has scopes, it ignores every second text that it reads.
 
 pub use crate::smt::answer::Answer;
 use crate::smt::script::{WORK, limits};
@@ -65,12 +66,14 @@ impl Questions {
     /// Asks whether the assertions are satisfiable. They are Boolean terms in SMT-LIB.
     ///
     /// # Panics
-    /// Panics if Z3 cannot read an assertion. This is an internal error, because assertions are generated.
+    /// Panics if Z3 cannot read an assertion. This is an internal error, because assertions are
+    /// generated.
     pub fn ask(&self, assertions: &[String], budget: &Budget) -> Answer {
         HELD.with_borrow_mut(|held| self.check(held, assertions, budget))
     }
 
-    /// Returns the value of a constant in a model of the assertions. Returns `None` if no model is found.
+    /// Returns the value of a constant in a model of the assertions. Returns `None` if no model is
+    /// found.
     ///
     /// # Panics
     /// Panics if Z3 cannot read an assertion, which is an internal error.
@@ -98,7 +101,12 @@ impl Questions {
             held.declarations.clone_from(&self.declarations);
         }
         held.solver.set_params(&params);
-        let shared = held.assertions.iter().zip(assertions).take_while(|(held, asked)| held == asked).count();
+        let shared = held
+            .assertions
+            .iter()
+            .zip(assertions)
+            .take_while(|(held, asked)| held == asked)
+            .count();
         held.solver.pop(u32::try_from(held.assertions.len() - shared).unwrap_or(u32::MAX));
         held.assertions.truncate(shared);
         for assertion in &assertions[shared..] {
@@ -131,7 +139,10 @@ mod tests {
         for _ in 0..2 {
             assert_eq!(two.ask(&texts(&["(< a b)", "(< b a)"]), &budget), Answer::Impossible);
             assert_eq!(two.ask(&texts(&["(< a b)", "(> b 3)"]), &budget), Answer::Possible);
-            assert_eq!(two.value(&texts(&["(< a b)", "(= b (- 7))", "(> a (- 9))"]), "a", &budget), Some(-8));
+            assert_eq!(
+                two.value(&texts(&["(< a b)", "(= b (- 7))", "(> a (- 9))"]), "a", &budget),
+                Some(-8)
+            );
             assert_eq!(one.ask(&texts(&["(< a 0)", "(> a 0)"]), &budget), Answer::Impossible);
             assert_eq!(one.ask(&[], &budget), Answer::Possible);
             assert_eq!(

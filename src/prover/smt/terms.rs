@@ -63,7 +63,8 @@ pub enum Operator {
     Divide,
     /// `ite`, for integers.
     IfThenElse,
-    /// Means the same as its operand. If that is true, the prover looks at its causes, at this cost.
+    /// Means the same as its operand. If that is true, the prover looks at its causes, at this
+    /// cost.
     Ask(u8),
 }
 
@@ -114,7 +115,11 @@ impl Term {
 
     /// Applies the function with this name, and with the sorts of these arguments.
     pub fn apply(name: impl Into<String>, arguments: Vec<Term>, result: Sort) -> Term {
-        let function = Function { name: name.into(), parameters: arguments.iter().map(Term::sort).collect(), result };
+        let function = Function {
+            name: name.into(),
+            parameters: arguments.iter().map(Term::sort).collect(),
+            result,
+        };
         Term::new(Head::Function(Rc::new(function)), arguments)
     }
 
@@ -127,8 +132,12 @@ impl Term {
         let mut flat = Vec::new();
         for operand in operands {
             match operand.head() {
-                Head::Operator(inner) if *inner == operator => flat.extend_from_slice(operand.parts()),
-                Head::Operator(Operator::And | Operator::Or) if operand.parts().is_empty() => return operand,
+                Head::Operator(inner) if *inner == operator => {
+                    flat.extend_from_slice(operand.parts())
+                }
+                Head::Operator(Operator::And | Operator::Or) if operand.parts().is_empty() => {
+                    return operand;
+                }
                 _ => flat.push(operand),
             }
         }
@@ -155,7 +164,9 @@ impl Term {
     pub fn negated(self) -> Term {
         match (self.head(), self.parts()) {
             (Head::Operator(Operator::Not), [inner]) => inner.clone(),
-            (Head::Operator(operator @ (Operator::And | Operator::Or)), []) => Term::truth(*operator == Operator::Or),
+            (Head::Operator(operator @ (Operator::And | Operator::Or)), []) => {
+                Term::truth(*operator == Operator::Or)
+            }
             _ => Term::operation(Operator::Not, [self]),
         }
     }
@@ -169,7 +180,11 @@ impl Term {
     /// Returns `self = other`.
     #[must_use]
     pub fn equals(self, other: Term) -> Term {
-        if self == other { Term::truth(true) } else { Term::operation(Operator::Equal, [self, other]) }
+        if self == other {
+            Term::truth(true)
+        } else {
+            Term::operation(Operator::Equal, [self, other])
+        }
     }
 
     /// Returns the formula that two rows are equal.
@@ -217,7 +232,9 @@ impl Term {
         match self.head() {
             Head::Variable(_, sort) => sort.clone(),
             Head::Function(function) => function.result.clone(),
-            Head::Integer(_) | Head::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => Sort::Int,
+            Head::Integer(_) | Head::Operator(Add | Subtract | Multiply | Divide | IfThenElse) => {
+                Sort::Int
+            }
             Head::Exists | Head::Operator(And | Or | Not | Equal | AtMost | Ask(_)) => Sort::Bool,
         }
     }
@@ -253,7 +270,10 @@ impl Term {
         match images.iter().find(|(term, _)| term == self) {
             Some((_, image)) => image.clone(),
             None if self.parts().is_empty() => self.clone(),
-            None => Term::new(self.head().clone(), self.parts().iter().map(|part| part.replacing(images)).collect()),
+            None => Term::new(
+                self.head().clone(),
+                self.parts().iter().map(|part| part.replacing(images)).collect(),
+            ),
         }
     }
 }
@@ -289,17 +309,22 @@ impl fmt::Display for Sort {
 
 /// Returns variables with their sorts, as SMT-LIB binds them.
 pub fn binders(variables: &[Term]) -> String {
-    let pairs: Vec<String> = variables.iter().map(|variable| format!("({variable} {})", variable.sort())).collect();
+    let pairs: Vec<String> =
+        variables.iter().map(|variable| format!("({variable} {})", variable.sort())).collect();
     format!("({})", pairs.join(" "))
 }
 
 impl fmt::Display for Term {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = match (self.head(), self.parts()) {
-            (Head::Integer(value), _) if *value < 0 => return write!(f, "(- {})", value.unsigned_abs()),
+            (Head::Integer(value), _) if *value < 0 => {
+                return write!(f, "(- {})", value.unsigned_abs());
+            }
             (Head::Integer(value), _) => return write!(f, "{value}"),
             (Head::Operator(operator), []) => return write!(f, "{}", *operator == Operator::And),
-            (Head::Exists, [bound @ .., body]) => return write!(f, "(exists {} {body})", binders(bound)),
+            (Head::Exists, [bound @ .., body]) => {
+                return write!(f, "(exists {} {body})", binders(bound));
+            }
             (Head::Variable(name, _), _) => name,
             (Head::Function(function), _) => function.name.as_str(),
             (Head::Operator(operator), parts) => match operator.name() {

@@ -10,18 +10,24 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateFunction, BinaryOperator};
 use dedalus::program::{
-    self as checked, Aggregate, Comparator, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Pattern,
-    RelationId, Rule, RuleKind, Value, Visibility, WrittenFact,
+    self as checked, Aggregate, Comparator, Condition, Destination, Expr, HeadTerm, NegatedAtom,
+    NegatedTerm, Pattern, RelationId, Rule, RuleKind, Value, Visibility, WrittenFact,
 };
 use dedalus::value::Shape;
 use std::collections::BTreeSet;
 
 /// Returns a fact as a rule without a body, at one node or at all.
 pub fn fact_as_rule(given: &WrittenFact) -> Rule {
-    let terms = given.fact.values.iter().map(|&value| HeadTerm::Expr(Expr::Constant(value))).collect();
+    let terms =
+        given.fact.values.iter().map(|&value| HeadTerm::Expr(Expr::Constant(value))).collect();
     Rule {
         kind: RuleKind::Deductive,
-        head: checked::Head { relation: given.fact.relation, destination: Destination::Here, terms, span: given.span },
+        head: checked::Head {
+            relation: given.fact.relation,
+            destination: Destination::Here,
+            terms,
+            span: given.span,
+        },
         location: given.node.map(checked::Term::Constant),
         positive: Vec::new(),
         conditions: Vec::new(),
@@ -49,9 +55,15 @@ pub struct Body<'b, 'p> {
 }
 
 impl<'b, 'p> Body<'b, 'p> {
-    pub fn new(translator: &'b mut Translator<'p>, rule: &'b Rule, time: Time, observes: bool) -> Self {
+    pub fn new(
+        translator: &'b mut Translator<'p>,
+        rule: &'b Rule,
+        time: Time,
+        observes: bool,
+    ) -> Self {
         let (variables, literals, after) = Default::default();
-        let mut body = Body { translator, rule, time, observes, place: None, variables, literals, after };
+        let mut body =
+            Body { translator, rule, time, observes, place: None, variables, literals, after };
         body.variables = rule.variables.iter().map(|name| body.fresh(name, None)).collect();
         if !observes || time == Time::Local {
             body.place = Some(body.term(rule.location.unwrap_or(checked::Term::Anonymous), NODES));
@@ -65,7 +77,10 @@ impl<'b, 'p> Body<'b, 'p> {
         class.into_iter().for_each(|class| self.translator.classes.unite(own, class));
         let letters: String = name.chars().filter(char::is_ascii_alphabetic).collect();
         (
-            Term::variable(format!("{}_{own}", if letters.is_empty() { "V" } else { &letters }), Classes::pending(own)),
+            Term::variable(
+                format!("{}_{own}", if letters.is_empty() { "V" } else { &letters }),
+                Classes::pending(own),
+            ),
             own,
         )
     }
@@ -90,11 +105,14 @@ impl<'b, 'p> Body<'b, 'p> {
         Ok(match expr {
             Expr::Constant(value) => self.translator.constant(*value, class),
             Expr::Variable(variable) => self.term(checked::Term::Variable(*variable), class),
-            Expr::Negate(operand) => {
-                Term::operation(Operator::Subtract, [Term::integer(0), self.expression(operand, class)?])
-            }
+            Expr::Negate(operand) => Term::operation(
+                Operator::Subtract,
+                [Term::integer(0), self.expression(operand, class)?],
+            ),
             Expr::Binary(operator, left, right) => {
-                if let (BinaryOperator::Remainder, Expr::Constant(Value::Int(divisor @ 1..))) = (operator, &**right) {
+                if let (BinaryOperator::Remainder, Expr::Constant(Value::Int(divisor @ 1..))) =
+                    (operator, &**right)
+                {
                     self.translator.rules.divisors.push((class, *divisor));
                 }
                 arithmetic(*operator, self.expression(left, class)?, self.expression(right, class)?)
@@ -110,7 +128,10 @@ impl<'b, 'p> Body<'b, 'p> {
                 let elements = self.translator.classes.elements(class);
                 Term::apply(
                     "set",
-                    parts.iter().map(|part| self.expression(part, elements)).collect::<Result<_, _>>()?,
+                    parts
+                        .iter()
+                        .map(|part| self.expression(part, elements))
+                        .collect::<Result<_, _>>()?,
                     sort,
                 )
             }
@@ -120,14 +141,17 @@ impl<'b, 'p> Body<'b, 'p> {
                 Term::apply("size", vec![self.expression(&parts[0], set)?], Sort::Int)
             }
             Expr::Apply(
-                function @ (Function::Min | Function::Max | Function::Join(Lattice::Min | Lattice::Max)),
+                function @ (Function::Min
+                | Function::Max
+                | Function::Join(Lattice::Min | Lattice::Max)),
                 parts,
             ) => {
                 self.translator.classes.order(class, false);
                 let is_least = matches!(function, Function::Min | Function::Join(Lattice::Min));
                 let [one, other] = &parts[..] else { return Err(Unsupported::JoinOfMany) };
                 let (one, other) = (self.expression(one, class)?, self.expression(other, class)?);
-                let [less, more] = if is_least { [&one, &other] } else { [&other, &one] }.map(Term::clone);
+                let [less, more] =
+                    if is_least { [&one, &other] } else { [&other, &one] }.map(Term::clone);
                 let best = choice(one.clone().at_most(other.clone()), less, more);
                 if !matches!(function, Function::Join(_)) {
                     return Ok(best);
@@ -141,8 +165,14 @@ impl<'b, 'p> Body<'b, 'p> {
     }
 
     /// Applies a function of which the axioms know only that equal arguments give equal results.
-    fn opaque(&mut self, function: &Function, parts: &[Expr], class: usize) -> Result<Term, Unsupported> {
-        // If a promise of monotonicity is false, a step depends on the early values of a cell, which no clause reads.
+    fn opaque(
+        &mut self,
+        function: &Function,
+        parts: &[Expr],
+        class: usize,
+    ) -> Result<Term, Unsupported> {
+        // If a promise of monotonicity is false, a step depends on the early values of a cell,
+        // which no clause reads.
         if function.has_unproved_law() {
             return Err(Unsupported::UnprovedLaw);
         }
@@ -154,21 +184,27 @@ impl<'b, 'p> Body<'b, 'p> {
         }
         let columns = functions[number].1.clone();
         classes.unite(columns[parts.len()], class);
-        let arguments =
-            parts.iter().zip(columns).map(|(part, class)| self.expression(part, class)).collect::<Result<_, _>>()?;
+        let arguments = parts
+            .iter()
+            .zip(columns)
+            .map(|(part, class)| self.expression(part, class))
+            .collect::<Result<_, _>>()?;
         Ok(Term::apply(format!("function!{number}"), arguments, Classes::pending(class)))
     }
 
-    /// Returns the predicate that an atom reads. A lemma reads the relation itself, and not the helper that remembers it.
+    /// Returns the predicate that an atom reads. A lemma reads the relation itself, and not the
+    /// helper that remembers it.
     fn predicate(&self, relation: RelationId) -> usize {
-        let seen = self.translator.program.premises.seen.iter().find(|(helper, _)| *helper == relation);
+        let seen =
+            self.translator.program.premises.seen.iter().find(|(helper, _)| *helper == relation);
         seen.filter(|_| self.time == Time::Static).map_or(relation, |pair| pair.1).0 as usize
     }
 
     /// Returns the class of each term of an atom in the rule.
     fn columns(&mut self, relation: RelationId) -> Vec<usize> {
         let program = self.translator.program;
-        let mut classes = self.translator.rules.predicates[self.predicate(relation)].classes.clone();
+        let mut classes =
+            self.translator.rules.predicates[self.predicate(relation)].classes.clone();
         if program.relation(relation).builtin {
             classes = vec![NODES; 2];
         } else if program.environment.unlocated.contains(&relation) {
@@ -179,34 +215,44 @@ impl<'b, 'p> Body<'b, 'p> {
 
     /// Returns the literals for a positive atom with these terms.
     fn positive(&mut self, relation: RelationId, mut arguments: Vec<Term>) -> Vec<Literal> {
-        let (Translator { program, rules, .. }, predicate) = (&*self.translator, self.predicate(relation));
+        let (Translator { program, rules, .. }, predicate) =
+            (&*self.translator, self.predicate(relation));
         arguments.splice(0..0, self.place.clone().filter(|_| !self.observes));
         let location = arguments[0].clone();
         let atom = |predicate, arguments| Literal::Positive(Atom { predicate, arguments });
-        let mut literals =
-            vec![match (program.relation(relation).builtin, program.environment.unlocated.contains(&relation)) {
-                (true, _) => atom(rules.node, arguments.split_off(1)),
-                (_, true) => atom(predicate, arguments.split_off(1)),
-                _ => atom(predicate, arguments),
-            }];
+        let mut literals = vec![match (
+            program.relation(relation).builtin,
+            program.environment.unlocated.contains(&relation),
+        ) {
+            (true, _) => atom(rules.node, arguments.split_off(1)),
+            (_, true) => atom(predicate, arguments.split_off(1)),
+            _ => atom(predicate, arguments),
+        }];
         // The location of a shared relation is dropped later.
-        if self.observes && rules.predicates[predicate].time == Time::Static && rules.predicates[predicate].is_located {
+        if self.observes
+            && rules.predicates[predicate].time == Time::Static
+            && rules.predicates[predicate].is_located
+        {
             literals.push(atom(rules.node, vec![location]));
         }
         literals
     }
 
-    /// Whether the body reads some facts of a relation in one step, and others in the next. Its columns must then be left out
-    /// in the snapshot, and not in the steps, because a snapshot may show no fact although both steps have one.
+    /// Whether the body reads some facts of a relation in one step, and others in the next. Its
+    /// columns must then be left out in the snapshot, and not in the steps, because a snapshot may
+    /// show no fact although both steps have one.
     fn mixes_steps(&self, relation: RelationId) -> bool {
-        self.time == Time::Global && self.translator.visibility[relation.0 as usize] == Visibility::Mixed
+        self.time == Time::Global
+            && self.translator.visibility[relation.0 as usize] == Visibility::Mixed
     }
 
-    /// Returns an atom that is true if a relation has a fact with the given terms. Equal numbers stand for the same variable.
+    /// Returns an atom that is true if a relation has a fact with the given terms. Equal numbers
+    /// stand for the same variable.
     fn projected(&mut self, relation: RelationId, terms: Vec<Result<Term, u32>>) -> Atom {
         let (classes, predicate) = (self.columns(relation), self.predicate(relation));
         let own = self.translator.rules.predicates[predicate].clone();
-        let is_in_step = own.time == Time::Local && self.time != Time::Static && !self.mixes_steps(relation);
+        let is_in_step =
+            own.time == Time::Local && self.time != Time::Static && !self.mixes_steps(relation);
         let is_located = is_in_step && (!self.observes || terms[0].is_ok());
         let time = if is_located || !self.observes { own.time } else { self.time };
         let mask: Vec<Option<u32>> = terms.iter().map(|term| term.clone().err()).collect();
@@ -214,7 +260,9 @@ impl<'b, 'p> Body<'b, 'p> {
         // In a history rule, this is history or a static relation, which needs no step.
         let (time, key) = (if time == Time::Local { own.time } else { time }, self.observes);
         let arguments: Vec<Term> = place.into_iter().chain(terms.into_iter().flatten()).collect();
-        if let Some(&helper) = self.translator.projections.get(&(relation.0 as usize, mask.clone(), time, key)) {
+        if let Some(&helper) =
+            self.translator.projections.get(&(relation.0 as usize, mask.clone(), time, key))
+        {
             return Atom { predicate: helper, arguments };
         }
         let mut inner = Body::new(self.translator, self.rule, time, self.observes);
@@ -223,16 +271,31 @@ impl<'b, 'p> Body<'b, 'p> {
             (Vec::<Term>::new(), Vec::from_iter(inner.place.clone().map(|place| (place, NODES))));
         for (at, (&number, &class)) in mask.iter().zip(&classes).enumerate() {
             let earlier = mask[..at].iter().position(|other| number.is_some() && *other == number);
-            earlier.into_iter().for_each(|earlier| inner.translator.classes.unite(classes[earlier], class));
-            columns.push(earlier.map_or_else(|| inner.fresh("V", Some(class)).0, |earlier| columns[earlier].clone()));
+            earlier
+                .into_iter()
+                .for_each(|earlier| inner.translator.classes.unite(classes[earlier], class));
+            columns.push(earlier.map_or_else(
+                || inner.fresh("V", Some(class)).0,
+                |earlier| columns[earlier].clone(),
+            ));
             kept.extend(number.is_none().then(|| (columns[at].clone(), class)));
         }
-        let (body, (row, classes)) = (inner.positive(relation, columns), kept.into_iter().unzip::<_, _, Vec<_>, _>());
+        let (body, (row, classes)) =
+            (inner.positive(relation, columns), kept.into_iter().unzip::<_, _, Vec<_>, _>());
         let has_place = !self.observes || is_located;
-        let helper = self.translator.add(&format!("{}.some", own.name), time, has_place, Role::Derived, classes);
+        let helper = self.translator.add(
+            &format!("{}.some", own.name),
+            time,
+            has_place,
+            Role::Derived,
+            classes,
+        );
         self.translator.rules.predicates[helper].is_projection = true;
         self.translator.rules.predicates[helper].is_event = own.is_event;
-        let (place, head) = (row.first().filter(|_| has_place).cloned(), Atom { predicate: helper, arguments: row });
+        let (place, head) = (
+            row.first().filter(|_| has_place).cloned(),
+            Atom { predicate: helper, arguments: row },
+        );
         self.translator.rules.clauses.push(Clause {
             head,
             kind: RuleKind::Deductive,
@@ -247,13 +310,16 @@ impl<'b, 'p> Body<'b, 'p> {
 
     /// In a history rule, returns the only node of whose facts of a relation it sees any.
     fn stepping_node(&self, relation: RelationId) -> Option<Term> {
-        self.place.clone().filter(|_| self.observes && !self.translator.program.relation(relation).observer)
+        self.place
+            .clone()
+            .filter(|_| self.observes && !self.translator.program.relation(relation).observer)
     }
 
     /// Reads the body, without the atoms of some relations.
     pub fn read(&mut self, left_out: &BTreeSet<RelationId>) -> Result<(), Unsupported> {
         let (rule, program) = (self.rule, self.translator.program);
-        if rule.positive.iter().any(|atom| atom.time.is_some()) || rule.negative.iter().any(|atom| atom.time.is_some())
+        if rule.positive.iter().any(|atom| atom.time.is_some())
+            || rule.negative.iter().any(|atom| atom.time.is_some())
         {
             return Err(Unsupported::NumberedStep);
         }
@@ -261,29 +327,49 @@ impl<'b, 'p> Body<'b, 'p> {
             return Err(Unsupported::AggregateOfInputs);
         }
         for atom in rule.positive.iter().filter(|atom| !left_out.contains(&atom.relation)) {
-            // If a join breaks a law, a rule can fire on an early value of a cell and not on its final one.
+            // If a join breaks a law, a rule can fire on an early value of a cell and not on its
+            // final one.
             if !atom.exact
-                && program.relation(atom.relation).lattice.as_ref().is_some_and(|lattice| !lattice.is_proved())
+                && program
+                    .relation(atom.relation)
+                    .lattice
+                    .as_ref()
+                    .is_some_and(|lattice| !lattice.is_proved())
             {
                 return Err(Unsupported::UnprovedLaw);
             }
             let classes = self.columns(atom.relation);
-            let mut terms: Vec<Term> =
-                atom.terms.iter().zip(classes).map(|(&term, class)| self.term(term, class)).collect();
+            let mut terms: Vec<Term> = atom
+                .terms
+                .iter()
+                .zip(classes)
+                .map(|(&term, class)| self.term(term, class))
+                .collect();
             let stepping = self.stepping_node(atom.relation);
             if let Some(place) = stepping.clone() {
                 let location = std::mem::replace(&mut terms[0], place.clone());
-                self.literals
-                    .extend((atom.terms[0] != checked::Term::Anonymous).then(|| Literal::Test(location.equals(place))));
+                self.literals.extend(
+                    (atom.terms[0] != checked::Term::Anonymous)
+                        .then(|| Literal::Test(location.equals(place))),
+                );
             }
-            let rules = || program.rules.iter().filter(|other| other.head.relation == atom.relation);
-            let is_table =
-                rules().any(|other| other.kind == RuleKind::Inductive) && !rules().any(Rule::is_exact_persistence);
-            let is_open = |at: usize| atom.terms[at] == checked::Term::Anonymous && (at > 0 || stepping.is_none());
+            let rules =
+                || program.rules.iter().filter(|other| other.head.relation == atom.relation);
+            let is_table = rules().any(|other| other.kind == RuleKind::Inductive)
+                && !rules().any(Rule::is_exact_persistence);
+            let is_open = |at: usize| {
+                atom.terms[at] == checked::Term::Anonymous && (at > 0 || stepping.is_none())
+            };
             // Some columns of a row may be much older than the others.
             let is_in_step = self.time != Time::Static && !self.mixes_steps(atom.relation);
-            if is_table && is_in_step && (0..terms.len()).any(is_open) && !(self.observes && is_open(0)) {
-                let terms = (0..).zip(terms).map(|(at, term)| if is_open(at) { Err(at as u32) } else { Ok(term) });
+            if is_table
+                && is_in_step
+                && (0..terms.len()).any(is_open)
+                && !(self.observes && is_open(0))
+            {
+                let terms = (0..)
+                    .zip(terms)
+                    .map(|(at, term)| if is_open(at) { Err(at as u32) } else { Ok(term) });
                 let projected = self.projected(atom.relation, terms.collect());
                 self.literals.push(Literal::Positive(projected));
             } else {
@@ -292,7 +378,10 @@ impl<'b, 'p> Body<'b, 'p> {
             }
         }
         rule.conditions.iter().try_for_each(|condition| self.condition(condition))?;
-        rule.negative.iter().filter(|atom| !left_out.contains(&atom.relation)).try_for_each(|atom| self.negative(atom))
+        rule.negative
+            .iter()
+            .filter(|atom| !left_out.contains(&atom.relation))
+            .try_for_each(|atom| self.negative(atom))
     }
 
     fn negative(&mut self, atom: &NegatedAtom) -> Result<(), Unsupported> {
@@ -357,18 +446,25 @@ impl<'b, 'p> Body<'b, 'p> {
         match pattern {
             Pattern::Any => {}
             Pattern::Bind(variable) => {
-                let (term, own) = std::mem::replace(&mut self.variables[variable.0 as usize], (value.clone(), class));
+                let (term, own) = std::mem::replace(
+                    &mut self.variables[variable.0 as usize],
+                    (value.clone(), class),
+                );
                 self.translator.classes.unite(own, class);
-                self.literals.extend((self.place.as_ref() == Some(&term)).then(|| Literal::Test(term.equals(value))));
+                self.literals.extend(
+                    (self.place.as_ref() == Some(&term)).then(|| Literal::Test(term.equals(value))),
+                );
             }
             Pattern::Equal(expr) => {
                 let wanted = self.expression(expr, class)?;
                 self.literals.push(Literal::Test(value.equals(wanted)));
             }
             Pattern::Tuple(parts) => {
-                let classes: Vec<usize> =
-                    (0..parts.len()).map(|at| self.translator.classes.field(class, parts.len(), at)).collect();
-                let fields: Vec<Term> = classes.iter().map(|&class| self.fresh("F", Some(class)).0).collect();
+                let classes: Vec<usize> = (0..parts.len())
+                    .map(|at| self.translator.classes.field(class, parts.len(), at))
+                    .collect();
+                let fields: Vec<Term> =
+                    classes.iter().map(|&class| self.fresh("F", Some(class)).0).collect();
                 let tuple = Term::apply("tuple", fields.clone(), Classes::pending(class));
                 self.literals.push(Literal::Match(value.equals(tuple.clone()), tuple));
                 parts
@@ -384,15 +480,21 @@ impl<'b, 'p> Body<'b, 'p> {
     /// Adds the clauses for the head.
     pub fn conclude(mut self, kind: RuleKind, step: Option<u64>) -> Result<(), Unsupported> {
         let (head, program) = (&self.rule.head, self.translator.program);
-        let (classes, mut row, mut aggregates) = (self.columns(head.relation), Vec::new(), Vec::new());
+        let (classes, mut row, mut aggregates) =
+            (self.columns(head.relation), Vec::new(), Vec::new());
         if !self.observes {
             let location = match &head.destination {
                 Destination::At(expr) => self.expression(expr, NODES)?,
                 Destination::Everywhere => self.fresh("To", Some(NODES)).0,
-                Destination::Here => self.place.clone().expect("internal error: a rule of a node without a place"),
+                Destination::Here => {
+                    self.place.clone().expect("internal error: a rule of a node without a place")
+                }
             };
             if matches!(head.destination, Destination::Everywhere) {
-                let is_node = Atom { predicate: self.translator.rules.node, arguments: vec![location.clone()] };
+                let is_node = Atom {
+                    predicate: self.translator.rules.node,
+                    arguments: vec![location.clone()],
+                };
                 self.literals.push(Literal::Positive(is_node));
             }
             row.push((location, NODES));
@@ -401,7 +503,9 @@ impl<'b, 'p> Body<'b, 'p> {
         for (term, class) in head.terms.iter().zip(classes).skip(skipped) {
             match term {
                 HeadTerm::Expr(expr) => row.push((self.expression(expr, class)?, class)),
-                HeadTerm::Aggregate(aggregate) => aggregates.push((row.len() + aggregates.len(), aggregate, class)),
+                HeadTerm::Aggregate(aggregate) => {
+                    aggregates.push((row.len() + aggregates.len(), aggregate, class))
+                }
             }
         }
         if step.is_some() && self.observes {
@@ -416,10 +520,18 @@ impl<'b, 'p> Body<'b, 'p> {
         let is_copy = self.copy_parts(&mut arguments).is_some();
         let mut body = [self.literals.clone(), self.after.clone()].concat();
         let mut rows = Vec::new();
-        match (self.translator.parts.get(&(head.relation.0 as usize)).is_some_and(|part| part.1), arguments.pop()) {
+        match (
+            self.translator.parts.get(&(head.relation.0 as usize)).is_some_and(|part| part.1),
+            arguments.pop(),
+        ) {
             (_, Some(part)) if is_copy => rows.push([arguments, vec![part]].concat()),
-            (true, Some(set)) if matches!(set.head(), Head::Function(function) if function.name == "set") => {
-                rows.extend(set.parts().iter().map(|element| [&arguments[..], std::slice::from_ref(element)].concat()));
+            (true, Some(set)) if matches!(set.head(), Head::Function(function) if function.name == "set") =>
+            {
+                rows.extend(
+                    set.parts()
+                        .iter()
+                        .map(|element| [&arguments[..], std::slice::from_ref(element)].concat()),
+                );
             }
             (true, Some(set)) => {
                 let elements = self.translator.rules.predicates[predicate].classes[arguments.len()];
@@ -433,32 +545,51 @@ impl<'b, 'p> Body<'b, 'p> {
             }
         }
         for arguments in rows {
-            let (head, place, span) = (Atom { predicate, arguments }, self.place.clone(), Some(self.rule.span));
-            self.translator.rules.clauses.push(Clause { head, kind, place, step, body: body.clone(), span });
+            let (head, place, span) =
+                (Atom { predicate, arguments }, self.place.clone(), Some(self.rule.span));
+            self.translator.rules.clauses.push(Clause {
+                head,
+                kind,
+                place,
+                step,
+                body: body.clone(),
+                span,
+            });
         }
         Ok(())
     }
 
-    /// Returns the test that the last column of the head is not ⊥, which is no fact if it merges. An input can be `{}`.
+    /// Returns the test that the last column of the head is not ⊥, which is no fact if it merges.
+    /// An input can be `{}`.
     fn is_fact(&self, value: Term) -> Option<Term> {
         let head = &self.rule.head;
         self.translator.program.relation(head.relation).lattice.as_ref()?;
-        if let Role::Aggregate(Summary::Join(of), _) = self.translator.rules.predicates[head.relation.0 as usize].role {
+        if let Role::Aggregate(Summary::Join(of), _) =
+            self.translator.rules.predicates[head.relation.0 as usize].role
+        {
             return Some(Term::apply(format!("is-fact!{of}"), vec![value], Sort::Bool));
         }
-        let is_number =
-            |expr: &Expr| expr.is_arithmetic() || matches!(expr, Expr::Constant(value) if value.compound().is_none());
+        let is_number = |expr: &Expr| {
+            expr.is_arithmetic()
+                || matches!(expr, Expr::Constant(value) if value.compound().is_none())
+        };
         (!matches!(head.terms.last(), Some(HeadTerm::Expr(expr)) if is_number(expr)))
             .then(|| bottom(value.sort()).equals(value).negated())
     }
 
-    /// If the head merges the value of a cell of the same type, and nothing else reads this value, lets both have a part instead.
+    /// If the head merges the value of a cell of the same type, and nothing else reads this value,
+    /// lets both have a part instead.
     fn copy_parts(&mut self, row: &mut [Term]) -> Option<()> {
         let Translator { program, parts, rules, .. } = &*self.translator;
         let value = row.last().filter(|value| value.is_variable() && !self.observes)?;
         let mut uses = 0;
-        let terms =
-            self.literals.iter_mut().flat_map(Literal::terms_mut).map(|term| &*term).chain(&*row).chain(&self.place);
+        let terms = self
+            .literals
+            .iter_mut()
+            .flat_map(Literal::terms_mut)
+            .map(|term| &*term)
+            .chain(&*row)
+            .chain(&self.place);
         terms.for_each(|term| term.visit(&mut |part| uses += usize::from(part == value)));
         let at = self
             .literals
@@ -466,7 +597,9 @@ impl<'b, 'p> Body<'b, 'p> {
             .position(|literal| matches!(literal, Literal::Positive(atom) if atom.arguments.last() == Some(value)))?;
         let Atom { predicate: whole, mut arguments } = self.literals[at].atom()?.clone();
         let &(predicate, _) = parts.get(&whole)?;
-        (uses == 2 && program.relations[whole].lattice == program.relation(self.rule.head.relation).lattice)
+        (uses == 2
+            && program.relations[whole].lattice
+                == program.relation(self.rule.head.relation).lattice)
             .then_some(())?;
         let part = self.fresh("Part", rules.predicates[predicate].classes.last().copied()).0;
         *arguments.last_mut()? = part.clone();
@@ -475,14 +608,25 @@ impl<'b, 'p> Body<'b, 'p> {
         Some(())
     }
 
-    /// Replaces the literals by an atom for each aggregate, and returns the columns of the head. `row` has the other columns.
-    fn aggregate(&mut self, row: Vec<(Term, usize)>, aggregates: &[(usize, &Aggregate, usize)]) -> Vec<Term> {
+    /// Replaces the literals by an atom for each aggregate, and returns the columns of the head.
+    /// `row` has the other columns.
+    fn aggregate(
+        &mut self,
+        row: Vec<(Term, usize)>,
+        aggregates: &[(usize, &Aggregate, usize)],
+    ) -> Vec<Term> {
         let is_static = |literal: &Literal| {
-            literal.atom().is_none_or(|atom| self.translator.rules.predicates[atom.predicate].time == Time::Static)
+            literal.atom().is_none_or(|atom| {
+                self.translator.rules.predicates[atom.predicate].time == Time::Static
+            })
         };
-        let time =
-            if self.time == Time::Local && self.literals.iter().all(is_static) { Time::Static } else { self.time };
-        let mut key: Vec<(Term, usize)> = self.place.iter().map(|place| (place.clone(), NODES)).collect();
+        let time = if self.time == Time::Local && self.literals.iter().all(is_static) {
+            Time::Static
+        } else {
+            self.time
+        };
+        let mut key: Vec<(Term, usize)> =
+            self.place.iter().map(|place| (place.clone(), NODES)).collect();
         let mut position = |column: (Term, usize)| {
             key.iter().position(|known| known.0 == column.0).unwrap_or_else(|| {
                 key.push(column);
@@ -492,7 +636,13 @@ impl<'b, 'p> Body<'b, 'p> {
         let positions: Vec<usize> = row.into_iter().map(&mut position).collect();
         let is_place = |at: usize, body: &Self| at == 0 && body.place.is_some();
         let outer: Vec<Term> = (0..key.len())
-            .map(|at| if is_place(at, self) { key[at].0.clone() } else { self.fresh("K", Some(key[at].1)).0 })
+            .map(|at| {
+                if is_place(at, self) {
+                    key[at].0.clone()
+                } else {
+                    self.fresh("K", Some(key[at].1)).0
+                }
+            })
             .collect();
         let mut columns: Vec<Term> = positions.into_iter().map(|at| outer[at].clone()).collect();
         let (body, name) = (
@@ -508,14 +658,24 @@ impl<'b, 'p> Body<'b, 'p> {
             };
             let is_best = matches!(summary, Summary::Least | Summary::Greatest);
             let elements = std::iter::once(variable).chain(keys.iter().filter(|_| !is_best));
-            let (arguments, classes): (Vec<Term>, Vec<usize>) =
-                key.iter().cloned().chain(elements.map(|one| self.variables[one.0 as usize].clone())).unzip();
+            let (arguments, classes): (Vec<Term>, Vec<usize>) = key
+                .iter()
+                .cloned()
+                .chain(elements.map(|one| self.variables[one.0 as usize].clone()))
+                .unzip();
             if summary != Summary::Count {
                 self.translator.classes.unite(class, classes[key.len()]);
             }
             self.translator.classes.order(class, !is_best);
-            let (is_located, results) = (self.place.is_some(), [&classes[..key.len()], &[class]].concat());
-            let members = self.translator.add(&format!("{name}.of"), time, is_located, Role::Derived, classes);
+            let (is_located, results) =
+                (self.place.is_some(), [&classes[..key.len()], &[class]].concat());
+            let members = self.translator.add(
+                &format!("{name}.of"),
+                time,
+                is_located,
+                Role::Derived,
+                classes,
+            );
             let result = self.translator.add(
                 &format!("{name}.result"),
                 time,
@@ -545,22 +705,34 @@ impl Translator<'_> {
     /// Returns the term for a constant in a column of this class.
     pub fn constant(&mut self, value: Value, class: usize) -> Term {
         let sort = Classes::pending(class);
-        let term = match (value, value.compound().map(|compound| (compound.shape(), compound.parts()))) {
-            (Value::Int(integer), _) => {
-                self.classes.order(class, true);
-                Term::integer(integer)
-            }
-            (_, Some((shape @ (Shape::Tuple | Shape::Set), parts))) => {
-                let is_set = shape == Shape::Set;
-                let part = |at: usize| {
-                    let class =
-                        if is_set { self.classes.elements(class) } else { self.classes.field(class, parts.len(), at) };
-                    self.constant(parts[at], class)
-                };
-                return Term::apply(if is_set { "set" } else { "tuple" }, (0..parts.len()).map(part).collect(), sort);
-            }
-            _ => Term::apply(format!("^{}", escaped(&self.program.show_value(value))), Vec::new(), sort),
-        };
+        let term =
+            match (value, value.compound().map(|compound| (compound.shape(), compound.parts()))) {
+                (Value::Int(integer), _) => {
+                    self.classes.order(class, true);
+                    Term::integer(integer)
+                }
+                (_, Some((shape @ (Shape::Tuple | Shape::Set), parts))) => {
+                    let is_set = shape == Shape::Set;
+                    let part = |at: usize| {
+                        let class = if is_set {
+                            self.classes.elements(class)
+                        } else {
+                            self.classes.field(class, parts.len(), at)
+                        };
+                        self.constant(parts[at], class)
+                    };
+                    return Term::apply(
+                        if is_set { "set" } else { "tuple" },
+                        (0..parts.len()).map(part).collect(),
+                        sort,
+                    );
+                }
+                _ => Term::apply(
+                    format!("^{}", escaped(&self.program.show_value(value))),
+                    Vec::new(),
+                    sort,
+                ),
+            };
         self.rules.constants.push(Constant { class, value, term: term.clone() });
         term
     }

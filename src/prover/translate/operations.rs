@@ -31,11 +31,14 @@ pub fn precedes(one: &[Term], other: &[Term]) -> Term {
 }
 
 pub fn compare(comparator: Comparator, left: Term, right: Term) -> Term {
-    let is_tuple = |term: &Term| matches!(term.head(), Head::Function(function) if function.name == "tuple");
+    let is_tuple =
+        |term: &Term| matches!(term.head(), Head::Function(function) if function.name == "tuple");
     match comparator {
         Comparator::Eq => left.equals(right),
         Comparator::Ne => left.equals(right).negated(),
-        Comparator::Lt if is_tuple(&left) && is_tuple(&right) && left.parts().len() == right.parts().len() => {
+        Comparator::Lt
+            if is_tuple(&left) && is_tuple(&right) && left.parts().len() == right.parts().len() =>
+        {
             precedes(left.parts(), right.parts())
         }
         Comparator::Lt => left.less(right),
@@ -45,9 +48,11 @@ pub fn compare(comparator: Comparator, left: Term, right: Term) -> Term {
     }
 }
 
-/// Returns an operation of the language. If it is not linear, only equal operands are known to give equal results.
+/// Returns an operation of the language. If it is not linear, only equal operands are known to give
+/// equal results.
 pub fn arithmetic(operator: BinaryOperator, left: Term, right: Term) -> Term {
-    let number = |term: &Term| if let Head::Integer(value) = term.head() { Some(*value) } else { None };
+    let number =
+        |term: &Term| if let Head::Integer(value) = term.head() { Some(*value) } else { None };
     let minus = |one: Term, other: Term| Term::operation(Operator::Subtract, [one, other]);
     match (operator, number(&left), number(&right)) {
         (BinaryOperator::Add, ..) => Term::operation(Operator::Add, [left, right]),
@@ -57,7 +62,8 @@ pub fn arithmetic(operator: BinaryOperator, left: Term, right: Term) -> Term {
         }
         // The language rounds toward zero.
         (BinaryOperator::Divide, _, Some(1..)) => {
-            let down = |dividend: Term| Term::operation(Operator::Divide, [dividend, right.clone()]);
+            let down =
+                |dividend: Term| Term::operation(Operator::Divide, [dividend, right.clone()]);
             let up = minus(Term::integer(0), down(minus(Term::integer(0), left.clone())));
             choice(Term::integer(0).at_most(left.clone()), down(left), up)
         }

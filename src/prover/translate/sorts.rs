@@ -1,8 +1,9 @@
 //! Finds the sorts of columns. Columns that exchange or compare values form a *class*.
 //!
-//! **Soundness** does not depend on the classes: each sort can be read as the set of all values. For the sort `Int`, symbols,
-//! tuples and sets are read as integers beyond all standard ones, in their order. Such a model of arithmetic satisfies the
-//! same formulas as the integers. Arithmetic on these values is a runtime error, which no run that counts has.
+//! **Soundness** does not depend on the classes: each sort can be read as the set of all values.
+//! For the sort `Int`, symbols, tuples and sets are read as integers beyond all standard ones, in
+//! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
+//! on these values is a runtime error, which no run that counts has.
 
 use crate::smt::terms::{Function, Head, Sort, Term};
 use petgraph::unionfind::UnionFind;
@@ -15,7 +16,8 @@ pub const NODES: usize = 0;
 /// Sets in sets get the sorts of their elements up to this depth.
 const MAX_DEPTH: usize = 4;
 
-/// The classes of the fields of tuples, by their number and index. The key (0, 0) is for the elements of sets.
+/// The classes of the fields of tuples, by their number and index. The key (0, 0) is for the
+/// elements of sets.
 pub type Fields = BTreeMap<(usize, usize), usize>;
 
 #[derive(Debug, Clone, Default)]
@@ -29,7 +31,8 @@ struct Class {
 #[derive(Debug)]
 pub struct Classes {
     sets: UnionFind<usize>,
-    /// For the representative of each set, its least member. That is the root, so that [`NODES`] stays one.
+    /// For the representative of each set, its least member. That is the root, so that [`NODES`]
+    /// stays one.
     least: Vec<usize>,
     /// The properties of each root.
     classes: Vec<Class>,
@@ -53,14 +56,19 @@ impl Classes {
     pub fn unite(&mut self, one: usize, other: usize) {
         let mut open = vec![(one, other)];
         while let Some((one, other)) = open.pop() {
-            let (root, child) = (self.root(one).min(self.root(other)), self.root(one).max(self.root(other)));
+            let (root, child) =
+                (self.root(one).min(self.root(other)), self.root(one).max(self.root(other)));
             if self.sets.union(root, child) {
                 self.least[self.sets.find(root)] = root;
                 let old = std::mem::take(&mut self.classes[child]);
                 let class = &mut self.classes[root];
                 class.is_ordered |= old.is_ordered;
                 class.is_number |= old.is_number;
-                open.extend(old.parts.into_iter().map(|(key, part)| (*class.parts.entry(key).or_insert(part), part)));
+                open.extend(
+                    old.parts
+                        .into_iter()
+                        .map(|(key, part)| (*class.parts.entry(key).or_insert(part), part)),
+                );
             }
         }
     }
@@ -74,10 +82,12 @@ impl Classes {
 
     /// Orders the fields of ordered tuples, once the classes are complete.
     pub fn order_fields(&mut self) {
-        let mut open: Vec<usize> = (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
+        let mut open: Vec<usize> =
+            (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
         while let Some(class) = open.pop() {
             self.classes[class].is_ordered = true;
-            let fields = self.classes[class].parts.range((1, 0)..).map(|(_, &field)| self.root(field));
+            let fields =
+                self.classes[class].parts.range((1, 0)..).map(|(_, &field)| self.root(field));
             open.extend(fields.filter(|&field| !self.classes[field].is_ordered));
         }
     }
@@ -99,7 +109,8 @@ impl Classes {
     /// Returns the classes inside the values of a class, if it has tuples or sets.
     pub fn fields(&self, class: usize) -> Option<Fields> {
         let parts = &self.classes[self.root(class)].parts;
-        (!parts.is_empty()).then(|| parts.iter().map(|(&key, &part)| (key, self.root(part))).collect())
+        (!parts.is_empty())
+            .then(|| parts.iter().map(|(&key, &part)| (key, self.root(part))).collect())
     }
 
     /// Returns what stands for the sort of a class.
@@ -121,15 +132,19 @@ impl Classes {
         match self.classes[root].parts.get(&(0, 0)) {
             _ if self.classes[root].is_ordered => Sort::Int,
             _ if root == NODES => Sort::Named("Node".into()),
-            Some(&elements) if depth < MAX_DEPTH => set_of(&[self.nested_sort(elements, depth + 1)]),
+            Some(&elements) if depth < MAX_DEPTH => {
+                set_of(&[self.nested_sort(elements, depth + 1)])
+            }
             _ => Sort::Named(format!("Value{root}").into()),
         }
     }
 
     /// Returns a term with its final sorts.
     pub fn with_final_sorts(&self, term: &Term) -> Term {
-        let sort = |sort: &Sort| Classes::of(sort).map_or_else(|| sort.clone(), |class| self.sort(class));
-        let parts: Vec<Term> = term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
+        let sort =
+            |sort: &Sort| Classes::of(sort).map_or_else(|| sort.clone(), |class| self.sort(class));
+        let parts: Vec<Term> =
+            term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
         match term.head() {
             Head::Variable(name, pending) => Term::variable(name, sort(pending)),
             Head::Function(function) => overloaded(&function.name, parts, sort(&function.result)),
@@ -140,7 +155,9 @@ impl Classes {
 
 /// Returns the sort of the sets of such tuples.
 pub fn set_of(elements: &[Sort]) -> Sort {
-    Sort::Named(elements.iter().fold("Set".to_string(), |name, sort| format!("{name}-{sort}")).into())
+    Sort::Named(
+        elements.iter().fold("Set".to_string(), |name, sort| format!("{name}-{sort}")).into(),
+    )
 }
 
 /// Applies a function of values. There is one for each list of sorts, and its name ends with them.

@@ -25,7 +25,11 @@ pub fn listing(sources: &SourceMap, points: &[Span]) -> Markup {
 }
 
 /// Returns a text with the number of each line. `mark` returns the mark before a line.
-pub fn numbered(text: &str, anchor: impl Fn(usize) -> String, mark: impl Fn(usize) -> &'static str) -> Markup {
+pub fn numbered(
+    text: &str,
+    anchor: impl Fn(usize) -> String,
+    mark: impl Fn(usize) -> &'static str,
+) -> Markup {
     html! {
         pre .listing {
             @for (index, line) in text.lines().enumerate() {

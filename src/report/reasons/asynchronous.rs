@@ -7,13 +7,22 @@ use semantics::StepRecord;
 use witness::why::{Claim, How};
 
 /// Returns in a few words on what a fact rests directly. The words follow the fact.
-pub fn brief(program: &Program, sources: &SourceMap, records: &[StepRecord], how: How, parts: &[Claim]) -> String {
+pub fn brief(
+    program: &Program,
+    sources: &SourceMap,
+    records: &[StepRecord],
+    how: How,
+    parts: &[Claim],
+) -> String {
     let step = |at: usize| format!("step {} at {}", at + 1, program.show_node(records[at].node));
     let rule = |span| format!("rule {}", sources.place(span));
-    let is_shown = |relation| !program.relation(relation).builtin && !program.helpers.contains(&relation);
+    let is_shown =
+        |relation| !program.relation(relation).builtin && !program.helpers.contains(&relation);
     let from = || {
         let named = parts.iter().filter_map(|part| match part {
-            Claim::Holds(fact, _) if is_shown(fact.relation) => Some(program.show_global_fact(fact)),
+            Claim::Holds(fact, _) if is_shown(fact.relation) => {
+                Some(program.show_global_fact(fact))
+            }
             Claim::Absent(pattern, _) if is_shown(pattern.relation) => {
                 show_pattern(program, pattern).map(|shown| format!("no {shown}"))
             }

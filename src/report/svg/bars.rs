@@ -83,7 +83,12 @@ mod tests {
     #[test]
     fn names_are_text_whatever_they_are() {
         let groups = ["<script>alert(1)</script>".to_string(), "two & three".to_string()];
-        let bars = Bars { title: "a \"b\"", unit: "runs", groups: &groups, series: vec![("</style>", vec![3.0, 0.0])] };
+        let bars = Bars {
+            title: "a \"b\"",
+            unit: "runs",
+            groups: &groups,
+            series: vec![("</style>", vec![3.0, 0.0])],
+        };
         let svg = draw(&bars);
         assert!(!svg.contains("<script") && svg.matches("</style>").count() == 1, "{svg}");
         assert!(svg.contains("two &amp; three") && svg.contains("prefers-color-scheme"));
@@ -93,8 +98,12 @@ mod tests {
     #[test]
     fn bars_are_as_tall_as_their_values() {
         let groups = ["one".to_string()];
-        let svg =
-            draw(&Bars { title: "t", unit: "u", groups: &groups, series: vec![("a", vec![1.0]), ("b", vec![4.0])] });
+        let svg = draw(&Bars {
+            title: "t",
+            unit: "u",
+            groups: &groups,
+            series: vec![("a", vec![1.0]), ("b", vec![4.0])],
+        });
         assert!(svg.contains("height=\"55\"") && svg.contains("height=\"220\""), "{svg}");
     }
 }

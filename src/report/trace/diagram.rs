@@ -1,5 +1,6 @@
-//! The sequence diagram, cut into one slice for each row. A slice fills whatever width and height it gets, so the text beside it
-//! can wrap freely. A message goes to a lane beside the lifeline of its receiver, and waits there until it arrives.
+//! The sequence diagram, cut into one slice for each row. A slice fills whatever width and height
+//! it gets, so the text beside it can wrap freely. A message goes to a lane beside the lifeline of
+//! its receiver, and waits there until it arrives.
 
 use maud::{Markup, html};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,18 +42,24 @@ impl<'t> Diagram<'t> {
                 for &(sent, sender) in row.senders.iter().filter_map(|label| earlier.get(label)) {
                     let is_delayed = (sent.0, sent.1 + 1) != (section, at);
                     let side = if sender.node < row.node { -1.0 } else { 1.0 };
-                    let beside = [0.44, 0.36, 0.28].map(|offset| row.node as f32 + 0.5 + side * offset);
+                    let beside =
+                        [0.44, 0.36, 0.28].map(|offset| row.node as f32 + 0.5 + side * offset);
                     let is_free = |lane: &f32| {
-                        arrows.iter().all(|other| (other.lane - lane).abs() > 0.01 || other.received <= sent)
+                        arrows
+                            .iter()
+                            .all(|other| (other.lane - lane).abs() > 0.01 || other.received <= sent)
                     };
                     let direct = (!is_delayed && sender.node != row.node)
                         .then_some(0.5 + 0.4 * sender.node as f32 + 0.6 * row.node as f32);
                     // Both runs continue the same line from a shared step.
-                    let lane = *lanes
-                        .entry((sent, row.node))
-                        .or_insert(direct.or(beside.into_iter().find(is_free)).unwrap_or(beside[0]));
-                    let marks =
-                        [(true, "arrow"), (is_delayed, " delayed"), (sender.is_cited && row.is_cited, " cited")];
+                    let lane = *lanes.entry((sent, row.node)).or_insert(
+                        direct.or(beside.into_iter().find(is_free)).unwrap_or(beside[0]),
+                    );
+                    let marks = [
+                        (true, "arrow"),
+                        (is_delayed, " delayed"),
+                        (sender.is_cited && row.is_cited, " cited"),
+                    ];
                     let class = marks.iter().filter(|mark| mark.0).map(|mark| mark.1).collect();
                     arrows.push(Arrow { sent, received: (section, at), lane, class });
                 }
@@ -78,13 +85,16 @@ impl<'t> Diagram<'t> {
         }
     }
 
-    /// Returns the slice for a row. Without `is_step`, it is for a remark just above that row, through which all lines pass.
+    /// Returns the slice for a row. Without `is_step`, it is for a remark just above that row,
+    /// through which all lines pass.
     pub fn slice(&self, here @ (section, at): (usize, usize), is_step: bool) -> Markup {
         let row = self.trace.sections[section].rows.get(at).filter(|_| is_step);
         let x = self.x(row.map_or(0.0, |row| row.node as f32 + 0.5));
-        let arrows = self.arrows.iter().filter(|arrow| [arrow.sent.0, arrow.received.0].contains(&section));
-        let passes =
-            |arrow: &&Arrow| arrow.sent < here && (here < arrow.received || here == arrow.received && !is_step);
+        let arrows =
+            self.arrows.iter().filter(|arrow| [arrow.sent.0, arrow.received.0].contains(&section));
+        let passes = |arrow: &&Arrow| {
+            arrow.sent < here && (here < arrow.received || here == arrow.received && !is_step)
+        };
         let passing: BTreeSet<_> =
             arrows.clone().filter(passes).map(|arrow| (self.x(arrow.lane), &arrow.class)).collect();
         html! {

@@ -1,4 +1,5 @@
-//! A trace on a page: a table in which each step has its slice of the sequence diagram, its text, and the state after it.
+//! A trace on a page: a table in which each step has its slice of the sequence diagram, its text,
+//! and the state after it.
 
 use super::diagram::Diagram;
 pub use super::diagram::markers;
@@ -10,10 +11,12 @@ use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use witness::trace::{Cell, Effect, Quote, Row, Trace};
 
-/// Returns the claim, the steps, the final state and the reasons. `number` distinguishes the traces of one page.
+/// Returns the claim, the steps, the final state and the reasons. `number` distinguishes the traces
+/// of one page.
 pub fn whole(trace: &Trace, sources: &SourceMap, number: usize) -> Markup {
     let link = |rule: &Quote| text(&Text::linked(rule.place.clone(), sources, rule.span));
-    let quote = |rule: &Quote| html! { p .rule { (link(rule)) " " code { (visible(&rule.text)) } } };
+    let quote =
+        |rule: &Quote| html! { p .rule { (link(rule)) " " code { (visible(&rule.text)) } } };
     html! {
         @if !trace.title.is_empty() { h3 { (text(&trace.title.as_str().into())) } }
         @if let Some(rule) = &trace.rule { (quote(rule)) }
@@ -48,12 +51,15 @@ pub(crate) fn anchor(number: usize, label: &str) -> String {
     format!("trace-{}-step-{label}", number + 1)
 }
 
-/// Returns the table of steps, with at most [`MAX_STEPS`] of each section. The page must also have the [`markers`].
+/// Returns the table of steps, with at most [`MAX_STEPS`] of each section. The page must also have
+/// the [`markers`].
 pub fn steps(trace: &Trace, number: usize) -> Markup {
     let diagram = Diagram::new(trace);
-    let slice = |here, is_step| html! { td .lanes { svg .diagram { (diagram.slice(here, is_step)) } } };
+    let slice =
+        |here, is_step| html! { td .lanes { svg .diagram { (diagram.slice(here, is_step)) } } };
     let remark = |here, words: &str| html! { tr .remark { (slice(here, false)) td colspan=(1 + trace.columns.len()) { (visible(words)) } } };
-    let is_crowded = trace.nodes.len() > 5 || trace.nodes.iter().any(|name| name.chars().count() > 10);
+    let is_crowded =
+        trace.nodes.len() > 5 || trace.nodes.iter().any(|name| name.chars().count() > 10);
     html! {
         div .sheet .crowded[is_crowded] .huge[trace.nodes.len() > 7] { table .trace {
             thead {

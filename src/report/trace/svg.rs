@@ -19,9 +19,16 @@ pub fn file(traces: &[Trace]) -> String {
     let nodes = traces.first().map_or(&[][..], |trace| &trace.nodes);
     let lane = nodes.iter().map(|name| (width_of(name) + 1) * CHARACTER).fold(64, usize::max);
     let left = lane * nodes.len();
-    let rows: Vec<(Markup, Vec<String>)> = traces.iter().flat_map(|trace| rows(trace, lane)).collect();
-    let width =
-        left + CHARACTER * (2 + rows.iter().flat_map(|row| &row.1).map(|line| width_of(line)).max().unwrap_or(0));
+    let rows: Vec<(Markup, Vec<String>)> =
+        traces.iter().flat_map(|trace| rows(trace, lane)).collect();
+    let width = left
+        + CHARACTER
+            * (2 + rows
+                .iter()
+                .flat_map(|row| &row.1)
+                .map(|line| width_of(line))
+                .max()
+                .unwrap_or(0));
     let height_of = |lines: &[String]| LINE * lines.len().max(1) + 12;
     let height: usize = rows.iter().map(|row| height_of(&row.1)).sum();
     let mut top = 0;
@@ -49,13 +56,24 @@ fn rows(trace: &Trace, lane: usize) -> Vec<(Markup, Vec<String>)> {
         rows.push((names.clone(), vec![section.title.clone()]));
         for (at, row) in section.rows.iter().enumerate().take(MAX_STEPS) {
             rows.extend(
-                row.starts_loop.then(|| (diagram.slice((index, at), false), vec!["Then forever:".to_string()])),
+                row.starts_loop.then(|| {
+                    (diagram.slice((index, at), false), vec!["Then forever:".to_string()])
+                }),
             );
             let effects: Vec<String> = row.effects.iter().map(|(_, text)| text.clone()).collect();
-            let trigger = fill(&format!("{} ", trace.nodes[row.node]), std::slice::from_ref(&row.trigger), "", COLUMNS);
-            rows.push((diagram.slice((index, at), true), [trigger, fill("  ", &effects, ";", COLUMNS)].concat()));
+            let trigger = fill(
+                &format!("{} ", trace.nodes[row.node]),
+                std::slice::from_ref(&row.trigger),
+                "",
+                COLUMNS,
+            );
+            rows.push((
+                diagram.slice((index, at), true),
+                [trigger, fill("  ", &effects, ";", COLUMNS)].concat(),
+            ));
         }
-        let left_out = (section.rows.len() > MAX_STEPS).then(|| "The diagram omits the remaining steps.".to_string());
+        let left_out = (section.rows.len() > MAX_STEPS)
+            .then(|| "The diagram omits the remaining steps.".to_string());
         let ending = left_out.into_iter().chain(fill("", &section.ending, "", COLUMNS));
         rows.push((diagram.slice((index, section.rows.len()), false), ending.collect()));
     }

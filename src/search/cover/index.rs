@@ -1,7 +1,9 @@
-//! An index of states by their bits, which finds the few that can cover a given state or be covered by it.
+//! An index of states by their bits, which finds the few that can cover a given state or be covered
+//! by it.
 //!
-//! It is a signature tree (Deppisch, *S-tree*, 1986): each branch knows which bits some or all of its members have, so a search for
-//! supersets or subsets skips most branches. Most classes have so few states that their index is a single leaf.
+//! It is a signature tree (Deppisch, *S-tree*, 1986): each branch knows which bits some or all of
+//! its members have, so a search for supersets or subsets skips most branches. Most classes have so
+//! few states that their index is a single leaf.
 
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +41,8 @@ fn side(bits: Bits, bit: usize) -> usize {
 
 /// Returns the bit that divides members most evenly, unless all have the same bits.
 fn dividing_bit(members: &[(Bits, u32)]) -> Option<usize> {
-    let counts = (0..128).map(|bit| (bit, members.iter().map(|member| side(member.0, bit)).sum::<usize>()));
+    let counts =
+        (0..128).map(|bit| (bit, members.iter().map(|member| side(member.0, bit)).sum::<usize>()));
     let dividing = counts.filter(|(_, count)| (1..members.len()).contains(count));
     dividing.min_by_key(|(_, count)| count.abs_diff(members.len() / 2)).map(|(bit, _)| bit)
 }
@@ -58,7 +61,12 @@ impl Index {
                 {
                     let members = std::mem::take(members);
                     let children = [Index::new(), Index::new()];
-                    *self = Index::Branch(Box::new(Branch { bit, children, some: [[0; 2]; 2], all: [[!0; 2]; 2] }));
+                    *self = Index::Branch(Box::new(Branch {
+                        bit,
+                        children,
+                        some: [[0; 2]; 2],
+                        all: [[!0; 2]; 2],
+                    }));
                     for (bits, slot) in members {
                         self.insert(bits, slot);
                     }
@@ -76,9 +84,10 @@ impl Index {
     /// Returns a member that has all of `bits`, and passes a test.
     pub fn find_superset(&self, bits: Bits, test: &impl Fn(u32) -> bool) -> Option<u32> {
         match self {
-            Index::Leaf(members) => {
-                members.iter().rfind(|&&(own, slot)| includes(own, bits) && test(slot)).map(|found| found.1)
-            }
+            Index::Leaf(members) => members
+                .iter()
+                .rfind(|&&(own, slot)| includes(own, bits) && test(slot))
+                .map(|found| found.1),
             Index::Branch(branch) => {
                 let mut sides = (0..2).filter(|&side| includes(branch.some[side], bits));
                 sides.find_map(|side| branch.children[side].find_superset(bits, test))
@@ -89,7 +98,9 @@ impl Index {
     /// Removes the members that have only some of `bits`, and pass a test.
     pub fn remove_subsets(&mut self, bits: Bits, test: &mut impl FnMut(u32) -> bool) {
         match self {
-            Index::Leaf(members) => members.retain(|&(own, slot)| !(includes(bits, own) && test(slot))),
+            Index::Leaf(members) => {
+                members.retain(|&(own, slot)| !(includes(bits, own) && test(slot)))
+            }
             Index::Branch(branch) => {
                 for side in (0..2).filter(|&side| includes(bits, branch.all[side])) {
                     branch.children[side].remove_subsets(bits, test);

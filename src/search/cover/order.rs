@@ -1,11 +1,12 @@
-//! Which states cover which, as data. So a process can compare states without the system that has produced them.
+//! Which states cover which, as data. So a process can compare states without the system that has
+//! produced them.
 
 use super::Monotone;
 use crate::words::{growth_of, number};
 use serde::{Deserialize, Serialize};
 
-/// How a word of a state compares with the same word of a state that it covers. A number is the kind of multiset that the word
-/// stands for, and is small.
+/// How a word of a state compares with the same word of a state that it covers. A number is the
+/// kind of multiset that the word stands for, and is small.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Word {
     /// The words are equal.
@@ -38,7 +39,8 @@ pub struct Digest {
     pub bits: [u64; 2],
 }
 
-/// The words of a definition before its multiset: its kind, its word, the number of its members, and its bits.
+/// The words of a definition before its multiset: its kind, its word, the number of its members,
+/// and its bits.
 const HEADER: usize = 7;
 
 const UNKNOWN: u32 = u32::MAX;
@@ -60,7 +62,8 @@ fn mix(hash: u64, word: u32) -> u64 {
 impl Order {
     /// Creates the order of a system with these kinds of words. It knows no multiset yet.
     pub fn new(kinds: Vec<Word>) -> Self {
-        let count = kinds.iter().filter_map(|word| word.kind()).max().map_or(0, |last| last as usize + 1);
+        let count =
+            kinds.iter().filter_map(|word| word.kind()).max().map_or(0, |last| last as usize + 1);
         Order { kinds, starts: vec![Vec::new(); count], definitions: Vec::new() }
     }
 
@@ -98,14 +101,17 @@ impl Order {
 
     #[inline]
     fn definition(&self, kind: u32, word: u32) -> Option<&[u32]> {
-        let start = *self.starts[kind as usize].get(word as usize).filter(|&&start| start != UNKNOWN)?;
+        let start =
+            *self.starts[kind as usize].get(word as usize).filter(|&&start| start != UNKNOWN)?;
         Some(&self.definitions[start as usize..])
     }
 
     /// Adds the multisets of a state, and returns its digest.
     pub fn learn(&mut self, system: &dyn Monotone, state: &[u32]) -> Digest {
         for (at, &word) in state.iter().enumerate() {
-            let Some(kind) = self.kinds[at].kind().filter(|&kind| self.definition(kind, word).is_none()) else {
+            let Some(kind) =
+                self.kinds[at].kind().filter(|&kind| self.definition(kind, word).is_none())
+            else {
                 continue;
             };
             let members = system.multiset(kind, word);
@@ -116,14 +122,16 @@ impl Order {
                     bits |= 1 << (mix(mix(1, kind), member) << (7 * unit) >> 57);
                 }
             }
-            let header =
-                [kind, word, number(members.len())].into_iter().chain([0, 32, 64, 96].map(|at| (bits >> at) as u32));
+            let header = [kind, word, number(members.len())]
+                .into_iter()
+                .chain([0, 32, 64, 96].map(|at| (bits >> at) as u32));
             self.define(&header.chain(members.into_iter().flatten()).collect::<Vec<u32>>());
         }
         self.digest(state).expect("all multisets are known")
     }
 
-    /// Returns what rules out most pairs of states before [`Self::covers`] compares them. `None` if a multiset is unknown.
+    /// Returns what rules out most pairs of states before [`Self::covers`] compares them. `None` if
+    /// a multiset is unknown.
     #[inline]
     pub fn digest(&self, state: &[u32]) -> Option<Digest> {
         let mut class = 0;
@@ -135,7 +143,8 @@ impl Order {
                 Word::Fewer(kind) => _ = self.definition(kind, word)?,
                 Word::More(kind) | Word::Joined(kind) => {
                     let own = &self.definition(kind, word)?[HEADER - 4..HEADER];
-                    bits = bits.rotate_left(37) | own.iter().rev().fold(0, |all, &word| all << 32 | u128::from(word));
+                    bits = bits.rotate_left(37)
+                        | own.iter().rev().fold(0, |all, &word| all << 32 | u128::from(word));
                 }
             }
         }
@@ -150,11 +159,14 @@ impl Order {
     pub fn covers(&self, greater: &[u32], lesser: &[u32]) -> bool {
         let includes = |kind: u32, pair: [u32; 2]| {
             let [mut more, mut fewer] = pair.map(|word| {
-                let definition = self.definition(kind, word).expect("internal error: a multiset without a definition");
+                let definition = self
+                    .definition(kind, word)
+                    .expect("internal error: a multiset without a definition");
                 definition[HEADER..][..2 * definition[2] as usize].as_chunks::<2>().0.iter()
             });
             fewer.all(|&[member, count]| {
-                more.find(|other| other[0] >= member).is_some_and(|other| other[0] == member && other[1] >= count)
+                more.find(|other| other[0] >= member)
+                    .is_some_and(|other| other[0] == member && other[1] >= count)
             })
         };
         let mut words = greater.iter().zip(lesser).zip(&self.kinds);
@@ -175,6 +187,8 @@ impl Order {
     /// Whether two states differ only in words that are joined or ignored.
     pub fn can_join(&self, one: &[u32], other: &[u32]) -> bool {
         let mut words = one.iter().zip(other).zip(&self.kinds);
-        words.all(|((one, other), word)| one == other || matches!(word, Word::Joined(_) | Word::Ignored))
+        words.all(|((one, other), word)| {
+            one == other || matches!(word, Word::Joined(_) | Word::Ignored)
+        })
     }
 }

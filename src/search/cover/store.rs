@@ -59,7 +59,12 @@ pub trait Store {
     ///
     /// # Errors
     /// Returns an error if a limit is reached. A store in this process is then unchanged.
-    fn offer(&mut self, order: &Order, offer: &Offer<'_>, budget: &Budget) -> Result<Vec<Added>, Bound>;
+    fn offer(
+        &mut self,
+        order: &Order,
+        offer: &Offer<'_>,
+        budget: &Budget,
+    ) -> Result<Vec<Added>, Bound>;
 
     /// Returns the states at some addresses.
     ///
@@ -118,17 +123,31 @@ impl Shard {
     fn is_covered(&self, order: &Order, state: &[u32], digest: Digest) -> bool {
         let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
         let covers = |slot| order.covers(stored(slot), state);
-        self.classes.get(&digest.class).is_some_and(|class| class.members.find_superset(digest.bits, &covers).is_some())
+        self.classes
+            .get(&digest.class)
+            .is_some_and(|class| class.members.find_superset(digest.bits, &covers).is_some())
     }
 
     fn add(&mut self, order: &Order, state: &[u32], digest: Digest, (index, known): (u32, u32)) {
-        let class =
-            self.classes.entry(digest.class).or_insert_with(|| Antichain { first: known, members: Index::new() });
+        let class = self
+            .classes
+            .entry(digest.class)
+            .or_insert_with(|| Antichain { first: known, members: Index::new() });
         let stored = |slot: u32| &self.words[slot as usize * state.len()..][..state.len()];
-        let is_partner = |slot| order.can_join(stored(slot), state) && !order.covers(state, stored(slot));
-        let partner = order.joins().then(|| class.members.find_superset([0; 2], &is_partner)).flatten();
-        let address = Address { class: short(digest.class), slot: partner.unwrap_or(number(self.is_covered.len())) };
-        self.added.push(Added { index, is_joinable: partner.is_some(), address, first: class.first });
+        let is_partner =
+            |slot| order.can_join(stored(slot), state) && !order.covers(state, stored(slot));
+        let partner =
+            order.joins().then(|| class.members.find_superset([0; 2], &is_partner)).flatten();
+        let address = Address {
+            class: short(digest.class),
+            slot: partner.unwrap_or(number(self.is_covered.len())),
+        };
+        self.added.push(Added {
+            index,
+            is_joinable: partner.is_some(),
+            address,
+            first: class.first,
+        });
         if partner.is_none() {
             class.members.remove_subsets(digest.bits, &mut |other| {
                 self.is_covered[other as usize] = order.covers(state, stored(other));
@@ -144,7 +163,10 @@ impl Shard {
 impl Shards {
     /// Creates the empty store of one among several workers. It ignores the states of the others.
     pub fn of(worker: usize, workers: usize) -> Self {
-        Shards { shards: (0..SHARDS).map(|_| Shard::default()).collect(), worker: (worker, workers) }
+        Shards {
+            shards: (0..SHARDS).map(|_| Shard::default()).collect(),
+            worker: (worker, workers),
+        }
     }
 
     fn is_own(&self, address: Address) -> bool {
@@ -159,11 +181,20 @@ impl Default for Shards {
 }
 
 impl Store for Shards {
-    fn offer(&mut self, order: &Order, offer: &Offer<'_>, budget: &Budget) -> Result<Vec<Added>, Bound> {
+    fn offer(
+        &mut self,
+        order: &Order,
+        offer: &Offer<'_>,
+        budget: &Budget,
+    ) -> Result<Vec<Added>, Bound> {
         let state = |index: u32| &offer.words[index as usize * order.width()..][..order.width()];
         if offer.digests.len() >= SHARDS {
-            budget
-                .check_growth(self.shards.iter().map(|own| growth_of(&own.words) + map_growth(&own.classes)).sum())?;
+            budget.check_growth(
+                self.shards
+                    .iter()
+                    .map(|own| growth_of(&own.words) + map_growth(&own.classes))
+                    .sum(),
+            )?;
         }
         for shard in &mut self.shards {
             shard.offered.clear();
@@ -188,7 +219,8 @@ impl Store for Shards {
                 }
             }
         });
-        let mut added: Vec<Added> = self.shards.iter_mut().flat_map(|shard| shard.added.drain(..)).collect();
+        let mut added: Vec<Added> =
+            self.shards.iter_mut().flat_map(|shard| shard.added.drain(..)).collect();
         added.shared_sort_by_key(|added| added.index);
         Ok(added)
     }

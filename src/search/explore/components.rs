@@ -1,20 +1,21 @@
 //! Finds strongly connected components.
 //!
-//! This is Pearce's variant of Tarjan's algorithm, which needs only one array. It does not use recursion. It takes
-//! linear time in states and transitions, and 4 bytes per state besides the stacks. Components are reported in
-//! reverse topological order.
+//! This is Pearce's variant of Tarjan's algorithm, which needs only one array. It does not use
+//! recursion. It takes linear time in states and transitions, and 4 bytes per state besides the
+//! stacks. Components are reported in reverse topological order.
 //!
-//! The last states are tried as roots first. States are numbered in the order of discovery, so most transitions lead
-//! to states with higher numbers. For most states, all successors are then already closed, and the state is closed
-//! immediately. Long paths of open states are rare.
+//! The last states are tried as roots first. States are numbered in the order of discovery, so most
+//! transitions lead to states with higher numbers. For most states, all successors are then already
+//! closed, and the state is closed immediately. Long paths of open states are rare.
 
 use std::ops::Range;
 
 /// Calls `found` with the members of each strongly connected component, sorted.
 ///
-/// The graph consists of the states `0..count` for which `keep` returns true, as far as they can be reached from
-/// `roots`. `successors` returns the successors of a state. It may return states beyond `count`, but only ones that
-/// `keep` rejects. A component with a single state is reported whether or not the state has a transition to itself.
+/// The graph consists of the states `0..count` for which `keep` returns true, as far as they can be
+/// reached from `roots`. `successors` returns the successors of a state. It may return states
+/// beyond `count`, but only ones that `keep` rejects. A component with a single state is reported
+/// whether or not the state has a transition to itself.
 pub fn components<'g>(
     count: usize,
     roots: Range<u32>,
@@ -22,9 +23,9 @@ pub fn components<'g>(
     keep: impl Fn(u32) -> bool,
     mut found: impl FnMut(&[u32]),
 ) {
-    // `rank` is 0 for unvisited states. For open states it is a visiting number, counted up from 1. For closed states
-    // it is a component number, counted down from the maximum. So a closed state never lowers the rank of an open
-    // one.
+    // `rank` is 0 for unvisited states. For open states it is a visiting number, counted up from 1.
+    // For closed states it is a component number, counted down from the maximum. So a closed state
+    // never lowers the rank of an open one.
     let mut rank = vec![0u32; count];
     let mut next_rank = 1u32;
     let mut closed = u32::MAX;
@@ -35,7 +36,10 @@ pub fn components<'g>(
         if rank[root as usize] != 0 || !keep(root) {
             continue;
         }
-        if successors(root).iter().all(|&next| next == root || !keep(next) || rank[next as usize] > closed) {
+        if successors(root)
+            .iter()
+            .all(|&next| next == root || !keep(next) || rank[next as usize] > closed)
+        {
             rank[root as usize] = closed;
             closed -= 1;
             found(&[root]);

@@ -1,7 +1,8 @@
 //! The explored part of a transition system, stored as compressed rows.
 //!
-//! States are numbered in the order of discovery, which is also the order of their distance from the initial state. The
-//! transitions of a state are in the order of its choices, so each stores only its target.
+//! States are numbered in the order of discovery, which is also the order of their distance from
+//! the initial state. The transitions of a state are in the order of its choices, so each stores
+//! only its target.
 
 use super::components::components;
 use super::label::Label;
@@ -59,7 +60,8 @@ impl Graph {
         self.labels[state as usize]
     }
 
-    /// For each expanded state, whether it lies on a cycle of several states. The first call takes linear time.
+    /// For each expanded state, whether it lies on a cycle of several states. The first call takes
+    /// linear time.
     pub fn cycles(&self) -> &BitVec {
         self.cycles.get_or_init(|| {
             let mut found = BitVec::repeat(false, self.expanded());
@@ -69,7 +71,13 @@ impl Graph {
                 }
             };
             let all = 0..self.expanded() as u32;
-            components(all.len(), all, |state| self.successors(state), |state| self.is_expanded(state), mark);
+            components(
+                all.len(),
+                all,
+                |state| self.successors(state),
+                |state| self.is_expanded(state),
+                mark,
+            );
             found
         })
     }
@@ -86,12 +94,17 @@ impl Graph {
 
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn growth(&self) -> usize {
-        self.states.growth() + growth_of(&self.parents) + growth_of(&self.starts) + growth_of(&self.targets)
+        self.states.growth()
+            + growth_of(&self.parents)
+            + growth_of(&self.starts)
+            + growth_of(&self.targets)
     }
 
-    /// The targets of a state's transitions, in the order of its choices. Empty if the state is not expanded.
+    /// The targets of a state's transitions, in the order of its choices. Empty if the state is not
+    /// expanded.
     pub fn successors(&self, state: u32) -> &[u32] {
-        let start = |state: u32| self.starts.get(state as usize).copied().unwrap_or(self.targets.len());
+        let start =
+            |state: u32| self.starts.get(state as usize).copied().unwrap_or(self.targets.len());
         &self.targets[start(state)..start(state + 1)]
     }
 }

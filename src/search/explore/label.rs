@@ -1,4 +1,5 @@
-//! What a search notes about a state while it has the choices at hand. Listing them again would take as long again.
+//! What a search notes about a state while it has the choices at hand. Listing them again would
+//! take as long again.
 
 use crate::system::{Choice, Explorable};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,8 @@ pub struct Label {
 }
 
 impl Label {
-    /// Returns the label of `state`. `loops` says for each of its choices whether it leads back to the state.
+    /// Returns the label of `state`. `loops` says for each of its choices whether it leads back to
+    /// the state.
     pub fn new(
         system: &dyn Explorable,
         state: &[u32],
@@ -23,6 +25,9 @@ impl Label {
     ) -> Label {
         let mut looping = choices.iter().zip(loops).filter(|&(_, loops)| loops);
         // A run that stays here has to deliver the messages in flight.
-        Label { violates_invariant, may_stay: looping.any(|(choice, _)| choice.inbox != 0 || system.at_rest(state)) }
+        Label {
+            violates_invariant,
+            may_stay: looping.any(|(choice, _)| choice.inbox != 0 || system.at_rest(state)),
+        }
     }
 }

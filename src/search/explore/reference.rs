@@ -1,12 +1,14 @@
-//! The definition of the search: one transition after another, on one thread. Tests compare all other searches with it.
+//! The definition of the search: one transition after another, on one thread. Tests compare all
+//! other searches with it.
 //!
-//! The search is breadth-first, because that finds the shortest schedules, which are the easiest to read. It numbers
-//! states in the order of discovery.
+//! The search is breadth-first, because that finds the shortest schedules, which are the easiest to
+//! read. It numbers states in the order of discovery.
 //!
-//! **Pumping.** While copies are counted exactly, a message that is sent again and again would make the system
-//! infinite. When the count of a message grows ([`Counted::grew`](crate::system::Counted::grew)), the search looks for a self-covering loop on the
-//! path to the new state (Karp and Miller). It stops at the first such loop, and reports the messages that the loop
-//! pumps. The caller can then count these messages up to a cap.
+//! **Pumping.** While copies are counted exactly, a message that is sent again and again would make
+//! the system infinite. When the count of a message grows
+//! ([`Counted::grew`](crate::system::Counted::grew)), the search looks for a self-covering loop on
+//! the path to the new state (Karp and Miller). It stops at the first such loop, and reports the
+//! messages that the loop pumps. The caller can then count these messages up to a cap.
 
 use super::label::Label;
 use super::{Exploration, Graph, Progress, Slot, Statistics, Stopped};
@@ -41,7 +43,13 @@ impl ReferenceSearch {
         let mut initial = Vec::new();
         system.initial(&mut initial);
         let statistics = Statistics { states: 1, ..Statistics::default() };
-        let mut search = ReferenceSearch { budget, graph: Graph::new(&initial), statistics, stopped: None, slot: None };
+        let mut search = ReferenceSearch {
+            budget,
+            graph: Graph::new(&initial),
+            statistics,
+            stopped: None,
+            slot: None,
+        };
         if slot.as_ref().is_none_or(|slot| slot.resume(|from| search.restore(system, from))) {
             search.slot = slot;
         } else {
@@ -66,7 +74,9 @@ impl ReferenceSearch {
             return false;
         }
         self.stopped = self.expand(system, self.statistics.expanded as u32).err();
-        if let Some(slot) = self.slot.as_ref().filter(|slot| self.stopped.is_none() && slot.is_due()) {
+        if let Some(slot) =
+            self.slot.as_ref().filter(|slot| self.stopped.is_none() && slot.is_due())
+        {
             slot.save(|to| self.save(system, to));
         }
         self.stopped.is_none()
@@ -74,8 +84,11 @@ impl ReferenceSearch {
 
     /// Returns the result. A search that could go on counts as dismissed.
     pub fn finish(self, system: &dyn Explorable) -> Exploration {
-        let bound =
-            if let Some(Stopped::At { stop: Stop::Bound(bound), .. }) = self.stopped { Some(bound) } else { None };
+        let bound = if let Some(Stopped::At { stop: Stop::Bound(bound), .. }) = self.stopped {
+            Some(bound)
+        } else {
+            None
+        };
         if let Some(slot) = self.slot.as_ref().filter(|slot| slot.keeps_ended(bound)) {
             slot.save(|to| self.save(system, to));
         }
@@ -92,13 +105,20 @@ impl ReferenceSearch {
         system.enabled(&words, &mut choices).map_err(stop)?;
         for &choice in &choices {
             if targets.len().is_multiple_of(CHECK_EVERY) {
-                self.budget.check_growth(self.graph.growth() + system.growth()).map_err(|bound| stop(bound.into()))?;
+                self.budget
+                    .check_growth(self.graph.growth() + system.growth())
+                    .map_err(|bound| stop(bound.into()))?;
             }
             violates_invariant |= system.step(&words, choice, &mut next).map_err(stop)?;
             if self.statistics.transitions + targets.len() >= self.budget.max_transitions {
                 return Err(stop(Bound::Transitions.into()));
             }
-            targets.push(self.graph.states.find(&next).map_or_else(|| self.discover(system, state, &next), Ok)?);
+            targets.push(
+                self.graph
+                    .states
+                    .find(&next)
+                    .map_or_else(|| self.discover(system, state, &next), Ok)?,
+            );
         }
         let loops = targets.iter().map(|&target| target == state);
         let label = Label::new(system, &words, &choices, loops, violates_invariant);
@@ -110,7 +130,12 @@ impl ReferenceSearch {
         Ok(())
     }
 
-    fn discover(&mut self, system: &mut dyn Explorable, parent: u32, next: &[u32]) -> Result<u32, Stopped> {
+    fn discover(
+        &mut self,
+        system: &mut dyn Explorable,
+        parent: u32,
+        next: &[u32],
+    ) -> Result<u32, Stopped> {
         if self.statistics.states >= self.budget.max_states {
             return Err(Stopped::At { stop: Bound::States.into(), state: parent });
         }

@@ -16,14 +16,15 @@ pub struct Slot {
 }
 
 impl Slot {
-    /// Starts the next search. It resumes only from the checkpoint of a search with the same identity.
+    /// Starts the next search. It resumes only from the checkpoint of a search with the same
+    /// identity.
     pub fn next(checkpoints: &Checkpoints, identity: &dyn Debug) -> Slot {
         let identity = BuildHasherDefault::<DefaultHasher>::new().hash_one(format!("{identity:?}"));
         Slot { checkpoints: checkpoints.clone(), number: checkpoints.begin(), identity }
     }
 
-    /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then only partly restored, and
-    /// cannot continue. The caller of the search reports the error.
+    /// Calls `restore` if this search was saved. Returns `false` if that fails. The search is then
+    /// only partly restored, and cannot continue. The caller of the search reports the error.
     pub fn resume(&self, restore: impl FnOnce(&mut Reader) -> io::Result<()>) -> bool {
         let restored = self.checkpoints.load(self.number).and_then(|from| {
             let Some(mut from) = from else { return Ok(()) };
@@ -37,8 +38,8 @@ impl Slot {
         self.checkpoints.is_due()
     }
 
-    /// Returns whether to save a search that has ended, perhaps at a limit. If the same command may get further next time, this also
-    /// keeps the file from being deleted.
+    /// Returns whether to save a search that has ended, perhaps at a limit. If the same command may
+    /// get further next time, this also keeps the file from being deleted.
     pub fn keeps_ended(&self, bound: Option<Bound>) -> bool {
         if matches!(bound, Some(Bound::Time | Bound::Memory | Bound::Interrupt)) {
             self.checkpoints.note_cut();

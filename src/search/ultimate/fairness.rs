@@ -1,22 +1,25 @@
 //! Fair components: the parts of the graph in which a fair run can stay forever (semantics §3).
 //!
-//! **Necessary conditions.** Let E be the set of transitions that a fair run uses infinitely often. E forms a
-//! strongly connected part of the graph. It has these properties:
+//! **Necessary conditions.** Let E be the set of transitions that a fair run uses infinitely often.
+//! E forms a strongly connected part of the graph. It has these properties:
 //!
 //! - Every node takes a step in E, unless it has stopped forever.
-//! - If a message is in flight in all states of E, some transition of E delivers it. Otherwise, a copy of it would
-//!   never be delivered. If a message is absent from some state of E, all its copies have been delivered whenever the
-//!   run reaches that state. The same goes for a weakly fair step that is possible in all states.
-//! - If timeouts are eventually long enough, E fires a timer only where [`super::timely`] allows it.
+//! - If a message is in flight in all states of E, some transition of E delivers it. Otherwise, a
+//!   copy of it would never be delivered. If a message is absent from some state of E, all its
+//!   copies have been delivered whenever the run reaches that state. The same goes for a weakly
+//!   fair step that is possible in all states.
+//! - If timeouts are eventually long enough, E fires a timer only where [`super::timely`] allows
+//!   it.
 //! - Copies drawn from ω are sent at least as fast as they are delivered ([`super::rates`]).
 //!
-//! **Sufficient conditions.** Conversely, let E be strongly connected, with these properties and without ω. Repeat
-//! the closed walk through all of E forever. This is a fair run that uses exactly E. So with exact counts, the
-//! conditions are necessary and sufficient. If any part of a maximal strongly connected part satisfies them, the
-//! whole part does. The reason is that each condition requires the existence of *some* transition or state, and a
-//! larger part has more of them.
+//! **Sufficient conditions.** Conversely, let E be strongly connected, with these properties and
+//! without ω. Repeat the closed walk through all of E forever. This is a fair run that uses exactly
+//! E. So with exact counts, the conditions are necessary and sufficient. If any part of a maximal
+//! strongly connected part satisfies them, the whole part does. The reason is that each condition
+//! requires the existence of *some* transition or state, and a larger part has more of them.
 //!
-//! Fairness depends on transitions, not on states. If a node has two steps from one state, E may contain one or both.
+//! Fairness depends on transitions, not on states. If a node has two steps from one state, E may
+//! contain one or both.
 
 use super::rates;
 use super::timely::WaitingParts;
@@ -56,7 +59,8 @@ pub struct Component {
     pub edges: Vec<Edge>,
 }
 
-/// Sets of messages that transitions refer to by number. The system stores the sets of output facts.
+/// Sets of messages that transitions refer to by number. The system stores the sets of output
+/// facts.
 #[derive(Debug, Default)]
 pub struct Marks {
     /// The sets of messages.
@@ -69,8 +73,8 @@ pub struct Region<'a> {
     pub graph: &'a Graph,
     /// The system that was explored.
     pub system: &'a mut dyn Explorable,
-    /// The states that belong to the region, or `None` for all expanded states. In a graph with ω, this selects the
-    /// part with exact counts.
+    /// The states that belong to the region, or `None` for all expanded states. In a graph with ω,
+    /// this selects the part with exact counts.
     pub within: Option<&'a BitVec>,
     /// The limits of the analysis.
     pub budget: &'a Budget,
@@ -83,7 +87,8 @@ pub struct Region<'a> {
 }
 
 impl<'a> Region<'a> {
-    /// Creates the region of `graph` with the states `within`, or with all expanded states if `within` is `None`.
+    /// Creates the region of `graph` with the states `within`, or with all expanded states if
+    /// `within` is `None`.
     pub fn new(
         graph: &'a Graph,
         system: &'a mut dyn Explorable,
@@ -111,8 +116,9 @@ impl<'a> Region<'a> {
     pub fn strongly_connected(&self) -> Vec<Vec<u32>> {
         let graph = self.graph;
         let cycles = self.graph.cycles();
-        let alone = (0..graph.expanded() as u32)
-            .filter(|&state| graph.label(state).may_stay && self.has(state) && !cycles[state as usize]);
+        let alone = (0..graph.expanded() as u32).filter(|&state| {
+            graph.label(state).may_stay && self.has(state) && !cycles[state as usize]
+        });
         let mut found: Vec<Vec<u32>> = alone.map(|state| vec![state]).collect();
         if cycles.any() {
             self.cycles_from(0..graph.expanded() as u32, |members| {
@@ -125,7 +131,8 @@ impl<'a> Region<'a> {
         found
     }
 
-    /// Returns the states of the strongly connected component of `state`, sorted. `state` must belong to the region.
+    /// Returns the states of the strongly connected component of `state`, sorted. `state` must
+    /// belong to the region.
     pub fn strongly_connected_with(&self, state: u32) -> Vec<u32> {
         let mut states = vec![state];
         if self.graph.cycles()[state as usize] {
@@ -145,8 +152,8 @@ impl<'a> Region<'a> {
         components(graph.expanded(), roots, |state| graph.successors(state), keep, found);
     }
 
-    /// Returns the component with the given states and all transitions between them that can repeat. `states` must be a
-    /// whole strongly connected component of the region, sorted.
+    /// Returns the component with the given states and all transitions between them that can
+    /// repeat. `states` must be a whole strongly connected component of the region, sorted.
     ///
     /// # Errors
     /// Returns an error if a limit is reached or a local step fails.
@@ -154,14 +161,17 @@ impl<'a> Region<'a> {
         let (mut component, mut early) = self.transitions(states)?;
         if !early.is_empty() {
             let waiting = WaitingParts::new(self, &component)?;
-            early.retain(|edge| waiting.justifying(self, component.states[edge.from as usize], edge).is_some());
+            early.retain(|edge| {
+                waiting.justifying(self, component.states[edge.from as usize], edge).is_some()
+            });
             component.edges.append(&mut early);
             component.edges.shared_sort_by_key(|edge| edge.from);
         }
         Ok(component)
     }
 
-    /// Returns the component with the transitions between `states` that can repeat in any case, and the early ones.
+    /// Returns the component with the transitions between `states` that can repeat in any case, and
+    /// the early ones.
     pub(super) fn transitions(&mut self, states: Vec<u32>) -> Result<(Component, Vec<Edge>), Stop> {
         let mut edges = Vec::new();
         let mut early = Vec::new();
@@ -180,7 +190,8 @@ impl<'a> Region<'a> {
             for (&choice, target) in choices.iter().zip(self.graph.successors(state)) {
                 let Ok(to) = states.binary_search(target) else { continue };
                 self.system.effect(words, choice, &mut effect)?;
-                let list = if self.system.is_early(words, choice)? { &mut early } else { &mut edges };
+                let list =
+                    if self.system.is_early(words, choice)? { &mut early } else { &mut edges };
                 list.push(Edge {
                     from,
                     to: to as u32,
@@ -194,7 +205,8 @@ impl<'a> Region<'a> {
         Ok((Component { states, edges }, early))
     }
 
-    /// Writes the messages, timers and weakly fair steps that wait in a state of a component into `messages`, sorted.
+    /// Writes the messages, timers and weakly fair steps that wait in a state of a component into
+    /// `messages`, sorted.
     pub(super) fn pending(&mut self, state: u32, messages: &mut Vec<(Message, Copies)>) {
         self.system.in_flight(self.graph.states.get(state), messages);
         if let Some(obligations) = self.obligations.get(&state) {
@@ -225,7 +237,11 @@ impl<'a> Region<'a> {
                 let mut in_flight = self.in_flight(&part);
                 in_flight.retain(|&(message, _)| must_arrive(self.system, message));
                 let saturated = in_flight.iter().any(|(_, always)| always.omega);
-                let usable = if saturated { rates::usable(&part, &in_flight, &self.marks, self.budget)? } else { None };
+                let usable = if saturated {
+                    rates::usable(&part, &in_flight, &self.marks, self.budget)?
+                } else {
+                    None
+                };
                 match usable {
                     Some(edges) => open.push(Component { states: part.states, edges }),
                     None if self.is_just(&part, &in_flight) => fair.push(part),
@@ -237,8 +253,8 @@ impl<'a> Region<'a> {
         Ok(fair)
     }
 
-    /// Returns all messages that are in flight in some state of the part, sorted. For each one, tells whether it is
-    /// in flight in all states, and whether its count is ω in some state.
+    /// Returns all messages that are in flight in some state of the part, sorted. For each one,
+    /// tells whether it is in flight in all states, and whether its count is ω in some state.
     fn in_flight(&mut self, part: &Component) -> Vec<(Message, InFlight)> {
         let mut found: FxHashMap<Message, (usize, bool)> = FxHashMap::default();
         let mut messages: Vec<(Message, Copies)> = Vec::new();
@@ -252,7 +268,9 @@ impl<'a> Region<'a> {
         }
         let mut list: Vec<(Message, InFlight)> = found
             .into_iter()
-            .map(|(message, (states, omega))| (message, InFlight { always: states == part.states.len(), omega }))
+            .map(|(message, (states, omega))| {
+                (message, InFlight { always: states == part.states.len(), omega })
+            })
             .collect();
         list.shared_sort_by_key(|&(message, _)| message);
         list
@@ -260,8 +278,9 @@ impl<'a> Region<'a> {
 
     fn is_just(&self, part: &Component, in_flight: &[(Message, InFlight)]) -> bool {
         let state = self.graph.states.get(part.states[0]);
-        let mut steps: Vec<bool> =
-            NodeId::range(self.system.nodes()).map(|node| self.system.has_stopped(state, node)).collect();
+        let mut steps: Vec<bool> = NodeId::range(self.system.nodes())
+            .map(|node| self.system.has_stopped(state, node))
+            .collect();
         let mut delivered: Vec<u32> = Vec::new();
         for edge in &part.edges {
             steps[edge.choice.node] = true;
@@ -275,7 +294,9 @@ impl<'a> Region<'a> {
         }
         messages.sort_unstable();
         steps.iter().all(|&stepped| stepped)
-            && in_flight.iter().all(|(message, state)| !state.always || messages.binary_search(message).is_ok())
+            && in_flight
+                .iter()
+                .all(|(message, state)| !state.always || messages.binary_search(message).is_ok())
     }
 }
 
@@ -288,7 +309,8 @@ pub struct InFlight {
     pub omega: bool,
 }
 
-/// Returns the strongly connected components of a part that have a transition, with the transitions inside them.
+/// Returns the strongly connected components of a part that have a transition, with the transitions
+/// inside them.
 pub(super) fn split(part: &Component) -> Vec<Component> {
     let count = part.states.len();
     let mut starts = vec![0usize; count + 1];

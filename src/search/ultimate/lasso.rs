@@ -1,15 +1,16 @@
-//! Turns a fair component into a lasso: a path to the component, and a closed walk in it that is fair by itself.
+//! Turns a fair component into a lasso: a path to the component, and a closed walk in it that is
+//! fair by itself.
 //!
-//! A closed walk in a fair component need not be fair. A message may be absent from some state of the component, but
-//! in flight in every state of the walk. So the walk must contain:
+//! A closed walk in a fair component need not be fair. A message may be absent from some state of
+//! the component, but in flight in every state of the walk. So the walk must contain:
 //!
 //! - for each node, a step of the node;
 //! - for each message, a state without the message, or a delivery of it;
 //! - for [`Claim::Lacks`], a step of the fact's node in which the fact does not hold;
 //! - for [`Claim::Exactly`], a step of each node for each set of facts that its steps have.
 //!
-//! The walk reaches each goal by a shortest path from its current state, and takes the nearest goal first.
-//! Unnecessary parts of the walk are removed later, when the lasso is replayed.
+//! The walk reaches each goal by a shortest path from its current state, and takes the nearest goal
+//! first. Unnecessary parts of the walk are removed later, when the lasso is replayed.
 
 use super::fairness::{Component, Edge, Region};
 use super::has;
@@ -24,17 +25,19 @@ pub type Path = Vec<(u32, Choice)>;
 /// What a lasso must show about a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Claim {
-    /// The fact holds in every step of its node in the loop. This is true for every walk in the component.
+    /// The fact holds in every step of its node in the loop. This is true for every walk in the
+    /// component.
     Holds,
     /// The fact does not hold in some step of its node in the loop.
     Lacks(Output),
-    /// The facts that become permanently true are exactly those that hold in all steps of their node in the
-    /// component.
+    /// The facts that become permanently true are exactly those that hold in all steps of their
+    /// node in the component.
     Exactly,
 }
 
-/// Returns a shortest path from the initial state to a state for which `goal` returns true, and that state. The path
-/// uses only the states `within`, or all states if `within` is `None`. Returns `None` if there is no such path.
+/// Returns a shortest path from the initial state to a state for which `goal` returns true, and
+/// that state. The path uses only the states `within`, or all states if `within` is `None`. Returns
+/// `None` if there is no such path.
 pub fn stem(
     graph: &Graph,
     system: &mut dyn Explorable,
@@ -61,7 +64,8 @@ pub struct Reached {
     pub parents: Vec<u32>,
 }
 
-/// Searches the explored graph breadth-first from the initial state. Visits only states for which `has` returns true.
+/// Searches the explored graph breadth-first from the initial state. Visits only states for which
+/// `has` returns true.
 pub fn reach(graph: &Graph, has: impl Fn(u32) -> bool) -> Reached {
     let mut parents = vec![u32::MAX; graph.states.len()];
     let mut order = Vec::new();
@@ -83,7 +87,12 @@ pub fn reach(graph: &Graph, has: impl Fn(u32) -> bool) -> Reached {
 }
 
 /// Returns the path from the initial state to `end` that follows the parents of the states.
-pub fn path_to(graph: &Graph, system: &mut dyn Explorable, parent: impl Fn(u32) -> u32, end: u32) -> Path {
+pub fn path_to(
+    graph: &Graph,
+    system: &mut dyn Explorable,
+    parent: impl Fn(u32) -> u32,
+    end: u32,
+) -> Path {
     let mut path = Vec::new();
     let mut choices = Vec::new();
     let mut state = end;
@@ -101,15 +110,18 @@ pub fn path_to(graph: &Graph, system: &mut dyn Explorable, parent: impl Fn(u32) 
     path
 }
 
-/// Returns a closed walk in `component` that is fair and shows the claim. It starts at `start`, which must be a state
-/// of `component`. `component` must be a fair component with exact counts. For [`Claim::Lacks`], it must have a step
-/// of the fact's node in which the fact does not hold.
+/// Returns a closed walk in `component` that is fair and shows the claim. It starts at `start`,
+/// which must be a state of `component`. `component` must be a fair component with exact counts.
+/// For [`Claim::Lacks`], it must have a step of the fact's node in which the fact does not hold.
 ///
 /// # Panics
 /// Panics if `start` is not in `component`, or if `component` is not strongly connected.
 pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: Claim) -> Path {
     let mut walk = Walk::new(region, component, claim);
-    let home = component.states.binary_search(&start).expect("internal error: the walk starts outside its component");
+    let home = component
+        .states
+        .binary_search(&start)
+        .expect("internal error: the walk starts outside its component");
     let mut at = home as u32;
     walk.pass(at);
     while let Some(path) = walk.nearest(at, |walk, edge| walk.serves(edge)) {
@@ -126,7 +138,9 @@ pub fn cycle(region: &mut Region<'_>, component: &Component, start: u32, claim: 
     }
     walk.taken
         .iter()
-        .map(|&edge| (component.states[component.edges[edge].from as usize], component.edges[edge].choice))
+        .map(|&edge| {
+            (component.states[component.edges[edge].from as usize], component.edges[edge].choice)
+        })
         .collect()
 }
 
@@ -137,8 +151,8 @@ struct Walk<'c> {
     starts: Vec<usize>,
     nodes: Vec<bool>,
     messages: Vec<Message>,
-    /// For each transition, the part of the claim that it shows, if any. `unshown` contains the parts that are still
-    /// missing.
+    /// For each transition, the part of the claim that it shows, if any. `unshown` contains the
+    /// parts that are still missing.
     shows: Vec<Option<u32>>,
     unshown: BTreeSet<u32>,
     in_flight: Vec<Vec<Message>>,
@@ -174,7 +188,8 @@ impl<'c> Walk<'c> {
             Claim::Lacks(fact) => {
                 let node = region.system.output_node(fact);
                 let system = &mut *region.system;
-                let mut lacks = |e: &Edge| e.choice.node == node && !has(system, node, e.outputs, fact);
+                let mut lacks =
+                    |e: &Edge| e.choice.node == node && !has(system, node, e.outputs, fact);
                 component.edges.iter().map(|edge| lacks(edge).then_some(0)).collect()
             }
             // One goal for each node and each set of facts that holds in one of its steps.
@@ -189,12 +204,18 @@ impl<'c> Walk<'c> {
         Walk {
             component,
             starts,
-            nodes: NodeId::range(region.system.nodes()).map(|node| !region.system.has_stopped(first, node)).collect(),
+            nodes: NodeId::range(region.system.nodes())
+                .map(|node| !region.system.has_stopped(first, node))
+                .collect(),
             messages,
             unshown: shows.iter().copied().flatten().collect(),
             shows,
             in_flight,
-            delivered: component.edges.iter().map(|edge| region.marks.messages.members(edge.delivered)).collect(),
+            delivered: component
+                .edges
+                .iter()
+                .map(|edge| region.marks.messages.members(edge.delivered))
+                .collect(),
             taken: Vec::new(),
         }
     }
@@ -210,10 +231,9 @@ impl<'c> Walk<'c> {
         let target = &self.in_flight[step.to as usize];
         self.nodes[step.choice.node]
             || self.shows[edge].is_some_and(|shown| self.unshown.contains(&shown))
-            || self
-                .messages
-                .iter()
-                .any(|m| self.delivered[edge].binary_search(m).is_ok() || target.binary_search(m).is_err())
+            || self.messages.iter().any(|m| {
+                self.delivered[edge].binary_search(m).is_ok() || target.binary_search(m).is_err()
+            })
     }
 
     fn take(&mut self, edge: usize) {
@@ -228,7 +248,8 @@ impl<'c> Walk<'c> {
         self.taken.push(edge);
     }
 
-    /// Returns a shortest path from `from` whose last transition satisfies `goal`. Returns `None` if there is none.
+    /// Returns a shortest path from `from` whose last transition satisfies `goal`. Returns `None`
+    /// if there is none.
     fn nearest(&self, from: u32, goal: impl Fn(&Self, usize) -> bool) -> Option<Vec<usize>> {
         let mut by: Vec<Option<usize>> = vec![None; self.component.states.len()];
         let mut queue = VecDeque::from([from]);
@@ -238,7 +259,8 @@ impl<'c> Walk<'c> {
                     let mut path = vec![edge];
                     let mut back = state;
                     while back != from {
-                        let edge = by[back as usize].expect("internal error: a visited state without a way to it");
+                        let edge = by[back as usize]
+                            .expect("internal error: a visited state without a way to it");
                         path.push(edge);
                         back = self.component.edges[edge].from;
                     }

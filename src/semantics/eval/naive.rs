@@ -1,25 +1,27 @@
-//! The reference evaluator for local steps: it tries every rule with all bindings, stratum by stratum, until nothing
-//! changes.
+//! The reference evaluator for local steps: it tries every rule with all bindings, stratum by
+//! stratum, until nothing changes.
 //!
-//! If the last column of a relation merges, there is at most one fact for each *cell*: the values of the other columns.
-//! Wherever facts are united, the values of a cell are joined ([`add`]; lattices §3).
+//! If the last column of a relation merges, there is at most one fact for each *cell*: the values
+//! of the other columns. Wherever facts are united, the values of a cell are joined ([`add`];
+//! lattices §3).
 //!
-//! All other evaluators must give the same results. So this code is written to be read, not to be fast. It has no
-//! indexes, no join plans and no deltas. It evaluates a rule in the order of semantics §1: positive atoms,
-//! conditions, negated atoms, and then the expressions in the head. If an expression fails for a binding, it skips
-//! the binding and records the error.
+//! All other evaluators must give the same results. So this code is written to be read, not to be
+//! fast. It has no indexes, no join plans and no deltas. It evaluates a rule in the order of
+//! semantics §1: positive atoms, conditions, negated atoms, and then the expressions in the head.
+//! If an expression fails for a binding, it skips the binding and records the error.
 
 use super::{EvalError, LocalStep, RuntimeError, StepResult, scalar};
 use crate::budget::Budget;
 use crate::snapshot::located;
 use dedalus::program::binding::value_of;
 use dedalus::program::{
-    Atom, Destination, Fact, HeadTerm, LocatedFact, NegatedAtom, NegatedTerm, NodeId, Program, RelationId, Rule,
-    RuleId, RuleKind, Term, Value,
+    Atom, Destination, Fact, HeadTerm, LocatedFact, NegatedAtom, NegatedTerm, NodeId, Program,
+    RelationId, Rule, RuleId, RuleKind, Term, Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The amount of work between two checks of the budget: the number of bindings created or facts tried.
+/// The amount of work between two checks of the budget: the number of bindings created or facts
+/// tried.
 const CHECK_EVERY: usize = 100;
 
 /// The reference evaluator.
@@ -46,10 +48,12 @@ pub enum Addressee {
 /// The facts that a rule derives, as addressees and columns.
 type Rows = BTreeSet<(Addressee, Vec<Value>)>;
 
-/// Identifies a group of bindings: the addressee, and the columns of the head that are not aggregates.
+/// Identifies a group of bindings: the addressee, and the columns of the head that are not
+/// aggregates.
 pub type Key = (Addressee, Vec<Value>);
 
-/// For each aggregate in a head, the distinct tuples that it aggregates. Empty if the head has no aggregates.
+/// For each aggregate in a head, the distinct tuples that it aggregates. Empty if the head has no
+/// aggregates.
 pub type Members = Vec<BTreeSet<Vec<Value>>>;
 
 type RuntimeErrors = BTreeSet<(RuleId, RuntimeError)>;
@@ -60,25 +64,31 @@ impl<'p> Naive<'p> {
         Self::within(program, Budget { max_facts, ..Budget::default() })
     }
 
-    /// Creates an evaluator for `program` with limits for facts, time and memory. It can also be interrupted.
+    /// Creates an evaluator for `program` with limits for facts, time and memory. It can also be
+    /// interrupted.
     pub fn within(program: &'p Program, budget: Budget) -> Self {
         Naive { program, budget, work: 0 }
     }
 
-    /// Returns the observer facts that hold in a global snapshot. `snapshot` contains D of each node's latest step,
-    /// by [`NodeId`], or `None` if the node has not taken a step. The first value of each returned fact is its
-    /// location.
+    /// Returns the observer facts that hold in a global snapshot. `snapshot` contains D of each
+    /// node's latest step, by [`NodeId`], or `None` if the node has not taken a step. The first
+    /// value of each returned fact is its location.
     ///
     /// # Errors
-    /// Returns the same errors as a local step. The rule in an error is an index into [`Program::observers`].
-    pub fn observe(&mut self, snapshot: &[Option<&BTreeSet<Fact>>]) -> Result<BTreeSet<Fact>, EvalError> {
+    /// Returns the same errors as a local step. The rule in an error is an index into
+    /// [`Program::observers`].
+    pub fn observe(
+        &mut self,
+        snapshot: &[Option<&BTreeSet<Fact>>],
+    ) -> Result<BTreeSet<Fact>, EvalError> {
         let program = self.program;
         let mut facts = BTreeSet::new();
         for (node, latest) in program.node_ids().zip(snapshot) {
             facts.extend(latest.iter().copied().flatten().map(|fact| located(program, node, fact)));
         }
         self.add_observed(&mut facts)?;
-        let observed: BTreeSet<RelationId> = program.observers.iter().map(|rule| rule.head.relation).collect();
+        let observed: BTreeSet<RelationId> =
+            program.observers.iter().map(|rule| rule.head.relation).collect();
         facts.retain(|fact| observed.contains(&fact.relation));
         Ok(facts)
     }
@@ -88,18 +98,27 @@ impl<'p> Naive<'p> {
         self.fixpoint(&self.program.observers, &self.program.observer_strata, None, facts)
     }
 
-    /// Applies the history rules once to `facts`, after a step of `node`, and adds what they derive to `history`.
+    /// Applies the history rules once to `facts`, after a step of `node`, and adds what they derive
+    /// to `history`.
     pub(crate) fn add_history(
         &mut self,
         node: NodeId,
         facts: &BTreeSet<Fact>,
         history: &mut BTreeSet<Fact>,
     ) -> Result<(), EvalError> {
-        let (program, limit, mut errors) = (self.program, self.budget.max_facts, RuntimeErrors::new());
-        for (id, rule) in (0..).map(RuleId).zip(&program.observers).filter(|(_, rule)| rule.kind == RuleKind::Inductive)
+        let (program, limit, mut errors) =
+            (self.program, self.budget.max_facts, RuntimeErrors::new());
+        for (id, rule) in (0..)
+            .map(RuleId)
+            .zip(&program.observers)
+            .filter(|(_, rule)| rule.kind == RuleKind::Inductive)
         {
             for (_, values) in self.rows(id, rule, Some(node), facts, &mut errors)? {
-                let added = add(program, history, Fact { relation: rule.head.relation, values: values.into() });
+                let added = add(
+                    program,
+                    history,
+                    Fact { relation: rule.head.relation, values: values.into() },
+                );
                 errors.extend(added.err().map(|error| (id, error)));
             }
         }
@@ -111,7 +130,8 @@ impl<'p> Naive<'p> {
         self.program
     }
 
-    /// Adds everything to `facts` that follows by the deductive rules among `rules`, stratum by stratum.
+    /// Adds everything to `facts` that follows by the deductive rules among `rules`, stratum by
+    /// stratum.
     fn fixpoint(
         &mut self,
         rules: &[Rule],
@@ -132,11 +152,17 @@ impl<'p> Naive<'p> {
                 // What fails for an early value of a cell may not fail for its final value.
                 errors.clear();
                 for (id, rule) in (0..).map(RuleId).zip(rules) {
-                    if rule.kind != RuleKind::Deductive || strata[rule.head.relation.0 as usize] != stratum {
+                    if rule.kind != RuleKind::Deductive
+                        || strata[rule.head.relation.0 as usize] != stratum
+                    {
                         continue;
                     }
                     for (_, values) in self.rows(id, rule, node, facts, &mut errors)? {
-                        match add(self.program, facts, Fact { relation: rule.head.relation, values: values.into() }) {
+                        match add(
+                            self.program,
+                            facts,
+                            Fact { relation: rule.head.relation, values: values.into() },
+                        ) {
                             Ok(changed) => changes += usize::from(changed),
                             Err(error) => {
                                 errors.insert((id, error));
@@ -176,7 +202,8 @@ impl<'p> Naive<'p> {
         }
         let mut rows = Rows::new();
         for ((addressee, plain), members) in groups {
-            let merged = row(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
+            let merged =
+                row(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
             match merged {
                 Ok(values) => rows.extend(values.map(|values| (addressee, values))),
                 Err(error) => {
@@ -231,23 +258,40 @@ impl<'p> Naive<'p> {
 
     fn spend(&mut self) -> Result<(), EvalError> {
         self.work += 1;
-        if self.work.is_multiple_of(CHECK_EVERY) { self.budget.check().map_err(EvalError::Stopped) } else { Ok(()) }
+        if self.work.is_multiple_of(CHECK_EVERY) {
+            self.budget.check().map_err(EvalError::Stopped)
+        } else {
+            Ok(())
+        }
     }
 }
 
 impl LocalStep for Naive<'_> {
     fn step(&mut self, node: NodeId, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
         let program = self.program;
-        let mut outcome = StepResult { derived: joined(program, input.iter().cloned())?, ..StepResult::default() };
-        for (relation, _) in (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin) {
-            outcome.derived.extend(program.nodes.iter().map(|&n| Fact { relation, values: [n].into() }));
+        let mut outcome = StepResult {
+            derived: joined(program, input.iter().cloned())?,
+            ..StepResult::default()
+        };
+        for (relation, _) in
+            (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin)
+        {
+            outcome
+                .derived
+                .extend(program.nodes.iter().map(|&n| Fact { relation, values: [n].into() }));
         }
         self.fixpoint(&program.rules, &program.strata, Some(node), &mut outcome.derived)?;
 
         let mut errors = RuntimeErrors::new();
         let mut sent: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
-        for (id, rule) in (0..).map(RuleId).zip(&program.rules).filter(|(_, rule)| rule.kind != RuleKind::Deductive) {
-            for (addressee, values) in self.rows(id, rule, Some(node), &outcome.derived, &mut errors)? {
+        for (id, rule) in (0..)
+            .map(RuleId)
+            .zip(&program.rules)
+            .filter(|(_, rule)| rule.kind != RuleKind::Deductive)
+        {
+            for (addressee, values) in
+                self.rows(id, rule, Some(node), &outcome.derived, &mut errors)?
+            {
                 let fact = Fact { relation: rule.head.relation, values: values.into() };
                 let mut merge = |facts: &mut BTreeSet<Fact>, fact| {
                     if let Err(error) = add(program, facts, fact) {
@@ -263,7 +307,9 @@ impl LocalStep for Naive<'_> {
                     Addressee::At(value) => program.node_of(value).into_iter().collect(),
                     Addressee::Everywhere => program.node_ids().collect(),
                 };
-                addressees.into_iter().for_each(|node| merge(sent.entry(node).or_default(), fact.clone()));
+                addressees
+                    .into_iter()
+                    .for_each(|node| merge(sent.entry(node).or_default(), fact.clone()));
             }
         }
         least(&errors)?;
@@ -284,13 +330,17 @@ pub fn of_relation(facts: &BTreeSet<Fact>, relation: RelationId) -> impl Iterato
     facts.range(first..).take_while(move |fact| fact.relation == relation)
 }
 
-/// Extends a binding so that the atom becomes equal to the fact. Returns `None` if that is impossible. An atom with a
-/// round (`r(X)@k`) matches no fact in a local step.
+/// Extends a binding so that the atom becomes equal to the fact. Returns `None` if that is
+/// impossible. An atom with a round (`r(X)@k`) matches no fact in a local step.
 pub fn match_atom(atom: &Atom, fact: &Fact, binding: &Binding) -> Option<Binding> {
     let mut extended = binding.clone();
     let same = atom.time.is_none()
         && atom.terms.len() == fact.values.len()
-        && atom.terms.iter().zip(&fact.values).all(|(&term, &value)| matches_term(term, value, &mut extended));
+        && atom
+            .terms
+            .iter()
+            .zip(&fact.values)
+            .all(|(&term, &value)| matches_term(term, value, &mut extended));
     same.then_some(extended)
 }
 
@@ -303,17 +353,25 @@ pub fn matches_term(term: Term, value: Value, binding: &mut Binding) -> bool {
     }
 }
 
-/// Adds a fact to a set, and returns whether the set changed. If the last column of the relation merges, the set keeps
-/// one fact for each cell: the join of all values that were added.
+/// Adds a fact to a set, and returns whether the set changed. If the last column of the relation
+/// merges, the set keeps one fact for each cell: the join of all values that were added.
 ///
 /// # Errors
 /// Fails if the joined value is too large.
-pub fn add(program: &Program, facts: &mut BTreeSet<Fact>, mut fact: Fact) -> Result<bool, RuntimeError> {
-    let Some(lattice) = &program.relation(fact.relation).lattice else { return Ok(facts.insert(fact)) };
+pub fn add(
+    program: &Program,
+    facts: &mut BTreeSet<Fact>,
+    mut fact: Fact,
+) -> Result<bool, RuntimeError> {
+    let Some(lattice) = &program.relation(fact.relation).lattice else {
+        return Ok(facts.insert(fact));
+    };
     let Some((value, cell)) = fact.values.split_last_mut() else { return Ok(facts.insert(fact)) };
     let first = Fact { relation: fact.relation, values: (&*cell).into() };
     let known = facts.range(first..).next();
-    let known = known.filter(|known| known.relation == fact.relation && known.values.starts_with(cell)).cloned();
+    let known = known
+        .filter(|known| known.relation == fact.relation && known.values.starts_with(cell))
+        .cloned();
     if let Some(known) = known {
         let before = known.values[cell.len()];
         *value = lattice.join(before, *value)?;
@@ -326,23 +384,33 @@ pub fn add(program: &Program, facts: &mut BTreeSet<Fact>, mut fact: Fact) -> Res
 }
 
 /// Joins the facts of each cell.
-fn joined(program: &Program, facts: impl Iterator<Item = Fact>) -> Result<BTreeSet<Fact>, EvalError> {
+fn joined(
+    program: &Program,
+    facts: impl Iterator<Item = Fact>,
+) -> Result<BTreeSet<Fact>, EvalError> {
     if program.relations.iter().all(|relation| relation.lattice.is_none()) {
         return Ok(facts.collect());
     }
     let mut all = BTreeSet::new();
     for fact in facts {
-        // The delivered facts together are too large. No rule caused that, so the first one is reported.
-        add(program, &mut all, fact).map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
+        // The delivered facts together are too large. No rule caused that, so the first one is
+        // reported.
+        add(program, &mut all, fact)
+            .map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
     }
     Ok(all)
 }
 
-/// Returns the columns that a rule derives, or `None` if the value to merge is ⊥, so that there is no fact.
+/// Returns the columns that a rule derives, or `None` if the value to merge is ⊥, so that there is
+/// no fact.
 ///
 /// # Errors
 /// Fails if the value has another type than its column.
-pub fn admitted(program: &Program, rule: &Rule, mut values: Vec<Value>) -> Result<Option<Vec<Value>>, RuntimeError> {
+pub fn admitted(
+    program: &Program,
+    rule: &Rule,
+    mut values: Vec<Value>,
+) -> Result<Option<Vec<Value>>, RuntimeError> {
     let lattice = &program.relation(rule.head.relation).lattice;
     if let (Some(lattice), Some(last)) = (lattice, values.last_mut()) {
         let Some(value) = lattice.admit(*last)? else { return Ok(None) };
@@ -355,7 +423,11 @@ pub fn admitted(program: &Program, rule: &Rule, mut values: Vec<Value>) -> Resul
 ///
 /// # Errors
 /// Returns an error if an expression fails.
-pub fn is_forbidden(rule: &Rule, facts: &BTreeSet<Fact>, binding: &Binding) -> Result<bool, RuntimeError> {
+pub fn is_forbidden(
+    rule: &Rule,
+    facts: &BTreeSet<Fact>,
+    binding: &Binding,
+) -> Result<bool, RuntimeError> {
     for atom in &rule.negative {
         if some_fact_matches(atom, facts, binding)? {
             return Ok(true);
@@ -364,8 +436,13 @@ pub fn is_forbidden(rule: &Rule, facts: &BTreeSet<Fact>, binding: &Binding) -> R
     Ok(false)
 }
 
-fn some_fact_matches(atom: &NegatedAtom, facts: &BTreeSet<Fact>, binding: &Binding) -> Result<bool, RuntimeError> {
-    /// The requirement for a column: a given value, or the same value as all other columns with this number.
+fn some_fact_matches(
+    atom: &NegatedAtom,
+    facts: &BTreeSet<Fact>,
+    binding: &Binding,
+) -> Result<bool, RuntimeError> {
+    /// The requirement for a column: a given value, or the same value as all other columns with
+    /// this number.
     enum Wanted {
         Value(Value),
         Existential(u32),
@@ -373,7 +450,9 @@ fn some_fact_matches(atom: &NegatedAtom, facts: &BTreeSet<Fact>, binding: &Bindi
     let mut wanted = Vec::new();
     for term in &atom.terms {
         wanted.push(match term {
-            NegatedTerm::Expr(expr) => Wanted::Value(scalar::evaluate(expr, &|v| value_of(binding, v))?),
+            NegatedTerm::Expr(expr) => {
+                Wanted::Value(scalar::evaluate(expr, &|v| value_of(binding, v))?)
+            }
             NegatedTerm::Existential(number) => Wanted::Existential(*number),
         });
     }
@@ -399,7 +478,8 @@ fn some_fact_matches(atom: &NegatedAtom, facts: &BTreeSet<Fact>, binding: &Bindi
     Ok(of_relation(facts, atom.relation).any(matches))
 }
 
-/// Returns the group of a binding: the addressee, and then the columns that are not aggregates, from left to right.
+/// Returns the group of a binding: the addressee, and then the columns that are not aggregates,
+/// from left to right.
 ///
 /// # Errors
 /// Returns an error if an expression fails.
@@ -434,11 +514,16 @@ pub fn add_member(rule: &Rule, binding: &Binding, members: &mut Members) {
     }
 }
 
-/// Returns the columns of the fact that a group derives. `plain` contains the columns that are not aggregates.
+/// Returns the columns of the fact that a group derives. `plain` contains the columns that are not
+/// aggregates.
 ///
 /// # Errors
 /// Returns an error if an aggregate fails. If several fail, returns the smallest error.
-pub fn row(rule: &Rule, plain: &[Value], members: &[BTreeSet<Vec<Value>>]) -> Result<Vec<Value>, RuntimeError> {
+pub fn row(
+    rule: &Rule,
+    plain: &[Value],
+    members: &[BTreeSet<Vec<Value>>],
+) -> Result<Vec<Value>, RuntimeError> {
     let (mut plain, mut members) = (plain.iter(), members.iter());
     let mut values = Vec::new();
     let mut errors = BTreeSet::new();

@@ -4,7 +4,9 @@ use crate::budget::Bound;
 use crate::eval::EvalError;
 use crate::simulate::Impossible;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, Property, PropertyKind, RelationId, Rule};
+use dedalus::program::{
+    Fact, Fault, LocatedFact, NodeId, Program, Property, PropertyKind, RelationId, Rule,
+};
 
 /// A step of a schedule that cannot be taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,19 +34,26 @@ impl ImpossibleStep {
         };
         match &self.why {
             Impossible::NotInFlight { fact, wanted, in_flight } => {
-                let copies = |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };
+                let copies =
+                    |n: u64| if n == 1 { "1 copy".to_string() } else { format!("{n} copies") };
                 let fact = program.show_fact(self.node, fact);
-                let there = if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
+                let there =
+                    if *in_flight == 0 { "none is".into() } else { format!("only {in_flight}") };
                 format!("{place} delivers {} of {fact}, but {there} in flight", copies(*wanted))
             }
             Impossible::OutOfOrder { fact, earlier, from } => {
-                let [fact, earlier] = [fact, earlier].map(|fact| program.show_fact(self.node, fact));
+                let [fact, earlier] =
+                    [fact, earlier].map(|fact| program.show_fact(self.node, fact));
                 let from = program.show_node(*from);
-                format!("{place} delivers {fact} before {earlier}, which {from} sent in an earlier step")
+                format!(
+                    "{place} delivers {fact} before {earlier}, which {from} sent in an earlier step"
+                )
             }
             Impossible::SeveralSenders { fact } => {
                 let fact = program.show_fact(self.node, fact);
-                format!("{place} does not name the sender of {fact}, but several nodes have sent this message")
+                format!(
+                    "{place} does not name the sender of {fact}, but several nodes have sent this message"
+                )
             }
             Impossible::NotOffered { fact } => {
                 format!(
@@ -53,12 +62,18 @@ impl ImpossibleStep {
                 )
             }
             Impossible::Crashed => format!("{place} is impossible, because the node has crashed"),
-            Impossible::FaultBesideCrash => format!("{place} has a crash, so it cannot have another fault"),
+            Impossible::FaultBesideCrash => {
+                format!("{place} has a crash, so it cannot have another fault")
+            }
             Impossible::SeveralMessages => {
-                format!("{place} delivers several messages, but the node receives one at a time (`serial`)")
+                format!(
+                    "{place} delivers several messages, but the node receives one at a time (`serial`)"
+                )
             }
             Impossible::TooFarAhead { drift } => {
-                format!("{place} is too early: another node is {drift} steps behind (`drift {drift}`)")
+                format!(
+                    "{place} is too early: another node is {drift} steps behind (`drift {drift}`)"
+                )
             }
             Impossible::Eval(error) | Impossible::Observe(error) => {
                 format!("{place} fails: {}", self.describe_error(program, error))
@@ -78,14 +93,18 @@ impl ImpossibleStep {
     /// Returns the rule that fails with a runtime error in the step, if that is the reason.
     pub fn failing_rule<'p>(&self, program: &'p Program) -> Option<&'p Rule> {
         match &self.why {
-            Impossible::Eval(EvalError::RuntimeError { rule, .. }) => program.rules.get(rule.0 as usize),
-            Impossible::Observe(EvalError::RuntimeError { rule, .. }) => program.observers.get(rule.0 as usize),
+            Impossible::Eval(EvalError::RuntimeError { rule, .. }) => {
+                program.rules.get(rule.0 as usize)
+            }
+            Impossible::Observe(EvalError::RuntimeError { rule, .. }) => {
+                program.observers.get(rule.0 as usize)
+            }
             _ => None,
         }
     }
 
-    /// Returns a diagnostic. An impossible delivery is a mistake in the schedule, a runtime error is a mistake in the
-    /// program.
+    /// Returns a diagnostic. An impossible delivery is a mistake in the schedule, a runtime error
+    /// is a mistake in the program.
     pub fn diagnostic(&self, program: &Program) -> Diagnostic {
         match &self.why {
             Impossible::NotInFlight { .. } => Diagnostic::new(codes::IMPOSSIBLE_DELIVERY, self.describe(program))
@@ -137,8 +156,8 @@ pub enum LassoError {
         /// Facts that it carries only at the start.
         lost: Vec<Fact>,
     },
-    /// Fewer copies of a message are in flight at the end of the loop than at its start, so the loop cannot repeat
-    /// forever.
+    /// Fewer copies of a message are in flight at the end of the loop than at its start, so the
+    /// loop cannot repeat forever.
     BufferShrinks {
         /// The message.
         message: LocatedFact,
@@ -147,14 +166,16 @@ pub enum LassoError {
         /// The number of copies at the end of the loop.
         end: u64,
     },
-    /// The content of a channel differs between the start and the end of the loop. Only with ordered channels.
+    /// The content of a channel differs between the start and the end of the loop. Only with
+    /// ordered channels.
     ChannelDiffers {
         /// The sender.
         from: NodeId,
         /// The addressee.
         to: NodeId,
     },
-    /// Messages stay in a channel forever, because the loop delivers nothing from it. Only with ordered channels.
+    /// Messages stay in a channel forever, because the loop delivers nothing from it. Only with
+    /// ordered channels.
     ChannelStarved {
         /// The sender.
         from: NodeId,
@@ -163,8 +184,8 @@ pub enum LassoError {
     },
     /// A node takes no step in the loop.
     NodeStarved(NodeId),
-    /// Two nodes do not take the same number of steps in the loop, although the program limits how far nodes can drift
-    /// apart.
+    /// Two nodes do not take the same number of steps in the loop, although the program limits how
+    /// far nodes can drift apart.
     Drifts(NodeId, NodeId),
     /// A step of this node in the loop has a fault, but a run has only finitely many faults.
     FaultInLoop(NodeId),
@@ -172,11 +193,13 @@ pub enum LassoError {
     MessageStarved(LocatedFact),
     /// The loop starts with the first step of this node after a restart.
     Boots(NodeId),
-    /// The loop changes something else that must be the same in each iteration, such as `the history`.
+    /// The loop changes something else that must be the same in each iteration, such as
+    /// `the history`.
     Changes(&'static str),
     /// A `must` rule offers this fact in every state of the loop, but no step takes it.
     StepStarved(LocatedFact),
-    /// The program declares `timely`, but this timer fires in the loop in a busy system, without a waiting loop.
+    /// The program declares `timely`, but this timer fires in the loop in a busy system, without a
+    /// waiting loop.
     Untimely(LocatedFact),
     /// A waiting loop is wrong for this reason.
     Waiting(Box<LassoError>),
@@ -198,21 +221,30 @@ impl LassoError {
         let show = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
         match self {
             LassoError::Impossible(step) => step.describe(program),
-            LassoError::NoLoop => "the schedule has no loop, so it is not an infinite run".to_string(),
+            LassoError::NoLoop => {
+                "the schedule has no loop, so it is not an infinite run".to_string()
+            }
             LassoError::EventDue { node, due, taken } => format!(
                 "the loop starts too early: {} has taken {taken} local steps, but it has an event at local step {due}",
                 program.show_node(*node)
             ),
             LassoError::StateDiffers { node, gained, lost } => {
                 let list = |facts: &[Fact]| {
-                    facts.iter().map(|fact| program.show_fact(*node, fact)).collect::<Vec<_>>().join(", ")
+                    facts
+                        .iter()
+                        .map(|fact| program.show_fact(*node, fact))
+                        .collect::<Vec<_>>()
+                        .join(", ")
                 };
                 let change = match (gained.is_empty(), lost.is_empty()) {
                     (false, true) => format!("gains {}", list(gained)),
                     (true, _) => format!("loses {}", list(lost)),
                     (false, false) => format!("gains {} and loses {}", list(gained), list(lost)),
                 };
-                format!("the loop cannot repeat, because {} {change} in it", program.show_node(*node))
+                format!(
+                    "the loop cannot repeat, because {} {change} in it",
+                    program.show_node(*node)
+                )
             }
             LassoError::BufferShrinks { message, start, end } => format!(
                 "the loop cannot repeat forever: it reduces the copies of {} in flight from {start} to {end}",
@@ -229,7 +261,10 @@ impl LassoError {
                 program.show_node(*to)
             ),
             LassoError::NodeStarved(node) => {
-                format!("the run is not fair: {} takes no step in the loop", program.show_node(*node))
+                format!(
+                    "the run is not fair: {} takes no step in the loop",
+                    program.show_node(*node)
+                )
             }
             LassoError::Drifts(first, second) => format!(
                 "the loop cannot repeat forever, because {} and {} take different numbers of steps in it (`drift`)",
@@ -246,18 +281,28 @@ impl LassoError {
                     program.show_node(*node)
                 )
             }
-            LassoError::Changes(what) => format!("the loop cannot repeat, because it changes {what}"),
+            LassoError::Changes(what) => {
+                format!("the loop cannot repeat, because it changes {what}")
+            }
             LassoError::StepStarved(fact) => {
-                format!("the run is not fair: `must` offers {} forever, but the loop does not take it", show(fact))
+                format!(
+                    "the run is not fair: `must` offers {} forever, but the loop does not take it",
+                    show(fact)
+                )
             }
             LassoError::Untimely(timer) => format!(
                 "the run is not `timely`: in the loop, {} fires in a busy system, and no `waiting` loop leaves it set",
                 show(timer)
             ),
-            LassoError::Waiting(error) => format!("in a `waiting` loop, {}", error.describe(program)),
+            LassoError::Waiting(error) => {
+                format!("in a `waiting` loop, {}", error.describe(program))
+            }
             LassoError::FiresTimer => "no timer can fire".to_string(),
             LassoError::MessageStarved(message) => {
-                format!("the run is not fair: {} is in flight forever, but the loop does not deliver it", show(message))
+                format!(
+                    "the run is not fair: {} is in flight forever, but the loop does not deliver it",
+                    show(message)
+                )
             }
         }
     }
@@ -307,7 +352,9 @@ impl ClaimError {
     /// Returns the limit that ended the replay, if that is the reason.
     pub fn bound(&self) -> Option<Bound> {
         match self {
-            ClaimError::Lasso(LassoError::Impossible(step)) | ClaimError::Impossible(step) => step.why.bound(),
+            ClaimError::Lasso(LassoError::Impossible(step)) | ClaimError::Impossible(step) => {
+                step.why.bound()
+            }
             _ => None,
         }
     }
@@ -318,32 +365,50 @@ impl ClaimError {
             ClaimError::Lasso(error) => error.describe(program),
             ClaimError::Otherwise { fact, claimed } => {
                 let fact = program.show_fact(fact.node, &fact.fact);
-                let (claim, truth) = if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
-                format!("in this fair run, {fact} {truth} permanently true; the claim is that it {claim}")
+                let (claim, truth) =
+                    if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
+                format!(
+                    "in this fair run, {fact} {truth} permanently true; the claim is that it {claim}"
+                )
             }
             ClaimError::Impossible(step) => step.describe(program),
-            ClaimError::NotFinite => "a schedule that violates an invariant must not have a loop".to_string(),
+            ClaimError::NotFinite => {
+                "a schedule that violates an invariant must not have a loop".to_string()
+            }
             ClaimError::NotViolated(property) => {
                 let part = if property.kind.is_eventual() { "loop" } else { "last step" };
-                let verb = if property.kind == PropertyKind::Reachable { "show" } else { "violate" };
-                format!("the {part} of the schedule does not {verb} `{}`", program.show_property(property))
+                let verb =
+                    if property.kind == PropertyKind::Reachable { "show" } else { "violate" };
+                format!(
+                    "the {part} of the schedule does not {verb} `{}`",
+                    program.show_property(property)
+                )
             }
             ClaimError::FaultNotAllowed(node, fault) => {
                 let (node, fault) = (program.show_node(*node), fault.show(program));
                 format!("the limits on faults do not allow `{fault}` in a step of {node}")
             }
             ClaimError::NotCompared(relation) => {
-                format!("the runs differ in `{}`, which is not an output", program.relation(*relation).name)
+                format!(
+                    "the runs differ in `{}`, which is not an output",
+                    program.relation(*relation).name
+                )
             }
             ClaimError::Crashed(node) => {
-                format!("the runs may differ only because {} crashes and has no outcome", program.show_node(*node))
+                format!(
+                    "the runs may differ only because {} crashes and has no outcome",
+                    program.show_node(*node)
+                )
             }
             ClaimError::OtherChoice(fact) => {
                 let fact = program.show_fact(fact.node, &fact.fact);
-                format!("the runs make different choices, which `choice` allows: only one of them has {fact}")
+                format!(
+                    "the runs make different choices, which `choice` allows: only one of them has {fact}"
+                )
             }
             ClaimError::OtherInputs => {
-                "the runs get different inputs from `may` rules, so they are not compared".to_string()
+                "the runs get different inputs from `may` rules, so they are not compared"
+                    .to_string()
             }
             ClaimError::NotDeclared(property) => {
                 format!("the program does not declare `{}`", program.show_property(property))
@@ -356,16 +421,22 @@ impl ClaimError {
         match self {
             ClaimError::Lasso(error) => error.diagnostic(program),
             ClaimError::Impossible(step) => step.diagnostic(program),
-            ClaimError::NotCompared(_) => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program))
-                .help("if the runs were found with `--compare`, replay them with the same option"),
+            ClaimError::NotCompared(_) => {
+                Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program)).help(
+                    "if the runs were found with `--compare`, replay them with the same option",
+                )
+            }
             _ => Diagnostic::new(codes::CLAIM_NOT_REPRODUCED, self.describe(program)),
         }
     }
 
-    /// Returns the step that cannot be taken, if that is the reason. Then the schedule is wrong, not the claim.
+    /// Returns the step that cannot be taken, if that is the reason. Then the schedule is wrong,
+    /// not the claim.
     pub fn impossible(&self) -> Option<&ImpossibleStep> {
         match self {
-            ClaimError::Impossible(step) | ClaimError::Lasso(LassoError::Impossible(step)) => Some(step),
+            ClaimError::Impossible(step) | ClaimError::Lasso(LassoError::Impossible(step)) => {
+                Some(step)
+            }
             _ => None,
         }
     }

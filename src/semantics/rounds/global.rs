@@ -1,32 +1,35 @@
 //! Translates a program so that one local step of a single node computes a round of all nodes.
 //!
-//! In synchronous rounds, rules may join across nodes (semantics §5). So a round has one fixpoint over the facts of all
-//! nodes. The translation adds the location to every relation as its first column. If no rule joins across nodes, each
-//! rule reads and derives facts of one node only. Then the result is the same as separate steps of all nodes.
+//! In synchronous rounds, rules may join across nodes (semantics §5). So a round has one fixpoint
+//! over the facts of all nodes. The translation adds the location to every relation as its first
+//! column. If no rule joins across nodes, each rule reads and derives facts of one node only. Then
+//! the result is the same as separate steps of all nodes.
 //!
-//! An `@async` rule becomes an `@next` rule for a relation `sent_r(sender, addressee, …)`. So the carried facts of the
-//! single node include all messages with their senders and addressees.
+//! An `@async` rule becomes an `@next` rule for a relation `sent_r(sender, addressee, …)`. So the
+//! carried facts of the single node include all messages with their senders and addressees.
 //!
-//! An atom `r(X)@k` reads a separate relation. In rounds after k, it contains the facts of round k, and before that it
-//! is empty. In round k itself, the atom reads r.
+//! An atom `r(X)@k` reads a separate relation. In rounds after k, it contains the facts of round k,
+//! and before that it is empty. In round k itself, the atom reads r.
 //!
-//! Deductive rules apply to all facts, even if their location is not a node. `@next` and `@async` rules fire only at
-//! nodes.
+//! Deductive rules apply to all facts, even if their location is not a node. `@next` and `@async`
+//! rules fire only at nodes.
 
 use dedalus::lattice::Lattice;
 use dedalus::program::{
-    Atom, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, RuleKind,
-    Term, Value, VariableId,
+    Atom, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation, RelationId,
+    Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A program translated for a single node. Relations keep their numbers, and new relations follow them.
+/// A program translated for a single node. Relations keep their numbers, and new relations follow
+/// them.
 #[derive(Debug, Clone)]
 pub struct Global {
     /// The rules for rounds that no atom names.
     operational: Program,
-    /// The rules for each round that an atom names. In that round, the atom reads the current facts.
+    /// The rules for each round that an atom names. In that round, the atom reads the current
+    /// facts.
     named: BTreeMap<u64, Program>,
     /// The observer rules, as deductive rules.
     observing: Program,
@@ -43,7 +46,8 @@ pub struct Global {
     pub stopped: RelationId,
     /// Molly's relation `crash(Observer, Node, Time)`, if rules read it.
     pub crash: Option<RelationId>,
-    /// The rounds in which observer rules are evaluated because an atom reads an observer relation of that round.
+    /// The rounds in which observer rules are evaluated because an atom reads an observer relation
+    /// of that round.
     pub observed_rounds: BTreeSet<u64>,
     spans: Vec<Span>,
     observer_spans: Vec<Span>,
@@ -53,33 +57,54 @@ pub struct Global {
 pub const BIG_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
 
 impl Global {
-    /// Translates a program. The time is linear in the size of the program, multiplied by the number of rounds that
-    /// atoms name.
+    /// Translates a program. The time is linear in the size of the program, multiplied by the
+    /// number of rounds that atoms name.
     pub fn new(program: &Program) -> Self {
         let mut maker = Maker::new(program);
-        let mut operational: Vec<Rule> = program.rules.iter().map(|rule| maker.of_one_node(rule)).collect();
+        let mut operational: Vec<Rule> =
+            program.rules.iter().map(|rule| maker.of_one_node(rule)).collect();
         operational.extend(program.synchronous.iter().map(|rule| maker.across(rule)));
-        let spans = program.rules.iter().chain(&program.synchronous).map(|rule| rule.span).collect();
+        let spans =
+            program.rules.iter().chain(&program.synchronous).map(|rule| rule.span).collect();
         let observer_spans = program.observers.iter().map(|rule| rule.span).collect();
         let timed = |rules: &[Rule]| -> BTreeSet<(RelationId, u64)> {
-            let positive = rules.iter().flat_map(|rule| rule.positive.iter().map(|atom| (atom.relation, atom.time)));
-            let negative = rules.iter().flat_map(|rule| rule.negative.iter().map(|atom| (atom.relation, atom.time)));
-            positive.chain(negative).filter_map(|(relation, time)| Some((relation, time?))).collect()
+            let positive = rules
+                .iter()
+                .flat_map(|rule| rule.positive.iter().map(|atom| (atom.relation, atom.time)));
+            let negative = rules
+                .iter()
+                .flat_map(|rule| rule.negative.iter().map(|atom| (atom.relation, atom.time)));
+            positive
+                .chain(negative)
+                .filter_map(|(relation, time)| Some((relation, time?)))
+                .collect()
         };
         let (reads, observer_reads) = (timed(&operational), timed(&program.observers));
         for &(relation, time) in reads.union(&observer_reads) {
             let name = format!("{}@{time}", program.relation(relation).name);
-            let copy =
-                maker.relation(name, program.relation(relation).arity + 1, program.relation(relation).lattice.clone());
+            let copy = maker.relation(
+                name,
+                program.relation(relation).arity + 1,
+                program.relation(relation).lattice.clone(),
+            );
             maker.copies.insert((relation, time), copy);
         }
         let observer = |relation: RelationId| program.relation(relation).observer;
-        let observed_rounds =
-            observer_reads.iter().filter(|(relation, _)| observer(*relation)).map(|&(_, t)| t).collect();
-        let of_rounds = |maker: &Maker<'_>, rules: &[Rule], strata: &[usize], reads: &BTreeSet<(RelationId, u64)>| {
+        let observed_rounds = observer_reads
+            .iter()
+            .filter(|(relation, _)| observer(*relation))
+            .map(|&(_, t)| t)
+            .collect();
+        let of_rounds = |maker: &Maker<'_>,
+                         rules: &[Rule],
+                         strata: &[usize],
+                         reads: &BTreeSet<(RelationId, u64)>| {
             let named: BTreeSet<u64> = reads.iter().map(|&(_, time)| time).collect();
             let of = |time| maker.program(rules, strata, time);
-            (of(None), named.into_iter().map(|time| (time, of(Some(time)))).collect::<BTreeMap<_, _>>())
+            (
+                of(None),
+                named.into_iter().map(|time| (time, of(Some(time)))).collect::<BTreeMap<_, _>>(),
+            )
         };
         let (main, named) = of_rounds(&maker, &operational, &program.strata, &reads);
         let (observing, observing_named) =
@@ -116,7 +141,8 @@ impl Global {
         self.sent.get(&relation).copied()
     }
 
-    /// Iterates over the copies of relations from named rounds: the relation, the round, and the copy.
+    /// Iterates over the copies of relations from named rounds: the relation, the round, and the
+    /// copy.
     pub fn copies(&self) -> impl Iterator<Item = (RelationId, u64, RelationId)> + '_ {
         self.copies.iter().map(|(&(relation, time), &copy)| (relation, time, copy))
     }
@@ -132,7 +158,8 @@ impl Global {
     }
 }
 
-/// Finds Molly's relation `crash`: an observer relation that no rule derives, with two columns and a location.
+/// Finds Molly's relation `crash`: an observer relation that no rule derives, with two columns and
+/// a location.
 fn crash(program: &Program) -> Option<RelationId> {
     let id = program.relation_named("crash")?;
     let relation = program.relation(id);
@@ -164,15 +191,23 @@ impl<'p> Maker<'p> {
             stopped: none,
         };
         for relation in &program.relations {
-            maker.relations.push(Relation { arity: relation.arity + 1, builtin: false, ..relation.clone() });
+            maker.relations.push(Relation {
+                arity: relation.arity + 1,
+                builtin: false,
+                ..relation.clone()
+            });
         }
-        [maker.stepping, maker.network, maker.stopped] =
-            ["stepping", "network", "stopped"].map(|name| maker.relation(name.to_string(), 1, None));
+        [maker.stepping, maker.network, maker.stopped] = ["stepping", "network", "stopped"]
+            .map(|name| maker.relation(name.to_string(), 1, None));
         maker
     }
 
     fn relation(&mut self, name: String, arity: usize, lattice: Option<Lattice>) -> RelationId {
-        let span = self.program.relations.first().map_or(Span::new(dedalus::source::FileId(0), 0, 0), |r| r.span);
+        let span = self
+            .program
+            .relations
+            .first()
+            .map_or(Span::new(dedalus::source::FileId(0), 0, 0), |r| r.span);
         self.relations.push(Relation { lattice, ..Relation::derived(name, arity, span) });
         RelationId(self.relations.len() as u32 - 1)
     }
@@ -203,7 +238,8 @@ impl<'p> Maker<'p> {
             atom.terms.insert(0, NegatedTerm::Expr(at.clone()));
         }
         // Facts of a named round do not imply that the node takes a step now.
-        if rule.kind != RuleKind::Deductive || rule.positive.iter().all(|atom| atom.time.is_some()) {
+        if rule.kind != RuleKind::Deductive || rule.positive.iter().all(|atom| atom.time.is_some())
+        {
             guard(&mut made, self.stepping, location);
         }
         let destination = match &rule.head.destination {
@@ -214,8 +250,8 @@ impl<'p> Maker<'p> {
         self.finish(made, at, destination)
     }
 
-    /// Translates a rule whose atoms have their own locations. Its messages are sent from the location of the first
-    /// body atom.
+    /// Translates a rule whose atoms have their own locations. Its messages are sent from the
+    /// location of the first body atom.
     fn across(&mut self, rule: &Rule) -> Rule {
         let mut made = rule.clone();
         for at in 0..made.positive.len() {
@@ -223,7 +259,8 @@ impl<'p> Maker<'p> {
                 made.positive[at].terms[0] = Term::Variable(fresh(&mut made));
             }
         }
-        let positive = made.positive.iter().map(|atom| (atom.span, atom.terms.first().copied().map(expr)));
+        let positive =
+            made.positive.iter().map(|atom| (atom.span, atom.terms.first().copied().map(expr)));
         let negative = made.negative.iter().map(|atom| (atom.span, located(atom.terms.first())));
         let mut atoms: Vec<_> = positive.chain(negative).collect();
         atoms.sort_by_key(|(span, _)| (span.file, span.start));
@@ -249,7 +286,12 @@ impl<'p> Maker<'p> {
         }
         if rule.kind == RuleKind::Deductive {
             let terms = vec![NegatedTerm::Expr(destination.clone())];
-            made.negative.push(NegatedAtom { relation: self.stopped, terms, time: None, span: rule.span });
+            made.negative.push(NegatedAtom {
+                relation: self.stopped,
+                terms,
+                time: None,
+                span: rule.span,
+            });
         }
         self.finish(made, sender, destination)
     }
@@ -276,7 +318,8 @@ impl<'p> Maker<'p> {
     fn program(&self, rules: &[Rule], strata: &[usize], present: Option<u64>) -> Program {
         let mut rules = rules.to_vec();
         let read = |relation: &mut RelationId, time: &mut Option<u64>| {
-            let copy = time.take().filter(|&t| Some(t) != present).map(|t| self.copies[&(*relation, t)]);
+            let copy =
+                time.take().filter(|&t| Some(t) != present).map(|t| self.copies[&(*relation, t)]);
             *relation = copy.unwrap_or(*relation);
         };
         for rule in &mut rules {
@@ -309,7 +352,13 @@ fn fresh(rule: &mut Rule) -> VariableId {
 
 /// Adds a positive atom with one column to the body.
 fn guard(rule: &mut Rule, relation: RelationId, term: Term) {
-    rule.positive.push(Atom { relation, terms: vec![term], time: None, exact: false, span: rule.span });
+    rule.positive.push(Atom {
+        relation,
+        terms: vec![term],
+        time: None,
+        exact: false,
+        span: rule.span,
+    });
 }
 
 fn expr(term: Term) -> Expr {

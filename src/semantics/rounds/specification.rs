@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 /// The effect of a crash on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum CrashMode {
-    /// From the round of the crash on, everything that the node sends to others is lost. It continues to compute and to
-    /// receive messages. The tool of the paper's authors does the same.
+    /// From the round of the crash on, everything that the node sends to others is lost. It
+    /// continues to compute and to receive messages. The tool of the paper's authors does the same.
     #[default]
     LosesSends,
     /// From the round of the crash on, the node takes no steps. Observer rules see its last step.
@@ -79,7 +79,11 @@ impl Specification {
         let mut faults = Vec::new();
         for time in 1..self.eff {
             for from in nodes() {
-                faults.extend(nodes().filter(|&to| to != from).map(|to| Fault::Omission(Omission { time, from, to })));
+                faults.extend(
+                    nodes()
+                        .filter(|&to| to != from)
+                        .map(|to| Fault::Omission(Omission { time, from, to })),
+                );
             }
         }
         if self.crashes > 0 {
@@ -95,7 +99,9 @@ impl Specification {
         let allowed: BTreeSet<Fault> = self.faults(nodes).into_iter().collect();
         let crashed: Vec<NodeId> = faults.crashes().map(|crash| crash.node).collect();
         let distinct: BTreeSet<NodeId> = crashed.iter().copied().collect();
-        faults.faults.is_subset(&allowed) && crashed.len() == distinct.len() && crashed.len() <= self.crashes
+        faults.faults.is_subset(&allowed)
+            && crashed.len() == distinct.len()
+            && crashed.len() <= self.crashes
     }
 }
 
@@ -138,12 +144,15 @@ impl FaultSet {
 
     /// Iterates over the omissions in order.
     pub fn omissions(&self) -> impl Iterator<Item = Omission> + '_ {
-        self.iter().filter_map(|fault| if let Fault::Omission(omission) = fault { Some(omission) } else { None })
+        self.iter().filter_map(|fault| {
+            if let Fault::Omission(omission) = fault { Some(omission) } else { None }
+        })
     }
 
     /// Iterates over the crashes in order.
     pub fn crashes(&self) -> impl Iterator<Item = Crash> + '_ {
-        self.iter().filter_map(|fault| if let Fault::Crash(crash) = fault { Some(crash) } else { None })
+        self.iter()
+            .filter_map(|fault| if let Fault::Crash(crash) = fault { Some(crash) } else { None })
     }
 
     /// Returns whether `node` crashes in round `time` or earlier.
@@ -151,9 +160,11 @@ impl FaultSet {
         self.crashes().any(|crash| crash.node == node && crash.time <= time)
     }
 
-    /// Returns whether messages from `from` to `to` in round `time` are lost. Messages of a node to itself are never
-    /// lost.
+    /// Returns whether messages from `from` to `to` in round `time` are lost. Messages of a node to
+    /// itself are never lost.
     pub fn loses(&self, from: NodeId, to: NodeId, time: u64) -> bool {
-        from != to && (self.crashed(from, time) || self.faults.contains(&Fault::Omission(Omission { time, from, to })))
+        from != to
+            && (self.crashed(from, time)
+                || self.faults.contains(&Fault::Omission(Omission { time, from, to })))
     }
 }

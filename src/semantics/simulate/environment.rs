@@ -26,16 +26,27 @@ impl Sent {
     ///
     /// # Errors
     /// Fails if the step sets a timer at another node.
-    pub fn new(program: &Program, node: NodeId, all: BTreeSet<LocatedFact>) -> Result<Sent, EvalError> {
+    pub fn new(
+        program: &Program,
+        node: NodeId,
+        all: BTreeSet<LocatedFact>,
+    ) -> Result<Sent, EvalError> {
         let mut sent = Sent { messages: all, ..Sent::default() };
-        let others: Vec<LocatedFact> =
-            sent.messages.iter().filter(|message| !program.is_message(message.fact.relation)).cloned().collect();
+        let others: Vec<LocatedFact> = sent
+            .messages
+            .iter()
+            .filter(|message| !program.is_message(message.fact.relation))
+            .cloned()
+            .collect();
         for message in others {
             sent.messages.remove(&message);
             let LocatedFact { node: to, fact } = message;
             if program.is_timer(fact.relation) {
                 if let Some(rule) = program.misplacing_rule(fact.relation).filter(|_| to != node) {
-                    return Err(EvalError::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+                    return Err(EvalError::RuntimeError {
+                        rule,
+                        error: RuntimeError::TimerElsewhere,
+                    });
                 }
                 sent.timers.push(fact);
             } else if program.input_rule(fact.relation).is_some() {
@@ -47,8 +58,14 @@ impl Sent {
         Ok(sent)
     }
 
-    /// Returns the timers that are set after the step. `waiting` are those that were set before, and did not fire in it.
-    pub fn timers_after(&self, program: &Program, waiting: &BTreeSet<Fact>, restarts: bool) -> BTreeSet<Fact> {
+    /// Returns the timers that are set after the step. `waiting` are those that were set before,
+    /// and did not fire in it.
+    pub fn timers_after(
+        &self,
+        program: &Program,
+        waiting: &BTreeSet<Fact>,
+        restarts: bool,
+    ) -> BTreeSet<Fact> {
         let stays = |timer: &&Fact| {
             !self.cancellations.iter().any(|cancellation| program.cancels(cancellation, timer))
                 && (!restarts || program.is_durable(timer.relation))
@@ -61,10 +78,19 @@ impl Simulation<'_> {
     /// Returns the timers that are set at a node.
     pub fn timers(&self, node: NodeId) -> BTreeSet<Fact> {
         let of_relation = |&relation: &RelationId| {
-            let from = self.buffer.range(LocatedFact { node, fact: Fact { relation, values: [].into() } }..);
-            from.map(|(timer, _)| timer).take_while(move |timer| timer.node == node && timer.fact.relation == relation)
+            let from = self
+                .buffer
+                .range(LocatedFact { node, fact: Fact { relation, values: [].into() } }..);
+            from.map(|(timer, _)| timer)
+                .take_while(move |timer| timer.node == node && timer.fact.relation == relation)
         };
-        self.program.environment.timers.iter().flat_map(of_relation).map(|timer| timer.fact.clone()).collect()
+        self.program
+            .environment
+            .timers
+            .iter()
+            .flat_map(of_relation)
+            .map(|timer| timer.fact.clone())
+            .collect()
     }
 
     /// Returns the result of the next step of a node if it is idle, without taking it.
@@ -83,8 +109,11 @@ impl Simulation<'_> {
             return Ok(Vec::new());
         }
         let mut offers = self.idle_step(node)?.1.offers;
-        let is_left =
-            |rule: usize| program.environment.inputs[rule].limit.is_none_or(|limit| self.past.inputs[rule] < limit);
+        let is_left = |rule: usize| {
+            program.environment.inputs[rule]
+                .limit
+                .is_none_or(|limit| self.past.inputs[rule] < limit)
+        };
         offers.retain(|offer| program.input_rule(offer.relation).is_some_and(is_left));
         Ok(offers)
     }
@@ -94,7 +123,8 @@ impl Simulation<'_> {
     /// # Errors
     /// Fails if the program has such a rule, and the idle step of the node fails.
     pub fn obligations(&mut self, node: NodeId) -> Result<Vec<Fact>, EvalError> {
-        let mut offers = if self.program.has(Feature::Must) { self.offers(node)? } else { Vec::new() };
+        let mut offers =
+            if self.program.has(Feature::Must) { self.offers(node)? } else { Vec::new() };
         offers.retain(|offer| self.program.is_obligation(offer.relation));
         Ok(offers)
     }
@@ -102,12 +132,18 @@ impl Simulation<'_> {
     /// Checks the input of a step, if it has one.
     pub(super) fn may_take_input(&mut self, step: &ScheduledStep) -> Result<(), Impossible> {
         let Some(offer) = &step.input else { return Ok(()) };
-        let is_offered = step.deliver.is_empty() && self.offers(step.node).map_err(Impossible::Eval)?.contains(offer);
-        if is_offered { Ok(()) } else { Err(Impossible::NotOffered { fact: self.program.input_of(offer) }) }
+        let is_offered = step.deliver.is_empty()
+            && self.offers(step.node).map_err(Impossible::Eval)?.contains(offer);
+        if is_offered {
+            Ok(())
+        } else {
+            Err(Impossible::NotOffered { fact: self.program.input_of(offer) })
+        }
     }
 
-    /// Returns whether the system is quiet: no message is in flight, no `must` step is possible, and no idle step of a
-    /// running node would change its state or send. If such a step fails, the system is not quiet.
+    /// Returns whether the system is quiet: no message is in flight, no `must` step is possible,
+    /// and no idle step of a running node would change its state or send. If such a step fails, the
+    /// system is not quiet.
     pub fn is_quiet(&mut self) -> bool {
         let program = self.program;
         self.buffer.keys().all(|message| program.is_timer(message.fact.relation))
@@ -118,7 +154,10 @@ impl Simulation<'_> {
                         && self.idle_step(node).is_ok_and(|(next, sent)| {
                             next == *self.carried(node)
                                 && sent.messages.is_empty()
-                                && !sent.offers.iter().any(|offer| program.is_obligation(offer.relation))
+                                && !sent
+                                    .offers
+                                    .iter()
+                                    .any(|offer| program.is_obligation(offer.relation))
                                 && sent.timers_after(program, &timers, false) == timers
                         })
             })
@@ -134,7 +173,8 @@ impl Simulation<'_> {
         &self.past.inputs
     }
 
-    /// Returns the history after a step in which these facts hold, or `None` if the program has no history.
+    /// Returns the history after a step in which these facts hold, or `None` if the program has no
+    /// history.
     pub(super) fn history_after(
         &mut self,
         step: &ScheduledStep,
@@ -145,7 +185,8 @@ impl Simulation<'_> {
         }
         let mut crashed: Vec<bool> = self.nodes.iter().map(|state| state.crashed).collect();
         crashed[step.node.0 as usize] = step.faults.iter().any(|fault| fault.is_crash());
-        let latest = self.program.node_ids().map(|node| (node == step.node).then_some(derived)).collect();
+        let latest =
+            self.program.node_ids().map(|node| (node == step.node).then_some(derived)).collect();
         Snapshot { latest, crashed, history: &self.past.history }
             .history_after(&mut self.evaluator, step.node)
             .map(Some)
@@ -173,7 +214,10 @@ impl Simulation<'_> {
             None => after,
             Some(previous) => {
                 let before = self.outcome(node, self.idle_input_from(node, &previous))?.derived;
-                snapshot::shown(self.program, [&before, self.latest(node).unwrap_or(&before), &after])
+                snapshot::shown(
+                    self.program,
+                    [&before, self.latest(node).unwrap_or(&before), &after],
+                )
             }
         };
         Ok(self.nodes[index].shown.insert(Arc::new(shown)).clone())
@@ -182,22 +226,31 @@ impl Simulation<'_> {
     /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].
     ///
     /// # Errors
-    /// Fails if an observer rule fails. The rule in the error is an index into [`Program::observers`].
-    pub fn whole_snapshot(&mut self, running_only: bool) -> Result<Option<BTreeSet<Fact>>, EvalError> {
+    /// Fails if an observer rule fails. The rule in the error is an index into
+    /// [`Program::observers`].
+    pub fn whole_snapshot(
+        &mut self,
+        running_only: bool,
+    ) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         let mut shown = Vec::new();
         for node in self.program.node_ids() {
             shown.push(snapshot::defined(self.shown(node))?);
         }
         let latest = shown.iter().map(Option::as_deref).collect();
         let crashed = self.nodes.iter().map(|state| state.crashed).collect();
-        Snapshot { latest, crashed, history: &self.past.history }.facts(&mut self.evaluator, running_only)
+        Snapshot { latest, crashed, history: &self.past.history }
+            .facts(&mut self.evaluator, running_only)
     }
 
     /// Like [`Self::whole_snapshot`], but returns only the facts of one relation.
     ///
     /// # Errors
     /// Returns the same errors as [`Self::whole_snapshot`].
-    pub fn snapshot(&mut self, relation: RelationId, running_only: bool) -> Result<Option<Vec<Fact>>, EvalError> {
+    pub fn snapshot(
+        &mut self,
+        relation: RelationId,
+        running_only: bool,
+    ) -> Result<Option<Vec<Fact>>, EvalError> {
         let facts = self.whole_snapshot(running_only)?;
         Ok(facts.map(|facts| facts.into_iter().filter(|fact| fact.relation == relation).collect()))
     }

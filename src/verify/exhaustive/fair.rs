@@ -9,7 +9,8 @@ use explorer::driver::{Driver, End, Search as _, Storage};
 use explorer::liveness::{Comparison, FAILURE, FairSearch, Findings, Options};
 use semantics::budget::Bound;
 
-/// Starts the search for a task, or returns `None` if it is switched off or does not support the program.
+/// Starts the search for a task, or returns `None` if it is switched off or does not support the
+/// program.
 pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
     let program = task.program;
     let options = Options {
@@ -25,15 +26,24 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
     Some(Driver::new(search, &(program, options), storage))
 }
 
-/// Returns what a search has found. The limit `copies` means that the reference search has to decide the rest.
+/// Returns what a search has found. The limit `copies` means that the reference search has to
+/// decide the rest.
 pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence {
-    let mut statistics =
-        SearchStatistics::of_tables(search.progress(), search.moves(), search.searches(), search.savings());
-    let Findings { violations, proved, comparison, is_final, loop_states, components } = search.findings;
+    let mut statistics = SearchStatistics::of_tables(
+        search.progress(),
+        search.moves(),
+        search.searches(),
+        search.savings(),
+    );
+    let Findings { violations, proved, comparison, is_final, loop_states, components } =
+        search.findings;
     statistics.components = components;
     statistics.loop_states = loop_states;
-    let mut known =
-        Evidence { statistics, profile: search.profile.map(Box::new), ..outcomes(program, comparison, is_final) };
+    let mut known = Evidence {
+        statistics,
+        profile: search.profile.map(Box::new),
+        ..outcomes(program, comparison, is_final)
+    };
     known.cut = StopReason::of_end(end);
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");
@@ -41,7 +51,10 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
     }
     for (goal, run) in violations {
         match goal {
-            FAILURE => known.cut = StopReason::of_failing(program, &run).or(Some(StopReason::Bound(Bound::Copies))),
+            FAILURE => {
+                known.cut =
+                    StopReason::of_failing(program, &run).or(Some(StopReason::Bound(Bound::Copies)))
+            }
             _ => known.properties[goal as usize] = Status::Fails(run),
         }
     }
@@ -49,13 +62,15 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
 }
 
 fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Evidence {
-    let Comparison { certain, contested, undecided, chosen, endings, real, has_all, .. } = comparison;
+    let Comparison { certain, contested, undecided, chosen, endings, real, has_all, .. } =
+        comparison;
     let outcome = match comparison.divergence {
         Some((fact, [holds, lacks])) => Status::Fails(Divergence { fact, holds, lacks }),
         None if comparison.agrees => Status::EXPLORED,
         None => Status::Open,
     };
-    // Endings that differ only in their inputs, or in which nodes have crashed, have the same model.
+    // Endings that differ only in their inputs, or in which nodes have crashed, have the same
+    // model.
     let mut models: Vec<_> = endings.iter().map(|ending| ending.model.clone()).collect();
     models.sort();
     models.dedup();

@@ -1,4 +1,5 @@
-//! Evaluates a finished search: which facts are certain or contested, which properties hold, and which runs show it.
+//! Evaluates a finished search: which facts are certain or contested, which properties hold, and
+//! which runs show it.
 
 use crate::knowledge::{Divergence, Ending, Evidence, Status, StopReason, UltimateModel};
 use crate::statistics::SearchStatistics;
@@ -30,18 +31,28 @@ impl Judge<'_> {
     /// Returns what the search has found.
     pub fn evidence(&mut self) -> Evidence {
         let cut = self.cut();
-        let mut known = Evidence { cut, statistics: self.statistics, ..Evidence::open(self.task.program) };
+        let mut known =
+            Evidence { cut, statistics: self.statistics, ..Evidence::open(self.task.program) };
         let exact = self.exact_part();
         let complete = known.cut.is_none();
         known.properties = self.nevers(exact.as_ref(), complete);
         known.profile = (known.is_too_large() && !known.has_violation()).then(|| self.profile());
-        // The fair parts of a large graph take time, and a violation must not wait for them. If a search with properties is
-        // dismissed before its end without one, another job has decided a goal.
-        let is_overtaken =
-            known.cut == Some(StopReason::Dismissed) && !known.properties.is_empty() && self.statistics.frontier > 0;
-        let is_urgent =
-            if known.has_violation() { !complete && self.statistics.transitions >= LARGE } else { is_overtaken };
-        if is_urgent || matches!(known.cut, Some(StopReason::RuntimeError { .. } | StopReason::Bound(Bound::Interrupt)))
+        // The fair parts of a large graph take time, and a violation must not wait for them. If a
+        // search with properties is dismissed before its end without one, another job has decided a
+        // goal.
+        let is_overtaken = known.cut == Some(StopReason::Dismissed)
+            && !known.properties.is_empty()
+            && self.statistics.frontier > 0;
+        let is_urgent = if known.has_violation() {
+            !complete && self.statistics.transitions >= LARGE
+        } else {
+            is_overtaken
+        };
+        if is_urgent
+            || matches!(
+                known.cut,
+                Some(StopReason::RuntimeError { .. } | StopReason::Bound(Bound::Interrupt))
+            )
         {
             return known;
         }
@@ -68,7 +79,11 @@ impl Judge<'_> {
             known.run = self.run_of(&under, exact.as_ref(), wanted).ok().flatten();
         }
         let wanted = self.task.wanted.is_none();
-        known.with_divergence(if wanted { self.divergence(&under, exact.as_ref()).ok().flatten() } else { None })
+        known.with_divergence(if wanted {
+            self.divergence(&under, exact.as_ref()).ok().flatten()
+        } else {
+            None
+        })
     }
 
     /// Returns what varies most in the states.
@@ -77,27 +92,31 @@ impl Judge<'_> {
         Box::new(self.system.profile(states.len(), &|state| states.get(state as u32)))
     }
 
-    /// Adds the certain and contested facts and the models. `under` describes runs with exact counts, and `over` all runs
-    /// and perhaps others.
+    /// Adds the certain and contested facts and the models. `under` describes runs with exact
+    /// counts, and `over` all runs and perhaps others.
     fn add_outcomes(&mut self, known: &mut Evidence, under: &Analysis, over: Option<&Analysis>) {
         let complete = known.cut.is_none();
         let (certain, contested) = self.certain_and_contested(under);
-        let (certain, mut undecided) = over.map_or((certain, Vec::new()), |over| self.certain_and_contested(over));
+        let (certain, mut undecided) =
+            over.map_or((certain, Vec::new()), |over| self.certain_and_contested(over));
         undecided.retain(|fact| contested.binary_search(fact).is_err());
         let is_decided = undecided.is_empty();
         known.certain = complete.then_some(certain);
         known.contested = contested;
         known.undecided = undecided;
-        // If the whole graph has a single model, all runs have this model. The part with exact counts may have none,
-        // because all its loops may lead above the cap.
-        let only = over.map(|over| &over.models).filter(|models| is_decided && models.complete && models.len() == 1);
+        // If the whole graph has a single model, all runs have this model. The part with exact
+        // counts may have none, because all its loops may lead above the cap.
+        let only = over
+            .map(|over| &over.models)
+            .filter(|models| is_decided && models.complete && models.len() == 1);
         let listed = only.unwrap_or(&under.models);
         known.models_complete = complete
             && is_decided
             && listed.complete
             && listed.len() <= self.task.options.max_models
             && over.is_none_or(|over| over.models.complete && over.models.len() == listed.len());
-        let has_endings = self.task.program.faults.crashes > 0 || self.task.program.compares_inputs();
+        let has_endings =
+            self.task.program.faults.crashes > 0 || self.task.program.compares_inputs();
         let mut models: Vec<UltimateModel> = Vec::new();
         for model in 0..listed.len().min(self.task.options.max_models) {
             let facts = listed.facts(&mut self.system, model);
@@ -108,12 +127,14 @@ impl Judge<'_> {
         }
         known.models = models;
         known.models.sort();
-        // Models that differ only in their inputs, or in which nodes have crashed, have the same facts.
+        // Models that differ only in their inputs, or in which nodes have crashed, have the same
+        // facts.
         known.models.dedup();
         known.models_found = if has_endings { known.models.len() } else { listed.len() };
     }
 
-    /// Returns the facts that become permanently true in all runs of a reading, and those that do in some.
+    /// Returns the facts that become permanently true in all runs of a reading, and those that do
+    /// in some.
     fn certain_and_contested(&self, reading: &Analysis) -> (Vec<LocatedFact>, Vec<LocatedFact>) {
         (self.facts(&reading.certain), self.facts(&reading.contested()))
     }
@@ -121,14 +142,27 @@ impl Judge<'_> {
     /// Returns how the runs with a model end.
     fn ending(&mut self, models: &Models, model: usize) -> Ending {
         Ending {
-            crashed: self.task.program.node_ids().filter(|&node| models.has_stopped(model, node)).collect(),
-            inputs: models.inputs(model).map(|number| self.system.inputs_of(number)).unwrap_or_default(),
-            model: models.facts(&mut self.system, model).into_iter().map(|output| self.system.output(output)).collect(),
+            crashed: self
+                .task
+                .program
+                .node_ids()
+                .filter(|&node| models.has_stopped(model, node))
+                .collect(),
+            inputs: models
+                .inputs(model)
+                .map(|number| self.system.inputs_of(number))
+                .unwrap_or_default(),
+            model: models
+                .facts(&mut self.system, model)
+                .into_iter()
+                .map(|output| self.system.output(output))
+                .collect(),
         }
     }
 
     fn facts(&self, outputs: &[Output]) -> Vec<LocatedFact> {
-        let mut facts: Vec<LocatedFact> = outputs.iter().map(|&output| self.system.output(output)).collect();
+        let mut facts: Vec<LocatedFact> =
+            outputs.iter().map(|&output| self.system.output(output)).collect();
         facts.sort();
         facts
     }
@@ -149,21 +183,26 @@ impl Judge<'_> {
                     let words = self.found.graph.states.get(state).to_vec();
                     let listed = self.system.enabled(&words, &mut Vec::new());
                     let crowded = listed == Err(Stop::Bound(Bound::Transitions));
-                    self.statistics.fullest_buffer = if crowded { self.system.fullest_buffer(&words) } else { None };
+                    self.statistics.fullest_buffer =
+                        if crowded { self.system.fullest_buffer(&words) } else { None };
                 }
                 Some(StopReason::Bound(bound))
             }
             Stopped::At { stop, state } => {
                 let graph = &self.found.graph;
-                let mut path = lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
+                let mut path =
+                    lasso::path_to(graph, &mut self.system, |state| graph.parent(state), state);
                 let words = graph.states.get(state);
                 let mut choices = Vec::new();
                 // If the choices cannot be listed, the run below shows no error.
                 let _ = self.system.enabled(words, &mut choices);
-                let fails = |&choice: &Choice| self.system.step(words, choice, &mut Vec::new()) == Err(stop);
+                let fails = |&choice: &Choice| {
+                    self.system.step(words, choice, &mut Vec::new()) == Err(stop)
+                };
                 path.extend(choices.into_iter().find(fails).map(|choice| (state, choice)));
                 let schedule = self.schedule(&path, &[]).unwrap_or_default();
-                // If the path has approximated message counts, the error may not occur in any real run.
+                // If the path has approximated message counts, the error may not occur in any real
+                // run.
                 let real = failing_step(self.task.program, &schedule).is_some();
                 Some(if real {
                     StopReason::RuntimeError { error: stop, schedule }
@@ -174,8 +213,8 @@ impl Judge<'_> {
         }
     }
 
-    /// Returns the states that can be reached without approximated message counts. Returns `None` if these are all
-    /// states.
+    /// Returns the states that can be reached without approximated message counts. Returns `None`
+    /// if these are all states.
     pub fn exact_part(&self) -> Option<BitVec> {
         let graph = &self.found.graph;
         let saturated = |state: u32| self.system.saturated(graph.states.get(state));
@@ -189,14 +228,20 @@ impl Judge<'_> {
         Some(exact)
     }
 
-    /// Finds the ultimate models of the part with exact message counts. If there are other states and the search is
-    /// complete, also finds the ultimate models of the whole graph.
-    fn readings(&mut self, exact: Option<&BitVec>, complete: bool) -> Result<(Analysis, Option<Analysis>), Stop> {
+    /// Finds the ultimate models of the part with exact message counts. If there are other states
+    /// and the search is complete, also finds the ultimate models of the whole graph.
+    fn readings(
+        &mut self,
+        exact: Option<&BitVec>,
+        complete: bool,
+    ) -> Result<(Analysis, Option<Analysis>), Stop> {
         let most = self.task.options.max_models;
         let graph = &self.found.graph;
         let under = analyse(&mut Region::new(graph, &mut self.system, exact, self.budget), most)?;
         let over = match exact {
-            Some(_) if complete => Some(analyse(&mut Region::new(graph, &mut self.system, None, self.budget), most)?),
+            Some(_) if complete => {
+                Some(analyse(&mut Region::new(graph, &mut self.system, None, self.budget), most)?)
+            }
             _ => None,
         };
         Ok((under, over))
@@ -207,7 +252,8 @@ impl Judge<'_> {
         let properties = self.task.program.properties.clone();
         let is_decided = |property: &Property| complete && property.kind == PropertyKind::Never;
         if !self.found.statistics.violates_invariant {
-            let kept = |property| if is_decided(property) { Status::EXPLORED } else { Status::Open };
+            let kept =
+                |property| if is_decided(property) { Status::EXPLORED } else { Status::Open };
             return properties.iter().map(kept).collect();
         }
         let (real, mut is_known) = self.violations(exact);
@@ -228,8 +274,9 @@ impl Judge<'_> {
             .collect()
     }
 
-    /// Decides the `finally` properties. A property is violated if some fair run visits a contradicting state
-    /// infinitely often. `under` describes runs with exact counts, and `over` all runs and perhaps others.
+    /// Decides the `finally` properties. A property is violated if some fair run visits a
+    /// contradicting state infinitely often. `under` describes runs with exact counts, and `over`
+    /// all runs and perhaps others.
     fn eventual(
         &mut self,
         invariants: &mut [Status<Schedule>],
@@ -245,33 +292,44 @@ impl Judge<'_> {
             let run = found.and_then(|&state| self.violating_lasso(exact, state).ok().flatten());
             *invariant = match run {
                 Some(schedule) => Status::Fails(schedule),
-                None if complete && found.is_none() && !over.contradicted.contains_key(&index) => Status::EXPLORED,
+                None if complete && found.is_none() && !over.contradicted.contains_key(&index) => {
+                    Status::EXPLORED
+                }
                 None => Status::Open,
             };
         }
     }
 
     /// Returns a fair run that violates a `finally` property, and visits `state` infinitely often.
-    fn violating_lasso(&mut self, exact: Option<&BitVec>, state: u32) -> Result<Option<Schedule>, Stop> {
+    fn violating_lasso(
+        &mut self,
+        exact: Option<&BitVec>,
+        state: u32,
+    ) -> Result<Option<Schedule>, Stop> {
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
         let states = region.strongly_connected_with(state);
         let whole = region.component(states)?;
         let parts = region.fair_parts(whole)?;
-        let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else { return Ok(None) };
+        let Some(part) = parts.iter().find(|part| part.states.binary_search(&state).is_ok()) else {
+            return Ok(None);
+        };
         let cycle = lasso::cycle(&mut region, part, state, Claim::Holds);
-        let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, |other| other == state) else {
+        let Some((stem, _)) =
+            lasso::stem(region.graph, region.system, exact, |other| other == state)
+        else {
             return Ok(None);
         };
         Ok(self.schedule(&stem, &cycle))
     }
 
-    /// Returns a shortest path to a violation for each `never` property, if one is found. Also returns whether the
-    /// search for violations was complete.
+    /// Returns a shortest path to a violation for each `never` property, if one is found. Also
+    /// returns whether the search for violations was complete.
     fn violations(&mut self, exact: Option<&BitVec>) -> (Vec<Option<Path>>, bool) {
         let mut found: Vec<Option<Path>> = vec![None; self.task.program.properties.len()];
         let nevers = self.task.program.nevers().count();
         let graph = &self.found.graph;
-        // Without `exact`, the search has already found the shortest paths, and numbered the states in this order.
+        // Without `exact`, the search has already found the shortest paths, and numbered the states
+        // in this order.
         let reached = exact.map(|exact| lasso::reach(graph, |state| exact[state as usize]));
         let count = reached.as_ref().map_or(graph.states.len(), |reached| reached.order.len());
         let mut choices = Vec::new();
@@ -292,7 +350,9 @@ impl Judge<'_> {
                 if self.system.step(words, choice, &mut next) != Ok(true) {
                     continue;
                 }
-                let Ok(violated) = self.system.violated_invariants(words, choice) else { return (found, false) };
+                let Ok(violated) = self.system.violated_invariants(words, choice) else {
+                    return (found, false);
+                };
                 for index in violated {
                     let slot = &mut found[index as usize];
                     if slot.is_none() {
@@ -310,20 +370,30 @@ impl Judge<'_> {
         (found, true)
     }
 
-    /// Returns two runs with different outcomes. If possible, they have the two ultimate models that are nearest to the
-    /// initial state.
-    fn divergence(&mut self, under: &Analysis, exact: Option<&BitVec>) -> Result<Option<Divergence>, Stop> {
+    /// Returns two runs with different outcomes. If possible, they have the two ultimate models
+    /// that are nearest to the initial state.
+    fn divergence(
+        &mut self,
+        under: &Analysis,
+        exact: Option<&BitVec>,
+    ) -> Result<Option<Divergence>, Stop> {
         let Some(nearest) = under.models.nearest_two() else { return Ok(None) };
         let contested = under.contested();
         let Some((fact, output, holds, lacks)) = self.difference(under, nearest).or_else(|| {
-            // The two nearest models may differ only in facts of nodes that have crashed in one of the runs.
-            let pairs = || (0..under.models.len()).flat_map(|one| (0..one).map(move |other| (other, one)));
-            if contested.is_empty() { None } else { pairs().find_map(|pair| self.difference(under, pair)) }
+            // The two nearest models may differ only in facts of nodes that have crashed in one of
+            // the runs.
+            let pairs =
+                || (0..under.models.len()).flat_map(|one| (0..one).map(move |other| (other, one)));
+            if contested.is_empty() {
+                None
+            } else {
+                pairs().find_map(|pair| self.difference(under, pair))
+            }
         }) else {
             return Ok(None);
         };
-        // If a column merges, the loop of a lasso may have a greater value for a cell than either model. So these runs
-        // must have exactly the two models.
+        // If a column merges, the loop of a lasso may have a greater value for a cell than either
+        // model. So these runs must have exactly the two models.
         let merges = self.task.program.relation(fact.fact.relation).outcome_lattice().is_some();
         let (holds, lacks) = if merges {
             (self.run_to(under, exact, holds)?, self.run_to(under, exact, lacks)?)
@@ -336,8 +406,9 @@ impl Judge<'_> {
         Ok(holds.zip(lacks).map(|(holds, lacks)| Divergence { fact, holds, lacks }))
     }
 
-    /// Returns a fact that is in one of two models and not in the other, with the model that has it and the other one.
-    /// The node of the fact must not have stopped in the runs of the other model.
+    /// Returns a fact that is in one of two models and not in the other, with the model that has it
+    /// and the other one. The node of the fact must not have stopped in the runs of the other
+    /// model.
     fn difference(
         &mut self,
         under: &Analysis,
@@ -346,13 +417,17 @@ impl Judge<'_> {
         let [one, other] = [first, second].map(|model| under.models.facts(&mut self.system, model));
         let differs = |a: &[Output], b: &[Output], without: usize| {
             let is_missing = |fact: &&Output| {
-                b.binary_search(fact).is_err() && !under.models.has_stopped(without, self.system.output_node(**fact))
+                b.binary_search(fact).is_err()
+                    && !under.models.has_stopped(without, self.system.output_node(**fact))
             };
             let only: Vec<Output> = a.iter().filter(is_missing).copied().collect();
             only.into_iter().map(|output| (self.system.output(output), output)).min()
         };
-        let found = differs(&one, &other, second).map(|(fact, output)| (fact, output, first, second));
-        found.or_else(|| differs(&other, &one, first).map(|(fact, output)| (fact, output, second, first)))
+        let found =
+            differs(&one, &other, second).map(|(fact, output)| (fact, output, first, second));
+        found.or_else(|| {
+            differs(&other, &one, first).map(|(fact, output)| (fact, output, second, first))
+        })
     }
 
     /// Returns a run with exactly this ultimate model, if the search found the model.
@@ -372,7 +447,12 @@ impl Judge<'_> {
     }
 
     /// Returns a run with exactly the ultimate model that has this number.
-    fn run_to(&mut self, under: &Analysis, exact: Option<&BitVec>, model: usize) -> Result<Option<Schedule>, Stop> {
+    fn run_to(
+        &mut self,
+        under: &Analysis,
+        exact: Option<&BitVec>,
+        model: usize,
+    ) -> Result<Option<Schedule>, Stop> {
         let facts = under.models.facts(&mut self.system, model);
         let mut region = Region::new(&self.found.graph, &mut self.system, exact, self.budget);
         let states = region.strongly_connected_with(under.models.first_state(model));
@@ -387,8 +467,8 @@ impl Judge<'_> {
         Ok(found.and_then(|(stem, cycle)| self.schedule(&stem, &cycle)))
     }
 
-    /// Returns a run with a loop in the maximal fair component around `anchor`. With `keep`, the loop stays in the part
-    /// of the component where this fact always holds.
+    /// Returns a run with a loop in the maximal fair component around `anchor`. With `keep`, the
+    /// loop stays in the part of the component where this fact always holds.
     fn lasso(
         &mut self,
         exact: Option<&BitVec>,
@@ -401,7 +481,10 @@ impl Judge<'_> {
         let whole = region.component(states)?;
         let around = |parts: Vec<Component>| {
             let mut parts = parts;
-            let at = parts.iter().position(|part| part.states.binary_search(&anchor).is_ok()).unwrap_or(0);
+            let at = parts
+                .iter()
+                .position(|part| part.states.binary_search(&anchor).is_ok())
+                .unwrap_or(0);
             (at < parts.len()).then(|| parts.swap_remove(at))
         };
         let Some(mut part) = around(region.fair_parts(whole)?) else { return Ok(None) };
@@ -419,9 +502,14 @@ impl Judge<'_> {
     fn schedule(&mut self, stem: &[(u32, Choice)], cycle: &[(u32, Choice)]) -> Option<Schedule> {
         let mut found = Schedule { stem: self.steps(stem), cycle: self.steps(cycle) };
         let graph = &self.found.graph;
-        if cycle.iter().any(|&(state, choice)| self.system.is_early(graph.states.get(state), choice) != Ok(false)) {
+        if cycle.iter().any(|&(state, choice)| {
+            self.system.is_early(graph.states.get(state), choice) != Ok(false)
+        }) {
             let exact = self.exact_part();
-            let loops = waiting_loops(&mut Region::new(graph, &mut self.system, exact.as_ref(), self.budget), cycle);
+            let loops = waiting_loops(
+                &mut Region::new(graph, &mut self.system, exact.as_ref(), self.budget),
+                cycle,
+            );
             for (index, path) in loops.ok()? {
                 let needed = &mut found.cycle[index].waiting_loops;
                 needed.push(self.steps(&path));
@@ -445,9 +533,14 @@ impl Judge<'_> {
     }
 }
 
-/// Returns a path to a fair component, and a loop in it that is fair by itself. With `exact`, the path uses only these
-/// states.
-fn path_into(region: &mut Region<'_>, exact: Option<&BitVec>, part: &Component, claim: Claim) -> Option<(Path, Path)> {
+/// Returns a path to a fair component, and a loop in it that is fair by itself. With `exact`, the
+/// path uses only these states.
+fn path_into(
+    region: &mut Region<'_>,
+    exact: Option<&BitVec>,
+    part: &Component,
+    claim: Claim,
+) -> Option<(Path, Path)> {
     let inside = |state: u32| part.states.binary_search(&state).is_ok();
     let (stem, start) = lasso::stem(region.graph, region.system, exact, inside)?;
     let cycle = lasso::cycle(region, part, start, claim);

@@ -1,15 +1,15 @@
 //! Runs the reference search with growing caps on the copies of messages.
 //!
-//! The search counts the copies of messages in flight exactly, until it finds a loop that adds copies of a message. From
-//! then on, only such a *pumped* message is counted up to a cap K ([`explorer::system::network`]). The graph of this search is
-//! read in two ways:
+//! The search counts the copies of messages in flight exactly, until it finds a loop that adds
+//! copies of a message. From then on, only such a *pumped* message is counted up to a cap K
+//! ([`explorer::system::network`]). The graph of this search is read in two ways:
 //!
 //! - The whole graph contains all runs, and perhaps more. So what is certain there is certain.
-//! - The part without ω contains only real runs, but none with more than K copies in flight. So what is contested there
-//!   is contested.
+//! - The part without ω contains only real runs, but none with more than K copies in flight. So
+//!   what is contested there is contested.
 //!
-//! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a limit then cuts the
-//! search, its exactly counted part still counts.
+//! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a
+//! limit then cuts the search, its exactly counted part still counts.
 
 use super::judge::Judge;
 use crate::knowledge::{Evidence, Status, StopReason};
@@ -26,8 +26,9 @@ use semantics::budget::{Bound, Budget};
 /// The greatest cap on copies of a pumped message. If it is reached, facts may remain undecided.
 pub const MAX_COPIES: u32 = 4;
 
-/// The greatest cap if a node is `serial` and the last search had at most [`FEW_STATES`] states. While such a node
-/// receives other messages one by one, the copies of a pumped message pile up. All of them stay in flight in the loop.
+/// The greatest cap if a node is `serial` and the last search had at most [`FEW_STATES`] states.
+/// While such a node receives other messages one by one, the copies of a pumped message pile up.
+/// All of them stay in flight in the loop.
 const MAX_SERIAL_COPIES: u32 = 16;
 const FEW_STATES: usize = 10_000;
 
@@ -52,7 +53,15 @@ impl<'d> Reference<'d> {
     pub fn new(task: Task<'d>) -> Self {
         let counting = Counting { cap: 1, ..Counting::default() };
         let statistics = SearchStatistics::default();
-        Reference { task, counting, statistics, running: None, best: None, wants_relaxation: false, is_finished: false }
+        Reference {
+            task,
+            counting,
+            statistics,
+            running: None,
+            best: None,
+            wants_relaxation: false,
+            is_finished: false,
+        }
     }
 
     /// Returns whether it is between two searches.
@@ -60,18 +69,21 @@ impl<'d> Reference<'d> {
         self.running.is_none()
     }
 
-    /// Returns whether the latest step has judged a complete search with the least cap, which left the outcome undecided.
+    /// Returns whether the latest step has judged a complete search with the least cap, which left
+    /// the outcome undecided.
     pub fn wants_relaxation(&self) -> bool {
         self.wants_relaxation
     }
 
     pub fn progress(&self) -> Progress {
-        let mut progress = self.running.as_ref().map(|(_, search)| search.progress()).unwrap_or_default();
+        let mut progress =
+            self.running.as_ref().map(|(_, search)| search.progress()).unwrap_or_default();
         progress.violates_invariant |= self.best.as_ref().is_some_and(Evidence::has_violation);
         progress
     }
 
-    /// Starts a search, expands a state or judges a search. Returns the result if no further search is needed.
+    /// Starts a search, expands a state or judges a search. Returns the result if no further search
+    /// is needed.
     pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
         self.wants_relaxation = false;
         match &mut self.running {
@@ -99,9 +111,14 @@ impl<'d> Reference<'d> {
             store.note_unused();
         }
         let mut system = Asynchronous::new(program, budget, &self.counting);
-        let search = ReferenceSearch::new(&mut system, budget.search_share(), storage.slot(&(program, &self.counting)));
+        let search = ReferenceSearch::new(
+            &mut system,
+            budget.search_share(),
+            storage.slot(&(program, &self.counting)),
+        );
         // Listing far more choices than the search may take would be in vain.
-        system.limit_choices(Some(budget.max_transitions.clamp(FEW_STATES, MAX_DELIVERIES as usize)));
+        system
+            .limit_choices(Some(budget.max_transitions.clamp(FEW_STATES, MAX_DELIVERIES as usize)));
         self.running = Some((system, search));
     }
 
@@ -116,14 +133,23 @@ impl<'d> Reference<'d> {
             (Some(Stopped::Pumped(messages)), _) => {
                 self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
             }
-            // The exactly counted part of a cut search consists of real runs. All that the complete search with a smaller
-            // cap has found stays valid, so the answer does not mention a limit.
+            // The exactly counted part of a cut search consists of real runs. All that the complete
+            // search with a smaller cap has found stays valid, so the answer does not mention a
+            // limit.
             (Some(stopped), Some(best)) => {
                 if let (Storage::File(checkpoints), Stopped::At { .. }) = (storage, stopped) {
                     checkpoints.note_cut();
                 }
-                let statistics = SearchStatistics { searches: self.statistics.searches, ..best.statistics };
-                let more = Judge { task: &self.task, budget: &self.task.budget, system, found, statistics }.evidence();
+                let statistics =
+                    SearchStatistics { searches: self.statistics.searches, ..best.statistics };
+                let more = Judge {
+                    task: &self.task,
+                    budget: &self.task.budget,
+                    system,
+                    found,
+                    statistics,
+                }
+                .evidence();
                 let error = more.cut.filter(|cut| matches!(cut, StopReason::RuntimeError { .. }));
                 best.merge(Evidence { cut: error, ..more });
                 best.statistics = statistics;
@@ -136,42 +162,51 @@ impl<'d> Reference<'d> {
     /// Judges a search, and raises the cap if that may decide more.
     fn judge(&mut self, system: Asynchronous<'d>, found: Exploration) {
         let cap = self.counting.cap;
-        let statistics = self.statistics.with_search(&found, if self.counting.is_exact() { 0 } else { cap });
+        let statistics =
+            self.statistics.with_search(&found, if self.counting.is_exact() { 0 } else { cap });
         let budget = &self.task.budget.after_interrupt();
-        let best = self.best.insert(Judge { task: &self.task, budget, system, found, statistics }.evidence());
+        let best = self
+            .best
+            .insert(Judge { task: &self.task, budget, system, found, statistics }.evidence());
         let overflows = best.bound() == Some(Bound::Copies);
         let is_undecided = !best.undecided.is_empty() || overflows && best.contested.is_empty();
         let is_open = is_undecided || best.has_open_property() && best.cut.is_none();
         let is_complete = best.cut.is_none() || overflows;
         self.statistics = best.statistics;
         self.is_finished = !is_open || cap >= max_copies(self.task.program, &best.statistics);
-        self.wants_relaxation = cap == 1 && is_complete && is_undecided && best.contested.is_empty();
+        self.wants_relaxation =
+            cap == 1 && is_complete && is_undecided && best.contested.is_empty();
         self.counting.cap += if cap < MAX_COPIES { 1 } else { cap };
     }
 
     /// Adds what holds with fewer restrictions or rules. No counterexample carries over.
     pub fn add_relaxed(&mut self, mut found: Evidence) {
         let has_error = matches!(found.cut, Some(StopReason::RuntimeError { .. }));
-        let Some(best) = self.best.as_mut().filter(|_| found.outcome.holds() && !has_error) else { return };
+        let Some(best) = self.best.as_mut().filter(|_| found.outcome.holds() && !has_error) else {
+            return;
+        };
         for status in found.properties.iter_mut().filter(|status| status.fails()) {
             *status = Status::Open;
         }
         // The answer is now about the other search.
         best.cut = None;
-        best.statistics = SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
+        best.statistics =
+            SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
         best.merge(found);
         self.is_finished = !best.has_open_property();
     }
 }
 
-/// The maximum size of the search for shorter violations, as a multiple of the size of the reduced system.
+/// The maximum size of the search for shorter violations, as a multiple of the size of the reduced
+/// system.
 const WHOLE_TO_REDUCED: usize = 8;
 
 /// The search for shorter violations may always have this many states.
 const SHORTENING_STATES: usize = 1 << 12;
 
-/// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a violation. So this searches
-/// the whole system, up to a limit that depends on the size of the reduced system if that is complete.
+/// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a
+/// violation. So this searches the whole system, up to a limit that depends on the size of the
+/// reduced system if that is complete.
 pub fn shorten_violations(task: &Task<'_>, mut known: Evidence) -> Evidence {
     let budget = &task.budget;
     let mut goals = task.program.properties.iter().zip(&known.properties);

@@ -16,23 +16,36 @@ use semantics::violation::violating_part;
 pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Option<Evidence> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
-    let statistics = SearchStatistics::of_tables(search.progress(), search.moves(), search.searches, search.savings());
+    let statistics = SearchStatistics::of_tables(
+        search.progress(),
+        search.moves(),
+        search.searches,
+        search.savings(),
+    );
     let mut known = Evidence { statistics, ..Evidence::open(program) };
     known.cut = StopReason::of_end(end);
     for goal in (0..program.properties.len()).map(Some).chain([None]) {
         let found = search.run_to(goal, budget).map_err(bound_of).and_then(|run| match run {
-            Some(run) if program.has(Feature::Fifo) => with_dead_messages(program, run, budget).map(Some),
+            Some(run) if program.has(Feature::Fifo) => {
+                with_dead_messages(program, run, budget).map(Some)
+            }
             run => Ok(run),
         });
         match (found, goal) {
             (Err(bound), _) => known.stop_at(bound),
-            (Ok(None), Some(index)) if end == End::Complete => known.properties[index] = Status::EXPLORED,
+            (Ok(None), Some(index)) if end == End::Complete => {
+                known.properties[index] = Status::EXPLORED
+            }
             (Ok(None), _) => {}
-            (Ok(Some(run)), Some(index)) if !program.has(Feature::Fifo) => known.properties[index] = Status::Fails(run),
-            (Ok(Some(run)), Some(index)) => match violating_part(program, &run, &program.properties[index], budget) {
-                Err(step) => known.stop(StopReason::of_replay(&run, &step)?),
-                Ok(part) => known.properties[index] = Status::Fails(part?),
-            },
+            (Ok(Some(run)), Some(index)) if !program.has(Feature::Fifo) => {
+                known.properties[index] = Status::Fails(run)
+            }
+            (Ok(Some(run)), Some(index)) => {
+                match violating_part(program, &run, &program.properties[index], budget) {
+                    Err(step) => known.stop(StopReason::of_replay(&run, &step)?),
+                    Ok(part) => known.properties[index] = Status::Fails(part?),
+                }
+            }
             (Ok(Some(run)), None) => known.cut = Some(StopReason::of_failing(program, &run)?),
         }
     }
@@ -43,7 +56,11 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
 }
 
 /// Adds a step for each message that holds up one which the run delivers.
-fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Result<Schedule, Bound> {
+fn with_dead_messages(
+    program: &Program,
+    run: Schedule,
+    budget: &Budget,
+) -> Result<Schedule, Bound> {
     let mut simulation = Simulation::new(program, budget);
     let mut stem = Vec::new();
     let mut open: Vec<ScheduledStep> = run.stem.into_iter().rev().collect();
@@ -51,7 +68,10 @@ fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Resu
         budget.check()?;
         match simulation.deliver(&step) {
             Err(Impossible::OutOfOrder { earlier, from, .. }) => {
-                let dead = ScheduledStep::of(step.node, [Delivered { fact: earlier, from: Some(from), copies: 1 }]);
+                let dead = ScheduledStep::of(
+                    step.node,
+                    [Delivered { fact: earlier, from: Some(from), copies: 1 }],
+                );
                 open.extend([step, dead]);
             }
             Ok(_) => stem.push(step),
@@ -66,6 +86,8 @@ fn with_dead_messages(program: &Program, run: Schedule, budget: &Budget) -> Resu
 }
 
 fn bound_of(stop: Stop) -> Bound {
-    let Stop::Bound(bound) = stop else { panic!("internal error: a step of the tables fails when it is taken again") };
+    let Stop::Bound(bound) = stop else {
+        panic!("internal error: a step of the tables fails when it is taken again")
+    };
     bound
 }

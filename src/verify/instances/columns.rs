@@ -1,21 +1,23 @@
 //! Finds out which values the columns of small instances need, and which values can be exchanged.
 //!
-//! **Classes.** Columns form a *class* if rules join, compare or compute with their values. Values meet only within a
-//! class, so each class has its own values. Locations are a class, too.
+//! **Classes.** Columns form a *class* if rules join, compare or compute with their values. Values
+//! meet only within a class, so each class has its own values. Locations are a class, too.
 //!
-//! **Values that can be exchanged.** Consider a class whose values no rule orders or computes with. Take its values
-//! that neither a rule nor a remaining fact names. Rules use such values only in joins, `==` and `!=`. A permutation of
-//! them preserves the results of all of these. So it maps the runs of an instance, step by step, to the runs of its
-//! image, and both instances have the same verdict. The same is true of nodes that are not named.
+//! **Values that can be exchanged.** Consider a class whose values no rule orders or computes with.
+//! Take its values that neither a rule nor a remaining fact names. Rules use such values only in
+//! joins, `==` and `!=`. A permutation of them preserves the results of all of these. So it maps
+//! the runs of an instance, step by step, to the runs of its image, and both instances have the
+//! same verdict. The same is true of nodes that are not named.
 //!
-//! **Tuples, sets and maps.** Their parts have a class of their own. If values are ordered, their parts are ordered, too.
+//! **Tuples, sets and maps.** Their parts have a class of their own. If values are ordered, their
+//! parts are ordered, too.
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{Behavior, Comparator, Pattern};
 use dedalus::program::{
-    Condition, Constant, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, RelationId, Rule, Term, Value,
-    VariableId,
+    Condition, Constant, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, RelationId,
+    Rule, Term, Value, VariableId,
 };
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeSet;
@@ -47,9 +49,14 @@ pub struct Columns {
 }
 
 impl Columns {
-    /// Finds the classes. Reads the operational rules, the assumptions, and the facts of derived relations.
+    /// Finds the classes. Reads the operational rules, the assumptions, and the facts of derived
+    /// relations.
     pub fn of(program: &Program) -> Self {
-        let mut columns = Columns { first: Vec::new(), places: UnionFind::new(1), classes: vec![Class::default()] };
+        let mut columns = Columns {
+            first: Vec::new(),
+            places: UnionFind::new(1),
+            classes: vec![Class::default()],
+        };
         for relation in &program.relations {
             columns.first.push(columns.classes.len());
             for _ in 0..relation.arity {
@@ -64,8 +71,11 @@ impl Columns {
         }
         for (premise, _) in &program.premises.assumptions {
             match premise {
-                // It may allow an instance but not its image. Joining its columns instead would take values away from them.
-                Premise::Never(_) => (0..columns.classes.len()).for_each(|place| columns.mark(place, false)),
+                // It may allow an instance but not its image. Joining its columns instead would
+                // take values away from them.
+                Premise::Never(_) => {
+                    (0..columns.classes.len()).for_each(|place| columns.mark(place, false))
+                }
                 Premise::Ring(_) | Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => {}
             }
         }
@@ -73,12 +83,16 @@ impl Columns {
         columns
     }
 
-    /// Marks the parts of ordered values as ordered, because the order of values depends on their parts.
+    /// Marks the parts of ordered values as ordered, because the order of values depends on their
+    /// parts.
     fn order_parts(&mut self) {
-        let is_ordered = |&root: &usize| self.places.find(root) == root && self.classes[root].ordered;
+        let is_ordered =
+            |&root: &usize| self.places.find(root) == root && self.classes[root].ordered;
         let mut open: Vec<usize> = (0..self.classes.len()).filter(is_ordered).collect();
         while let Some(root) = open.pop() {
-            let Some(parts) = self.classes[root].parts.map(|parts| self.places.find(parts)) else { continue };
+            let Some(parts) = self.classes[root].parts.map(|parts| self.places.find(parts)) else {
+                continue;
+            };
             if !std::mem::replace(&mut self.classes[parts].ordered, true) {
                 open.push(parts);
             }
@@ -182,7 +196,9 @@ impl Reader<'_> {
                 self.merge(self.place(RelationId(index), relation.arity - 1), lattice);
             }
         }
-        for given in program.facts.iter().filter(|given| !program.relation(given.fact.relation).is_edb()) {
+        for given in
+            program.facts.iter().filter(|given| !program.relation(given.fact.relation).is_edb())
+        {
             for (column, &value) in given.fact.values.iter().enumerate() {
                 self.name(self.place(given.fact.relation, column), value);
             }
@@ -202,7 +218,8 @@ impl Reader<'_> {
 
     fn read(&mut self, rule: &Rule) {
         // Each variable gets a number, which is joined with the columns in which it occurs.
-        let variables: Vec<usize> = rule.variables.iter().map(|_| self.columns.new_place()).collect();
+        let variables: Vec<usize> =
+            rule.variables.iter().map(|_| self.columns.new_place()).collect();
         let of = |variable: VariableId| variables[variable.0 as usize];
         match rule.location {
             Some(Term::Variable(variable)) => self.columns.join(LOCATION, of(variable)),
@@ -227,7 +244,9 @@ impl Reader<'_> {
                 match term {
                     NegatedTerm::Expr(expr) => self.meet(place, expr, &variables),
                     NegatedTerm::Existential(number) => {
-                        if let Some(&(_, other)) = existential.iter().find(|(known, _)| known == number) {
+                        if let Some(&(_, other)) =
+                            existential.iter().find(|(known, _)| known == number)
+                        {
                             self.columns.join(place, other);
                         }
                         existential.push((*number, place));
@@ -251,7 +270,9 @@ impl Reader<'_> {
                     let matched = if *each { self.columns.parts(whole) } else { whole };
                     self.matches(matched, pattern, &variables);
                 }
-                Condition::Bind { variable, value, .. } => self.meet(of(*variable), value, &variables),
+                Condition::Bind { variable, value, .. } => {
+                    self.meet(of(*variable), value, &variables)
+                }
             }
         }
         self.read_head(rule, &variables);
@@ -296,9 +317,15 @@ impl Reader<'_> {
 
     /// The values of a function meet those of a place.
     ///
-    /// A class has one place for all parts of its values. So a function that returns parts of its arguments, or wraps them,
-    /// needs no more than the rules below.
-    fn apply(&mut self, place: usize, function: &Function, arguments: &[Expr], variables: &[usize]) {
+    /// A class has one place for all parts of its values. So a function that returns parts of its
+    /// arguments, or wraps them, needs no more than the rules below.
+    fn apply(
+        &mut self,
+        place: usize,
+        function: &Function,
+        arguments: &[Expr],
+        variables: &[usize],
+    ) {
         let given = self.columns.new_place();
         for argument in arguments {
             self.meet(given, argument, variables);
@@ -354,7 +381,9 @@ impl Reader<'_> {
         match lattice {
             Lattice::Max | Lattice::Min | Lattice::Own(_) => self.columns.mark(place, false),
             Lattice::Bool(only) => self.name(place, *only),
-            Lattice::Order(order) => order.meaning.elements().iter().for_each(|&element| self.name(place, element)),
+            Lattice::Order(order) => {
+                order.meaning.elements().iter().for_each(|&element| self.name(place, element))
+            }
             Lattice::Set => _ = self.columns.parts(place),
             Lattice::Map(values) => {
                 let parts = self.columns.parts(place);

@@ -1,19 +1,24 @@
-//! Enumerates sets of facts, smaller sets first. Of all sets that differ only in names, it returns one.
+//! Enumerates sets of facts, smaller sets first. Of all sets that differ only in names, it returns
+//! one.
 //!
-//! Facts are numbered, and a set is the sorted list of its numbers. A group of permutations maps each set to its
-//! images. The lexicographically least image represents all of them.
+//! Facts are numbered, and a set is the sorted list of its numbers. A group of permutations maps
+//! each set to its images. The lexicographically least image represents all of them.
 //!
-//! **Each representative extends a smaller one.** Remove the greatest number from a representative S. The rest, R, is
-//! also a representative. Otherwise, some permutation maps R to a smaller list. It maps S to the same list with one
-//! more number. Inserting a number into a sorted list never makes its first elements greater. So the image of S would
-//! be smaller than S.
+//! **Each representative extends a smaller one.** Remove the greatest number from a representative
+//! S. The rest, R, is also a representative. Otherwise, some permutation maps R to a smaller list.
+//! It maps S to the same list with one more number. Inserting a number into a sorted list never
+//! makes its first elements greater. So the image of S would be smaller than S.
 //!
-//! So each representative with k + 1 facts consists of a representative with k facts and a greater number. No other
-//! sets are examined.
+//! So each representative with k + 1 facts consists of a representative with k facts and a greater
+//! number. No other sets are examined.
 
-/// Returns the representatives with one fact more than those in `level`. `images` are permutations of `0..facts`. They
-/// must be closed under composition.
-pub fn next_level(level: &[Vec<u32>], facts: u32, images: &[Vec<u32>]) -> impl Iterator<Item = Vec<u32>> {
+/// Returns the representatives with one fact more than those in `level`. `images` are permutations
+/// of `0..facts`. They must be closed under composition.
+pub fn next_level(
+    level: &[Vec<u32>],
+    facts: u32,
+    images: &[Vec<u32>],
+) -> impl Iterator<Item = Vec<u32>> {
     level.iter().flat_map(move |set| {
         let least = set.last().map_or(0, |&last| last + 1);
         (least..facts).filter_map(move |fact| {
@@ -42,7 +47,8 @@ pub fn permutations(n: usize) -> Vec<Vec<usize>> {
         all = (all.iter())
             .flat_map(|start: &Vec<usize>| {
                 let free = (0..n).filter(|i| !start.contains(i));
-                free.map(|i| start.iter().copied().chain([i]).collect::<Vec<_>>()).collect::<Vec<_>>()
+                free.map(|i| start.iter().copied().chain([i]).collect::<Vec<_>>())
+                    .collect::<Vec<_>>()
             })
             .collect();
     }
@@ -57,7 +63,8 @@ mod tests {
     /// Compares the representatives to all sets and all their images: each class has exactly one.
     #[test]
     fn each_class_has_one_representative() {
-        // The facts are pairs (a, b) of three values, and all permutations of the values are allowed.
+        // The facts are pairs (a, b) of three values, and all permutations of the values are
+        // allowed.
         let images: Vec<Vec<u32>> = (permutations(3).iter())
             .map(|p| (0..9).map(|pair| (p[pair / 3] * 3 + p[pair % 3]) as u32).collect())
             .collect();

@@ -1,8 +1,9 @@
 //! Lists the possible facts of small instances, for each number of nodes.
 //!
-//! Relations that nothing reads stay empty, because nothing depends on them. If rules use the values of a column as
-//! locations, the column contains nodes. Otherwise, it contains the constants that rules name there, and as many other
-//! values as the bounds allow. These are new symbols, or 1, 2, … if rules compute with them.
+//! Relations that nothing reads stay empty, because nothing depends on them. If rules use the
+//! values of a column as locations, the column contains nodes. Otherwise, it contains the constants
+//! that rules name there, and as many other values as the bounds allow. These are new symbols, or
+//! 1, 2, … if rules compute with them.
 
 use crate::instances::columns::{Class, Columns};
 use crate::instances::enumerate::permutations;
@@ -12,8 +13,8 @@ use dedalus::program::{Constant, Kind, Premise, Program, Relation, RelationId, S
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// The maximum number of permutations under which instances are compared. If a class of values would exceed it, its
-/// values are not exchanged.
+/// The maximum number of permutations under which instances are compared. If a class of values
+/// would exceed it, its values are not exchanged.
 const MAX_PERMUTATIONS: usize = 5040;
 /// The maximum number of possible facts, because sets of them are enumerated.
 const MAX_FACTS: usize = 1 << 16;
@@ -50,7 +51,8 @@ struct Values {
     alike: usize,
 }
 
-/// A fact as numbers: node, relation, values and local step. The step is 0 if the fact is true in every step.
+/// A fact as numbers: node, relation, values and local step. The step is 0 if the fact is true in
+/// every step.
 type Numbers = (usize, usize, Vec<usize>, usize);
 
 /// A relation that gets facts as input.
@@ -66,7 +68,11 @@ struct Given<'a> {
 ///
 /// # Errors
 /// Returns an error if small instances cannot be searched.
-pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) -> Result<Vec<Universe>, NotSearched> {
+pub fn universes(
+    program: &Program,
+    named: &BTreeSet<String>,
+    bounds: Bounds,
+) -> Result<Vec<Universe>, NotSearched> {
     if !program.observers.is_empty() || !program.synchronous.is_empty() {
         return Err(NotSearched::Observers);
     }
@@ -95,7 +101,9 @@ pub fn universes(program: &Program, named: &BTreeSet<String>, bounds: Bounds) ->
     }
     let mark = if program.spelling == Spelling::Hash { "#" } else { "" };
     (named.len().max(1)..=bounds.nodes)
-        .map(|nodes| universe(&columns, &given, named, &program.constant_names, bounds, nodes, mark))
+        .map(|nodes| {
+            universe(&columns, &given, named, &program.constant_names, bounds, nodes, mark)
+        })
         .collect()
 }
 
@@ -119,10 +127,17 @@ fn universe(
     nodes: usize,
     mark: &str,
 ) -> Result<Universe, NotSearched> {
-    let known: BTreeSet<String> =
-        columns.constants().map(Constant::to_string).chain(named.iter().chain(reserved).cloned()).collect();
+    let known: BTreeSet<String> = columns
+        .constants()
+        .map(Constant::to_string)
+        .chain(named.iter().chain(reserved).cloned())
+        .collect();
     let fresh = |letter: char, count: usize| -> Vec<String> {
-        (1..).map(|i| format!("{letter}{i}")).filter(|name| !known.contains(name)).take(count).collect()
+        (1..)
+            .map(|i| format!("{letter}{i}"))
+            .filter(|name| !known.contains(name))
+            .take(count)
+            .collect()
     };
     let (location, class) = columns.location();
     let mut names: Vec<String> = named.iter().cloned().collect();
@@ -130,7 +145,9 @@ fn universe(
     let alike = if class.ordered { names.len() } else { named.len() };
     let mut values: BTreeMap<usize, Values> = BTreeMap::new();
     values.insert(location, Values { names, alike });
-    let class_of = |relation: usize, column: usize| -> (usize, &Class) { columns.class(given[relation].id, column) };
+    let class_of = |relation: usize, column: usize| -> (usize, &Class) {
+        columns.class(given[relation].id, column)
+    };
     for (index, relation) in given.iter().enumerate() {
         for column in 0..relation.arity {
             let (number, class) = class_of(index, column);
@@ -146,7 +163,8 @@ fn universe(
     let images = images(&facts, &values, location, |relation, column| class_of(relation, column).0);
     let network = format!("nodes {};", values[&location].names.join(", "));
     let shown = facts.iter().map(|(node, relation, tuple, step)| {
-        let mut text = format!("{}({mark}{}", given[*relation].name, values[&location].names[*node]);
+        let mut text =
+            format!("{}({mark}{}", given[*relation].name, values[&location].names[*node]);
         for (column, &value) in tuple.iter().enumerate() {
             text.push_str(", ");
             text.push_str(&values[&class_of(*relation, column).0].names[value]);
@@ -156,10 +174,15 @@ fn universe(
     Ok(Universe { network, facts: shown.collect(), images, level: Vec::new() })
 }
 
-/// Returns the constants of a class, followed by some new symbols, or by as many new integers if rules compute with it.
+/// Returns the constants of a class, followed by some new symbols, or by as many new integers if
+/// rules compute with it.
 fn values_of(class: &Class, symbols: Vec<String>) -> Vec<String> {
     let integers = (1..).filter(|&i| !class.constants.contains(&Constant::Int(i)));
-    let new = if class.integer { integers.take(symbols.len()).map(|i| i.to_string()).collect() } else { symbols };
+    let new = if class.integer {
+        integers.take(symbols.len()).map(|i| i.to_string()).collect()
+    } else {
+        symbols
+    };
     class.constants.iter().map(Constant::to_string).chain(new).collect()
 }
 
@@ -171,7 +194,8 @@ fn inputs(program: &Program) -> impl Iterator<Item = (RelationId, &Relation)> {
     })
 }
 
-/// Returns all facts of the given relations, sorted. `size` gives the number of values for a relation and a column.
+/// Returns all facts of the given relations, sorted. `size` gives the number of values for a
+/// relation and a column.
 fn possible_facts(
     given: &[Given<'_>],
     nodes: usize,
@@ -187,11 +211,15 @@ fn possible_facts(
                     return Err(NotSearched::Facts);
                 }
                 tuples = (tuples.iter())
-                    .flat_map(|tuple: &Vec<usize>| (0..count).map(|value| [tuple.as_slice(), &[value]].concat()))
+                    .flat_map(|tuple: &Vec<usize>| {
+                        (0..count).map(|value| [tuple.as_slice(), &[value]].concat())
+                    })
                     .collect();
             }
             let steps = relation.steps.clone();
-            facts.extend(steps.flat_map(|step| tuples.iter().map(move |tuple| (node, index, tuple.clone(), step))));
+            facts.extend(steps.flat_map(|step| {
+                tuples.iter().map(move |tuple| (node, index, tuple.clone(), step))
+            }));
             if facts.len() > MAX_FACTS {
                 return Err(NotSearched::Facts);
             }
@@ -201,8 +229,8 @@ fn possible_facts(
     Ok(facts)
 }
 
-/// Returns the permutations of the facts that result from exchanging values. They are a group, because each class
-/// contributes all its permutations or none.
+/// Returns the permutations of the facts that result from exchanging values. They are a group,
+/// because each class contributes all its permutations or none.
 fn images(
     facts: &[Numbers],
     values: &BTreeMap<usize, Values>,
@@ -217,7 +245,9 @@ fn images(
         if free < 2 || all.is_empty() || group.len() * all.len() > MAX_PERMUTATIONS {
             continue;
         }
-        let whole = |moved: &[usize]| (0..*alike).chain(moved.iter().map(|i| alike + i)).collect::<Vec<_>>();
+        let whole = |moved: &[usize]| {
+            (0..*alike).chain(moved.iter().map(|i| alike + i)).collect::<Vec<_>>()
+        };
         group = (group.iter())
             .flat_map(|known| {
                 all.iter().map(|moved| {
@@ -235,9 +265,14 @@ fn images(
         .map(|permutation| {
             let moved = |(node, relation, tuple, step): &Numbers| -> u32 {
                 let tuple = tuple.iter().enumerate();
-                let tuple = tuple.map(|(column, &value)| apply(permutation, class(*relation, column), value)).collect();
+                let tuple = tuple
+                    .map(|(column, &value)| apply(permutation, class(*relation, column), value))
+                    .collect();
                 let image = (apply(permutation, location, *node), *relation, tuple, *step);
-                facts.binary_search(&image).expect("internal error: a renaming that leaves the universe") as u32
+                facts
+                    .binary_search(&image)
+                    .expect("internal error: a renaming that leaves the universe")
+                    as u32
             };
             facts.iter().map(moved).collect()
         })

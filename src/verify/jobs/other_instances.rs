@@ -1,6 +1,8 @@
-//! Looks for a counterexample in other instances: in tiny and random ones that satisfy the assumptions ([`Generator`]), and in all small ones.
+//! Looks for a counterexample in other instances: in tiny and random ones that satisfy the
+//! assumptions ([`Generator`]), and in all small ones.
 //!
-//! The instance is read again from its text, and decided like any other. So the generator cannot cause a wrong verdict.
+//! The instance is read again from its text, and decided like any other. So the generator cannot
+//! cause a wrong verdict.
 
 use super::run_axioms::unproved_goals;
 use crate::answer::Verdict;
@@ -20,7 +22,8 @@ use std::collections::BTreeSet;
 /// The maximum number of transitions for an instance. Random runs follow if the search needs more.
 const MAX_TRANSITIONS: usize = 1 << 12;
 
-/// An instance takes about as long as this many transitions, and as `OPEN` more if it needs random runs.
+/// An instance takes about as long as this many transitions, and as `OPEN` more if it needs random
+/// runs.
 const SETUP: usize = 1 << 10;
 
 /// The maximum work for shrinking an instance, in transitions.
@@ -40,7 +43,8 @@ pub const RANDOM_INSTANCES: Kind = Kind {
     create: |_| Box::new(RandomInstances { size: Size::Any, search: None }),
 };
 
-/// Most missing assumptions show with one node of each role, where a search takes a few milliseconds.
+/// Most missing assumptions show with one node of each role, where a search takes a few
+/// milliseconds.
 pub const TINY_INSTANCES: Kind = Kind {
     name: "tiny instances",
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
@@ -50,7 +54,8 @@ pub const TINY_INSTANCES: Kind = Kind {
 pub const SMALL_INSTANCES: Kind =
     Kind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
 
-/// Returns the problem with the goals that another instance could refute, if there are any, and the program without its instance.
+/// Returns the problem with the goals that another instance could refute, if there are any, and the
+/// program without its instance.
 fn unproved<'d>(request: &Request<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
     let bare = request.problem.bare.filter(|_| request.budget.check().is_ok())?;
     let goals = unproved_goals(request);
@@ -77,14 +82,15 @@ impl<'d> Job<'d> for RandomInstances<'d> {
 
     fn advance(&mut self, request: &Request<'_, 'd>, _: &mut Resources<'_>) -> Report {
         let Some((problem, bare)) = unproved(request) else { return Report::default() };
-        let search = self
-            .search
-            .get_or_insert_with(|| RandomSearch::new(&problem, bare, self.size, request.plan, request.budget));
+        let search = self.search.get_or_insert_with(|| {
+            RandomSearch::new(&problem, bare, self.size, request.plan, request.budget)
+        });
         search.problem.goals = problem.goals;
         let start = search.work;
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
-        let found = OtherInstances { counterexample, random: search.seen.len() - seen_before, small: None };
+        let found =
+            OtherInstances { counterexample, random: search.seen.len() - seen_before, small: None };
         Report { found: Found::Elsewhere(found), work: search.work - start, ..Report::default() }
     }
 }
@@ -95,14 +101,27 @@ impl Job<'_> for SmallInstances {
     fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
         // Small instances have only integers and symbols, and no roles.
         let program = &request.problem.program;
-        unproved(request).is_some() && program.first_compound().is_none() && !Generator::new(program).has_roles()
+        unproved(request).is_some()
+            && program.first_compound().is_none()
+            && !Generator::new(program).has_roles()
     }
 
     fn advance(&mut self, request: &Request<'_, '_>, resources: &mut Resources<'_>) -> Report {
         let Some((problem, bare)) = unproved(request) else { return Report::default() };
         let plan = request.plan.without_theorems();
-        let budget = Budget { max_states: request.budget.max_states.min(SMALL_STATES), ..request.budget.clone() };
-        let small = search_briefly(&problem, bare, (SMALL, request.work), plan, &budget, &mut resources.watch).ok();
+        let budget = Budget {
+            max_states: request.budget.max_states.min(SMALL_STATES),
+            ..request.budget.clone()
+        };
+        let small = search_briefly(
+            &problem,
+            bare,
+            (SMALL, request.work),
+            plan,
+            &budget,
+            &mut resources.watch,
+        )
+        .ok();
         let work = small.as_ref().map_or(0, |small| small.answer.known.statistics.transitions);
         let found = OtherInstances { small: small.map(Box::new), ..OtherInstances::default() };
         Report { found: Found::Elsewhere(found), work, ..Report::default() }
@@ -126,7 +145,10 @@ struct RandomSearch<'s> {
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
     fn new(problem: &Problem<'s>, bare: &'s Bare, size: Size, plan: Plan, budget: &Budget) -> Self {
-        let budget = Budget { max_transitions: budget.max_transitions.min(MAX_TRANSITIONS), ..budget.clone() };
+        let budget = Budget {
+            max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
+            ..budget.clone()
+        };
         let generator = Generator::new(&problem.program);
         let problem = Problem { inputs: Inputs::Given, bare: None, ..problem.clone() };
         RandomSearch {
@@ -168,13 +190,21 @@ impl<'s> RandomSearch<'s> {
 
     fn refutes(&mut self, Instance { program, .. }: &Instance) -> bool {
         let analysis = analyse(program);
-        let answer = decide(&self.problem.instance(program, &analysis), self.plan, &self.budget, &mut |_| ()).ok();
+        let answer = decide(
+            &self.problem.instance(program, &analysis),
+            self.plan,
+            &self.budget,
+            &mut |_| (),
+        )
+        .ok();
         let is_cut = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
-        self.work += SETUP + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions);
+        self.work +=
+            SETUP + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions);
         if is_cut && self.size == Size::Any {
             self.work += OPEN;
         }
-        answer.is_some_and(|answer| matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated))
+        answer
+            .is_some_and(|answer| matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated))
     }
 
     /// Removes nodes and facts as long as a goal fails.
@@ -186,7 +216,9 @@ impl<'s> RandomSearch<'s> {
             let is_over = |search: &Self| search.work >= end || search.budget.check().is_err();
             // Those that were needed before are probably still needed, so they come last.
             let mut order = (0..smaller.len()).map(|at| (at + tried) % smaller.len());
-            let Some(at) = order.find(|&at| !is_over(self) && self.refutes(&smaller[at])) else { return instance };
+            let Some(at) = order.find(|&at| !is_over(self) && self.refutes(&smaller[at])) else {
+                return instance;
+            };
             instance = smaller[at].clone();
             tried = at;
         }
@@ -197,10 +229,15 @@ impl<'s> RandomSearch<'s> {
         let read = self.bare.with(&text);
         let mut family = Family::new(&self.problem, self.plan, &self.budget);
         read.program.as_ref().filter(|(program, _)| !is_excluded(program))?;
-        let budget = Budget { max_transitions: 16 * self.budget.max_transitions, ..self.budget.clone() };
+        let budget =
+            Budget { max_transitions: 16 * self.budget.max_transitions, ..self.budget.clone() };
         let answer = family.decide(&text, &read, &budget, &mut |_| ()).ok()?;
         family.add(&text, read, answer, None);
         let (answer, found) = family.finish(None);
-        Some(Counterexample { answer, found: found?, assumption: self.generator.excluding(instance) })
+        Some(Counterexample {
+            answer,
+            found: found?,
+            assumption: self.generator.excluding(instance),
+        })
     }
 }

@@ -1,19 +1,22 @@
-//! Writes out facts with `@1` or `maybe` that have a body: `term(#R, 0)@1 :- replica(R);` (semantics §1, *Facts*).
+//! Writes out facts with `@1` or `maybe` that have a body: `term(#R, 0)@1 :- replica(R);`
+//! (semantics §1, *Facts*).
 //!
-//! Each such item is read as a deductive rule, in a small program that has only the network and the static facts of its
-//! body. The reference evaluator takes one step of each node, and the item is replaced by the facts that it derives.
-//! The resolver then sees written facts, so no later stage can treat them differently.
+//! Each such item is read as a deductive rule, in a small program that has only the network and the
+//! static facts of its body. The reference evaluator takes one step of each node, and the item is
+//! replaced by the facts that it derives. The resolver then sees written facts, so no later stage
+//! can treat them differently.
 //!
-//! In another instance, the same item gives other facts. So [`Program::computed_facts`] switches off the theorems,
-//! which take the facts of derived relations as fixed. Proofs about runs read the item itself. With `maybe`, it stands
-//! for the unknown facts of this instance, and no proof covers unknown facts of a derived relation.
+//! In another instance, the same item gives other facts. So [`Program::computed_facts`] switches
+//! off the theorems, which take the facts of derived relations as fixed. Proofs about runs read the
+//! item itself. With `maybe`, it stands for the unknown facts of this instance, and no proof covers
+//! unknown facts of a derived relation.
 
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, RelationId, Value, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{
-    Argument, Ast, Atom, Declaration, Expr, ExprKind, Fact, Item, ItemKind, Literal, LiteralKind, Name, Rule, Term,
-    TermKind,
+    Argument, Ast, Atom, Declaration, Expr, ExprKind, Fact, Item, ItemKind, Literal, LiteralKind,
+    Name, Rule, Term, TermKind,
 };
 use dedalus::syntax::unknowns::Unknowns;
 use dedalus::syntax::visit::read::{Part, Visitor};
@@ -27,7 +30,8 @@ const UNKNOWN: &str = "unknown here";
 /// The maximum number of facts that one item gives, at all nodes together.
 const MAX_FACTS: usize = 100_000;
 
-/// Replaces each fact with a body by its facts. If `diagnostics` has errors already, no body is evaluated.
+/// Replaces each fact with a body by its facts. If `diagnostics` has errors already, no body is
+/// evaluated.
 pub fn write_out(
     sources: &SourceMap,
     trees: &mut [Ast],
@@ -38,7 +42,8 @@ pub fn write_out(
     if !all().any(|item| item.fact_with_body().is_some()) {
         return;
     }
-    let context = Context { sources, trees, options, has_marks: trees.iter().any(Ast::marks_locations) };
+    let context =
+        Context { sources, trees, options, has_marks: trees.iter().any(Ast::marks_locations) };
     let is_broken = any_error(diagnostics);
     let mut written = Vec::new();
     for (item, rule) in all().filter_map(|item| Some((item, item.fact_with_body()?))) {
@@ -47,7 +52,8 @@ pub fn write_out(
         let facts = if is_broken { None } else { context.facts(rule, item.span, &mut found) };
         if facts.as_ref().is_some_and(Vec::is_empty) {
             let message = format!("this item gives no fact of `{}`", rule.head.name);
-            // Without an unknown fact, nothing would keep a proof from overlooking those of other instances.
+            // Without an unknown fact, nothing would keep a proof from overlooking those of other
+            // instances.
             let code = if maybe && context.is_derived(&rule.head) {
                 codes::MISPLACED_SHORTHAND
             } else {
@@ -59,7 +65,9 @@ pub fn write_out(
         found.retain(|finding| !diagnostics.contains(finding));
         diagnostics.extend(found);
         written.push(match facts.filter(|facts| !facts.is_empty()) {
-            Some(facts) => facts.into_iter().map(|atom| ItemKind::Fact(Fact { maybe, atom })).collect(),
+            Some(facts) => {
+                facts.into_iter().map(|atom| ItemKind::Fact(Fact { maybe, atom })).collect()
+            }
             None => context.without_facts(&rule.head),
         });
     }
@@ -74,7 +82,13 @@ pub fn write_out(
             for kind in written.next().unwrap_or_default() {
                 let leading = std::mem::take(&mut item.leading);
                 let trailing = std::mem::take(&mut item.trailing);
-                tree.items.push(Item { kind, span: item.span, leading, trailing, spaced: item.spaced });
+                tree.items.push(Item {
+                    kind,
+                    span: item.span,
+                    leading,
+                    trailing,
+                    spaced: item.spaced,
+                });
                 item.spaced = false;
             }
         }
@@ -100,23 +114,35 @@ impl Context<'_> {
     }
 
     /// Returns the facts that a rule gives, or `None` after an error.
-    fn facts(&self, rule: &Rule, span: Span, diagnostics: &mut Vec<Diagnostic>) -> Option<Vec<Atom>> {
+    fn facts(
+        &self,
+        rule: &Rule,
+        span: Span,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<Vec<Atom>> {
         let trees = [self.small_program(rule, span)];
         let (unknowns, misplaced) = Unknowns::collect(&trees);
         diagnostics.extend(misplaced.into_iter().chain(self.refusal(rule, span)));
         if !unknowns.is_empty() && diagnostics.is_empty() {
             let message = "the body of a fact reads unknown inputs";
             let finding = Diagnostic::at(codes::NOT_STATIC, span, message, "expected known facts");
-            diagnostics.push(finding.help("write the facts without a body, or derive them with a rule"));
+            diagnostics
+                .push(finding.help("write the facts without a body, or derive them with a rule"));
         }
         if !diagnostics.is_empty() {
             return None;
         }
-        let options = resolve::Options { nodes: self.options.nodes.clone(), ..resolve::Options::default() };
+        let options =
+            resolve::Options { nodes: self.options.nodes.clone(), ..resolve::Options::default() };
         let (program, findings) = resolve::resolve(self.sources, &trees, &options);
-        let is_inside = |at: Span| at.file == span.file && (span.start..span.end).contains(&at.start);
-        let is_about_rule = |finding: &Diagnostic| finding.primary.as_ref().is_some_and(|label| is_inside(label.span));
-        diagnostics.extend(findings.into_iter().filter(|finding| finding.is_error() || is_about_rule(finding)));
+        let is_inside =
+            |at: Span| at.file == span.file && (span.start..span.end).contains(&at.start);
+        let is_about_rule = |finding: &Diagnostic| {
+            finding.primary.as_ref().is_some_and(|label| is_inside(label.span))
+        };
+        diagnostics.extend(
+            findings.into_iter().filter(|finding| finding.is_error() || is_about_rule(finding)),
+        );
         let program = program?;
         let Some(relation) = program.rules.first().map(|rule| rule.head.relation) else {
             diagnostics.push(self.across_nodes(span));
@@ -124,26 +150,39 @@ impl Context<'_> {
         };
         let failure = |error| {
             let (what, help) = match error {
-                EvalError::RuntimeError { error, .. } => (error.to_string(), "exclude these values with a comparison"),
-                _ => (format!("needs more than {MAX_FACTS} facts"), "use fewer nodes or smaller relations"),
+                EvalError::RuntimeError { error, .. } => {
+                    (error.to_string(), "exclude these values with a comparison")
+                }
+                _ => (
+                    format!("needs more than {MAX_FACTS} facts"),
+                    "use fewer nodes or smaller relations",
+                ),
             };
             let message = format!("the body of a fact {what}");
-            diagnostics.push(Diagnostic::at(codes::BODY_FAILS, span, message, "cannot be evaluated").help(help));
+            diagnostics.push(
+                Diagnostic::at(codes::BODY_FAILS, span, message, "cannot be evaluated").help(help),
+            );
         };
         self.evaluate(&program, relation, &rule.head).map_err(failure).ok()
     }
 
-    /// Returns an error if the network is not declared, or if the body reads another node or facts that can change.
+    /// Returns an error if the network is not declared, or if the body reads another node or facts
+    /// that can change.
     fn refusal(&self, rule: &Rule, span: Span) -> Option<Diagnostic> {
-        let is_network = |item: &Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
+        let is_network =
+            |item: &Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
         if self.options.nodes.is_none() && !self.items().any(is_network) {
             let message = "a fact has a body, but the program has no `nodes` declaration";
-            let finding = Diagnostic::at(codes::BODY_WITHOUT_NETWORK, span, message, "at which nodes?");
+            let finding =
+                Diagnostic::at(codes::BODY_WITHOUT_NETWORK, span, message, "at which nodes?");
             return Some(finding.help("declare the network, such as `nodes replica[3];`"));
         }
-        let mut places = std::iter::once(&rule.head).chain(atoms(rule)).filter_map(|atom| self.place(atom));
+        let mut places =
+            std::iter::once(&rule.head).chain(atoms(rule)).filter_map(|atom| self.place(atom));
         let first = places.next();
-        if let Some((_, other)) = places.find(|place| first.as_ref().is_some_and(|first| first.0 != place.0)) {
+        if let Some((_, other)) =
+            places.find(|place| first.as_ref().is_some_and(|first| first.0 != place.0))
+        {
             return Some(self.across_nodes(other));
         }
         let changing = self.changing();
@@ -168,7 +207,11 @@ impl Context<'_> {
     }
 
     fn across_nodes(&self, span: Span) -> Diagnostic {
-        let example = if self.has_marks { "term(#R, 0)@1 :- replica(R);" } else { "term(R, 0)@1 :- replica(R, R);" };
+        let example = if self.has_marks {
+            "term(#R, 0)@1 :- replica(R);"
+        } else {
+            "term(R, 0)@1 :- replica(R, R);"
+        };
         Diagnostic::at(
             codes::NOT_STATIC,
             span,
@@ -194,8 +237,12 @@ impl Context<'_> {
                 ItemKind::Rule(rule) if item.fact_with_body().is_none() => {
                     (std::slice::from_ref(&rule.head.name), "derived here")
                 }
-                ItemKind::Rule(rule) if rule.head.time.is_none() => (std::slice::from_ref(&rule.head.name), UNKNOWN),
-                ItemKind::Rule(rule) => (std::slice::from_ref(&rule.head.name), "given at one step here"),
+                ItemKind::Rule(rule) if rule.head.time.is_none() => {
+                    (std::slice::from_ref(&rule.head.name), UNKNOWN)
+                }
+                ItemKind::Rule(rule) => {
+                    (std::slice::from_ref(&rule.head.name), "given at one step here")
+                }
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
                     (std::slice::from_ref(&fact.atom.name), "given at one step here")
                 }
@@ -211,12 +258,16 @@ impl Context<'_> {
         changing
     }
 
-    /// Returns the rule without `@1`, together with the network, the functions and the facts that it reads.
+    /// Returns the rule without `@1`, together with the network, the functions and the facts that
+    /// it reads.
     fn small_program(&self, rule: &Rule, span: Span) -> Ast {
         let read = atoms(rule).map(|atom| atom.name.text.as_str()).collect();
         let is_needed = |item: &&Item| match &item.kind {
             ItemKind::Declaration(
-                Declaration::Nodes(_) | Declaration::Order(..) | Declaration::Record(..) | Declaration::Clause(_),
+                Declaration::Nodes(_)
+                | Declaration::Order(..)
+                | Declaration::Record(..)
+                | Declaration::Clause(_),
             ) => true,
             ItemKind::Declaration(Declaration::Lattice(lattice)) => is_among(&read, &lattice.name),
             _ => gives(item, &read),
@@ -231,7 +282,8 @@ impl Context<'_> {
         rule.head.time = None;
         let mut added = Vec::new();
         if self.has_marks && atoms(&rule).all(|atom| atom.location.is_none()) {
-            // An atom that holds everywhere puts the body at the node of the head. No program can write its name.
+            // An atom that holds everywhere puts the body at the node of the head. No program can
+            // write its name.
             let here = plain_atom("at a node", span);
             let mut variables = BTreeSet::new();
             Visitor(|part: Part<'_>| {
@@ -246,13 +298,19 @@ impl Context<'_> {
             added.push(fact(here));
         }
         added.push(ItemKind::Rule(Box::new(rule)));
-        let item = |kind| Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false };
+        let item =
+            |kind| Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false };
         items.extend(added.into_iter().map(item));
         Ast { items, ..Ast::default() }
     }
 
     /// Returns the facts of `relation` at each node, in the form of `head`.
-    fn evaluate(&self, program: &Program, relation: RelationId, head: &Atom) -> Result<Vec<Atom>, EvalError> {
+    fn evaluate(
+        &self,
+        program: &Program,
+        relation: RelationId,
+        head: &Atom,
+    ) -> Result<Vec<Atom>, EvalError> {
         let mut facts = Vec::new();
         let span = head.span;
         let constant = |value: Value| TermKind::Constant(program.constant(value));
@@ -261,9 +319,13 @@ impl Context<'_> {
             let step = Naive::new(program, input.len() + MAX_FACTS).step(node, &input)?;
             for derived in step.derived.iter().filter(|derived| derived.relation == relation) {
                 let at = program.node_value(node);
-                let values = (!self.has_marks).then_some(at).into_iter().chain(derived.values.iter().copied());
-                let arguments =
-                    values.map(|value| Argument::Expr(Expr { kind: ExprKind::Term(constant(value)), span }));
+                let values = (!self.has_marks)
+                    .then_some(at)
+                    .into_iter()
+                    .chain(derived.values.iter().copied());
+                let arguments = values.map(|value| {
+                    Argument::Expr(Expr { kind: ExprKind::Term(constant(value)), span })
+                });
                 let location = self.has_marks.then(|| Term { kind: constant(at), span });
                 facts.push(Atom { location, arguments: arguments.collect(), ..head.clone() });
             }
@@ -274,17 +336,22 @@ impl Context<'_> {
         Ok(facts)
     }
 
-    /// Returns items for what facts of `head` would have said: that there is such an input, and how the program
-    /// writes locations.
+    /// Returns items for what facts of `head` would have said: that there is such an input, and how
+    /// the program writes locations.
     fn without_facts(&self, head: &Atom) -> Vec<ItemKind> {
         let plain = || self.items().filter(|item| item.fact_with_body().is_none());
         let mut items = Vec::new();
         if !self.is_derived(head) {
             let column = |number| Name { text: format!("c{number}"), span: head.span };
             let columns = (0..head.arguments.len()).map(column).collect();
-            items.push(ItemKind::Declaration(Declaration::Input(vec![(head.name.clone(), columns)])));
+            items.push(ItemKind::Declaration(Declaration::Input(vec![(
+                head.name.clone(),
+                columns,
+            )])));
             items.extend(
-                head.time.is_some().then(|| ItemKind::Declaration(Declaration::Event(vec![head.name.clone()]))),
+                head.time
+                    .is_some()
+                    .then(|| ItemKind::Declaration(Declaration::Event(vec![head.name.clone()]))),
             );
         }
         if self.has_marks && !plain().any(Item::marks_locations) {
@@ -292,7 +359,10 @@ impl Context<'_> {
                 ItemKind::Declaration(Declaration::Nodes(nodes)) => nodes.first().cloned(),
                 _ => None,
             });
-            items.push(fact(Atom { location: declared, ..plain_atom(super::LOCATION_MARKER, head.span) }));
+            items.push(fact(Atom {
+                location: declared,
+                ..plain_atom(super::LOCATION_MARKER, head.span)
+            }));
         }
         items
     }
@@ -310,7 +380,9 @@ fn is_among(relations: &BTreeSet<&str>, name: &Name) -> bool {
 fn gives(item: &Item, relations: &BTreeSet<&str>) -> bool {
     match &item.kind {
         ItemKind::Fact(fact) => is_among(relations, &fact.atom.name),
-        ItemKind::Declaration(Declaration::Input(inputs)) => inputs.iter().any(|(name, _)| is_among(relations, name)),
+        ItemKind::Declaration(Declaration::Input(inputs)) => {
+            inputs.iter().any(|(name, _)| is_among(relations, name))
+        }
         _ => false,
     }
 }

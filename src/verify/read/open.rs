@@ -31,7 +31,8 @@ pub struct Open {
 }
 
 impl Open {
-    /// Creates a program with unknown inputs from the loaded texts and the program that was resolved from them.
+    /// Creates a program with unknown inputs from the loaded texts and the program that was
+    /// resolved from them.
     pub fn new(
         loaded: Loaded,
         options: resolve::Options,
@@ -42,8 +43,8 @@ impl Open {
         Open { loaded, options, unknowns, stand_ins, program, analysis }
     }
 
-    /// Returns the program with the values of a valuation. Its network and the kinds of its relations are the same as
-    /// if all facts were given.
+    /// Returns the program with the values of a valuation. Its network and the kinds of its
+    /// relations are the same as if all facts were given.
     pub fn with(&self, valuation: &Valuation) -> Read {
         let mut sources = self.loaded.sources.clone();
         let mut trees = valuation.apply(&self.loaded.trees);
@@ -53,7 +54,13 @@ impl Open {
             trees.push(parser::parse(&sources, file).0);
         }
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
-        let lasting = self.program.premises.lasting.iter().map(|&id| self.program.relation(id).name.clone()).collect();
+        let lasting = self
+            .program
+            .premises
+            .lasting
+            .iter()
+            .map(|&id| self.program.relation(id).name.clone())
+            .collect();
         let options = resolve::Options { nodes: Some(nodes), lasting, ..self.options.clone() };
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
@@ -69,27 +76,42 @@ impl Open {
         Read { sources, program, diagnostics, open: None }
     }
 
-    /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown constant.
+    /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown
+    /// constant.
     pub fn unknown_derived(&self) -> Option<&str> {
         let facts = self.loaded.trees.iter().flat_map(|tree| &tree.items).filter(|item| {
             let mut is_unknown = matches!(&item.kind, ItemKind::Fact(fact) if fact.maybe);
-            read::parts([*item], |part| is_unknown |= matches!(part, read::Part::Term(TermKind::Unknown(_), _)));
+            read::parts([*item], |part| {
+                is_unknown |= matches!(part, read::Part::Term(TermKind::Unknown(_), _))
+            });
             is_unknown
         });
-        let mut names = facts
-            .filter_map(|item| if let ItemKind::Fact(fact) = &item.kind { Some(&*fact.atom.name.text) } else { None });
-        names.find(|name| self.program.relation_named(name).is_none_or(|id| !self.program.relation(id).is_edb()))
+        let mut names = facts.filter_map(|item| {
+            if let ItemKind::Fact(fact) = &item.kind { Some(&*fact.atom.name.text) } else { None }
+        });
+        names.find(|name| {
+            self.program.relation_named(name).is_none_or(|id| !self.program.relation(id).is_edb())
+        })
     }
 
-    /// Returns declarations for what only absent facts may say: which relations exist, which are event relations, and
-    /// how locations are written.
+    /// Returns declarations for what only absent facts may say: which relations exist, which are
+    /// event relations, and how locations are written.
     fn kept(&self) -> String {
         let possible = |name: &str| self.unknowns.facts.iter().any(|fact| fact.name.text == name);
-        let mut kept =
-            if self.unknowns.facts.is_empty() { String::new() } else { declarations(&self.program, possible) };
+        let mut kept = if self.unknowns.facts.is_empty() {
+            String::new()
+        } else {
+            declarations(&self.program, possible)
+        };
         let some_mark = self.unknowns.facts.iter().any(|fact| fact.location.is_some());
-        if let (Spelling::Hash, true, Some(&node)) = (self.program.spelling, some_mark, self.program.nodes.first()) {
-            kept.push_str(&format!("{}(#{});", super::LOCATION_MARKER, self.program.show_value(node)));
+        if let (Spelling::Hash, true, Some(&node)) =
+            (self.program.spelling, some_mark, self.program.nodes.first())
+        {
+            kept.push_str(&format!(
+                "{}(#{});",
+                super::LOCATION_MARKER,
+                self.program.show_value(node)
+            ));
         }
         kept
     }
@@ -102,7 +124,9 @@ impl Open {
         let mut sources = SourceMap::new();
         let file = sources.add("<valuation>", text.to_string());
         let (mut literals, diagnostics) = parser::parse_body(&sources, file);
-        let wrong = |why: String| vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {why}"))];
+        let wrong = |why: String| {
+            vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {why}"))]
+        };
         if let Some(first) = diagnostics.first() {
             return Err(wrong(first.message.clone()));
         }
@@ -112,7 +136,9 @@ impl Open {
         }
         let valuation = self.unknowns.read(&literals).map_err(wrong)?;
         match self.unknowns.broken(&valuation) {
-            Some(assumption) => Err(wrong(format!("these values do not satisfy the assumption `{assumption}`"))),
+            Some(assumption) => {
+                Err(wrong(format!("these values do not satisfy the assumption `{assumption}`")))
+            }
             None => Ok(valuation),
         }
     }

@@ -1,8 +1,9 @@
 //! Leaves out omissions and crashes, which make no difference to `never` properties.
 //!
-//! **Why the answer is the same.** Take a run with omissions and crashes that violates a property in its last step. Let
-//! each lost message stay in flight, and let each crashed node wait after its last step. This is a run without these
-//! faults, all nodes have taken the same steps, and so the last step violates the property too. All results carry over.
+//! **Why the answer is the same.** Take a run with omissions and crashes that violates a property
+//! in its last step. Let each lost message stay in flight, and let each crashed node wait after its
+//! last step. This is a run without these faults, all nodes have taken the same steps, and so the
+//! last step violates the property too. All results carry over.
 
 use dedalus::program::{FaultLimits, Feature, Program};
 
@@ -16,7 +17,8 @@ pub(super) fn supports(feature: Feature) -> bool {
         LocalNever | GlobalNever | Lattices => true,
         // These are about fair runs, in which no message stays in flight and no node waits.
         Outcome | Choice | Finally => false,
-        // A message that stays in flight blocks later ones, and a node that waits blocks the others.
+        // A message that stays in flight blocks later ones, and a node that waits blocks the
+        // others.
         Fifo | Drift => false,
         // A timer may stay set in a finite run, and history rules see the same steps.
         Timers | Timely | Inputs | Must | History | Reachable => true,
@@ -28,6 +30,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 /// Returns the program without omissions and crashes, if it has some and they make no difference.
 pub fn without_needless_faults(program: &Program) -> Option<Program> {
     let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
-    let has_needless = program.faults.omissions + program.faults.crashes > 0 && program.is_within(supports);
+    let has_needless =
+        program.faults.omissions + program.faults.crashes > 0 && program.is_within(supports);
     has_needless.then(|| Program { faults, ..program.clone() })
 }

@@ -1,18 +1,22 @@
-//! A second way to an answer: without the restrictions of the network, and without rules that no goal depends on.
+//! A second way to an answer: without the restrictions of the network, and without rules that no
+//! goal depends on.
 //!
-//! Ordered channels, `serial` and `drift` only remove runs, and some fair run always remains: in rounds, each node in
-//! turn receives what is in flight to it. So what is certain without the restrictions is certain with them, and a
-//! property that holds without them holds with them. If the program has a single ultimate model without them, this is
-//! the model of all runs. The reverse is not true: runs that differ without the restrictions may be impossible with them.
-//! All this is also true if only the order of channels is removed.
+//! Ordered channels, `serial` and `drift` only remove runs, and some fair run always remains: in
+//! rounds, each node in turn receives what is in flight to it. So what is certain without the
+//! restrictions is certain with them, and a property that holds without them holds with them. If
+//! the program has a single ultimate model without them, this is the model of all runs. The reverse
+//! is not true: runs that differ without the restrictions may be impossible with them. All this is
+//! also true if only the order of channels is removed.
 //!
-//! Restrictions switch reductions off, and the order of a channel multiplies the states. So the search without them can be
-//! far smaller. It is attempted beside the search with them, and made in full if that search leaves something open.
+//! Restrictions switch reductions off, and the order of a channel multiplies the states. So the
+//! search without them can be far smaller. It is attempted beside the search with them, and made in
+//! full if that search leaves something open.
 //!
-//! The same goes for the part of a program that its outputs and properties depend on ([`super::relevant`]). A fair run of the
-//! program, without the other messages, is a fair run of the part with no more faults, the same outcome and the same
-//! snapshots. So what holds in the part holds in the program. A run of the part is no witness, because it does not deliver
-//! the other messages.
+//! The same goes for the part of a program that its outputs and properties depend on
+//! ([`super::relevant`]). A fair run of the program, without the other messages, is a fair run of
+//! the part with no more faults, the same outcome and the same snapshots. So what holds in the part
+//! holds in the program. A run of the part is no witness, because it does not deliver the other
+//! messages.
 
 use super::relevant::needed_for;
 use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
@@ -32,7 +36,8 @@ pub(super) fn supports(feature: Feature) -> bool {
         Timely => false,
         // Runs with different inputs have different models.
         Inputs => false,
-        // Rounds can also take the steps that `must` rules ask for. If such a rule is left out, its steps become idle.
+        // Rounds can also take the steps that `must` rules ask for. If such a rule is left out, its
+        // steps become idle.
         Must => true,
     }
 }
@@ -43,15 +48,18 @@ pub fn unordered(program: &Program) -> Program {
     Program { order: Order::Any, delivery, ..program.clone() }
 }
 
-/// Returns the part of the program that its goals depend on, if that leaves out a rule that keeps or sends something.
+/// Returns the part of the program that its goals depend on, if that leaves out a rule that keeps
+/// or sends something.
 fn pruned(program: &Program) -> Option<Program> {
     let properties = program.properties.iter().map(|property| property.relation);
     let part = needed_for(program, program.outputs.iter().copied().chain(properties));
-    let stateful = |rules: &[Rule]| rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count();
+    let stateful =
+        |rules: &[Rule]| rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count();
     (stateful(&part.rules) < stateful(&program.rules)).then_some(part)
 }
 
-/// Returns the programs to attempt: with fewer and fewer restrictions, and then with all restrictions but fewer rules.
+/// Returns the programs to attempt: with fewer and fewer restrictions, and then with all
+/// restrictions but fewer rules.
 pub fn relaxed(program: &Program) -> Vec<Program> {
     if !program.is_within(supports) {
         return Vec::new();
@@ -70,8 +78,12 @@ pub fn promising(program: &Program, reductions: Reductions) -> Vec<Program> {
         return Vec::new();
     }
     let mut relaxed = relaxed(program);
-    // Giving up `serial` adds batches and revives dead messages, which only early facts can make up for.
-    let has_early = |other: &Program| treatments(other, reductions, false).iter().any(|one| one.is_early);
-    relaxed.retain(|other| other.has(Feature::Serial) == program.has(Feature::Serial) || has_early(other));
+    // Giving up `serial` adds batches and revives dead messages, which only early facts can make up
+    // for.
+    let has_early =
+        |other: &Program| treatments(other, reductions, false).iter().any(|one| one.is_early);
+    relaxed.retain(|other| {
+        other.has(Feature::Serial) == program.has(Feature::Serial) || has_early(other)
+    });
     relaxed
 }

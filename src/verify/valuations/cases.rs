@@ -1,10 +1,13 @@
-//! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a case.
+//! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a
+//! case.
 //!
-//! For each choice of the `maybe` facts, the values of the constants are first split by the questions that the assumptions ask.
-//! Only the parts that the assumptions allow are then split by the questions that runs ask.
+//! For each choice of the `maybe` facts, the values of the constants are first split by the
+//! questions that the assumptions ask. Only the parts that the assumptions allow are then split by
+//! the questions that runs ask.
 //!
-//! A limit can leave it open which values of a part are allowed, for example if an assumption uses a set. Then the whole part
-//! is searched, since what holds for all of its values holds for the allowed ones. Only a counterexample needs allowed values.
+//! A limit can leave it open which values of a part are allowed, for example if an assumption uses
+//! a set. Then the whole part is searched, since what holds for all of its values holds for the
+//! allowed ones. Only a counterexample needs allowed values.
 
 use crate::family::readable;
 use crate::read::Read;
@@ -23,28 +26,32 @@ use semantics::assumptions::{Breach, first_breach};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 
-/// The maximum number of unsettled cases to search. In such a case, one valuation may not show what others do.
+/// The maximum number of unsettled cases to search. In such a case, one valuation may not show what
+/// others do.
 const MAX_UNSETTLED: usize = 8;
 
-/// The maximum number of choices of `maybe` facts that [`Cases::are_none`] tries, since it delays the answer of a theorem.
+/// The maximum number of choices of `maybe` facts that [`Cases::are_none`] tries, since it delays
+/// the answer of a theorem.
 const MAX_PROBED: usize = 1 << 10;
 
-/// If it is open which valuations of a case are allowed, this many further ones are tried to find one that is.
+/// If it is open which valuations of a case are allowed, this many further ones are tried to find
+/// one that is.
 const MAX_RESAMPLED: usize = 8;
 
 /// A case, and one valuation that decides it.
 #[derive(Debug, Clone)]
 pub struct Case {
-    /// The conditions that define the case, in addition to the assumptions. Conditions about which facts are given come
-    /// first.
+    /// The conditions that define the case, in addition to the assumptions. Conditions about which
+    /// facts are given come first.
     pub conditions: Vec<String>,
     /// A valuation that belongs to the case.
     pub valuation: Valuation,
-    /// The limit that was reached before the case was settled. Then runs may distinguish the values of the case. If
-    /// nothing is found for this valuation, this says nothing about the others. `None` if the case is settled.
+    /// The limit that was reached before the case was settled. Then runs may distinguish the values
+    /// of the case. If nothing is found for this valuation, this says nothing about the others.
+    /// `None` if the case is settled.
     pub unsettled: Option<Bound>,
-    /// If the assumptions may allow other valuations of the case, but not this one: the limit that left this open. Then only a
-    /// positive answer for the valuation counts.
+    /// If the assumptions may allow other valuations of the case, but not this one: the limit that
+    /// left this open. Then only a positive answer for the valuation counts.
     pub excluded: Option<Bound>,
 }
 
@@ -78,11 +85,14 @@ pub struct Cases<'a> {
     pub counts: Counts,
     /// The first limit that left something undecided.
     pub bound: Option<Bound>,
-    /// The error for an assumption that fails with a runtime error under some valuation. No case follows it.
+    /// The error for an assumption that fails with a runtime error under some valuation. No case
+    /// follows it.
     pub failure: Option<Diagnostic>,
-    /// The error to report if there is no case, which names the first valuation that an assumption about facts excluded.
+    /// The error to report if there is no case, which names the first valuation that an assumption
+    /// about facts excluded.
     pub contradiction: Option<Diagnostic>,
-    /// Whether cases are split by the questions that runs ask. Without that, they only serve to find allowed values.
+    /// Whether cases are split by the questions that runs ask. Without that, they only serve to
+    /// find allowed values.
     pub follows_runs: bool,
     unsettled: usize,
 }
@@ -91,7 +101,8 @@ impl<'a> Cases<'a> {
     /// Creates the cases of a program.
     pub fn of(open: &'a Open, budget: &'a Budget) -> Self {
         let unknowns = open.unknowns.distinct();
-        let stand_ins = Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
+        let stand_ins =
+            Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
         Cases {
             open,
             unknowns,
@@ -127,7 +138,8 @@ impl<'a> Cases<'a> {
             let line = Line::new(program, &self.unknowns, &facts);
             let mut oracle = Oracle::new(&line, self.budget);
             let mut pending = self.first_case(&mut oracle);
-            let is_allowed = self.next_allowed(&mut pending, &facts.given, program, &mut oracle).is_some();
+            let is_allowed =
+                self.next_allowed(&mut pending, &facts.given, program, &mut oracle).is_some();
             if is_allowed || self.bound.is_some() || self.failure.is_some() {
                 return false;
             }
@@ -135,11 +147,15 @@ impl<'a> Cases<'a> {
         choices.next().is_none()
     }
 
-    /// Calls `decide` for one case after another. Returns whether the assumptions allow any of their valuations.
+    /// Calls `decide` for one case after another. Returns whether the assumptions allow any of
+    /// their valuations.
     ///
     /// # Errors
     /// Returns the first error of `decide`.
-    pub fn each<E>(&mut self, decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>) -> Result<bool, E> {
+    pub fn each<E>(
+        &mut self,
+        decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>,
+    ) -> Result<bool, E> {
         let program = &self.open.program;
         // A fact that no run notices can still be needed to satisfy an assumption.
         let mut matters = relevant(program);
@@ -200,9 +216,13 @@ impl<'a> Cases<'a> {
         let ask = |cases: &Self, oracle: &mut Oracle<'_>| cases.decide_conditions(program, oracle);
         let mut next = Next::Go;
         while next == Next::Go && !self.is_over() {
-            let Some((mut valuation, unsettled)) = self.next_sample(&mut parts, given, program, &mut oracle, ask)
+            let Some((mut valuation, unsettled)) =
+                self.next_sample(&mut parts, given, program, &mut oracle, ask)
             else {
-                let Some(which) = self.next_allowed(&mut pending, given, program, &mut oracle) else { break };
+                let Some(which) = self.next_allowed(&mut pending, given, program, &mut oracle)
+                else {
+                    break;
+                };
                 allowed = which;
                 parts.push(oracle.case.clone());
                 continue;
@@ -213,15 +233,17 @@ impl<'a> Cases<'a> {
                 && self.check_assumptions(&valuation) != Ok(true)
             {
                 let places = oracle.other_places(MAX_RESAMPLED);
-                let mut others = places.iter().map(|places| valuation_at(program, &line, places, given));
+                let mut others =
+                    places.iter().map(|places| valuation_at(program, &line, places, given));
                 match others.find(|other| self.check_assumptions(other) == Ok(true)) {
                     Some(other) => valuation = other,
                     None => excluded = Some(bound),
                 }
             }
 
-            // If the case is not settled, its valuation still decides this one instance. A divergence proves the
-            // program diffluent. If there is none, other valuations may have one.
+            // If the case is not settled, its valuation still decides this one instance. A
+            // divergence proves the program diffluent. If there is none, other valuations may have
+            // one.
             self.unsettled += usize::from(unsettled.is_some());
             if self.unsettled >= MAX_UNSETTLED {
                 self.stopped(unsettled);
@@ -233,7 +255,8 @@ impl<'a> Cases<'a> {
         Ok(next)
     }
 
-    /// Returns a stack with the case of all values, which is empty if the comparisons after `assume` allow none.
+    /// Returns a stack with the case of all values, which is empty if the comparisons after
+    /// `assume` allow none.
     fn first_case(&mut self, oracle: &mut Oracle<'_>) -> Vec<oracle::Case> {
         match oracle.is_possible(&[]) {
             Ok(true) => return vec![oracle::Case::default()],
@@ -243,8 +266,9 @@ impl<'a> Cases<'a> {
         Vec::new()
     }
 
-    /// Splits the cases on a stack until `ask` has no open question about one, which becomes the oracle's case. Returns a
-    /// valuation of it, and the limit that stopped `ask`, if any. Returns `None` if the stack or the budget is used up.
+    /// Splits the cases on a stack until `ask` has no open question about one, which becomes the
+    /// oracle's case. Returns a valuation of it, and the limit that stopped `ask`, if any. Returns
+    /// `None` if the stack or the budget is used up.
     fn next_sample(
         &mut self,
         stack: &mut Vec<oracle::Case>,
@@ -271,14 +295,17 @@ impl<'a> Cases<'a> {
             };
 
             match oracle.places() {
-                Ok(places) => return Some((valuation_at(program, oracle.line(), &places, given), unsettled)),
+                Ok(places) => {
+                    return Some((valuation_at(program, oracle.line(), &places, given), unsettled));
+                }
                 Err(halt) => self.stopped(unsettled.or(bound_of(halt))),
             }
         }
         None
     }
 
-    /// Moves the oracle to the next part of the `pending` cases that the assumptions about facts do not exclude.
+    /// Moves the oracle to the next part of the `pending` cases that the assumptions about facts do
+    /// not exclude.
     fn next_allowed(
         &mut self,
         pending: &mut Vec<oracle::Case>,
@@ -291,7 +318,8 @@ impl<'a> Cases<'a> {
             return Some(Allowed::All);
         }
 
-        let ask = |_: &Self, oracle: &mut Oracle<'_>| assumptions::decide_conditions(program, oracle);
+        let ask =
+            |_: &Self, oracle: &mut Oracle<'_>| assumptions::decide_conditions(program, oracle);
         while self.failure.is_none() {
             let (valuation, unsettled) = self.next_sample(pending, given, program, oracle, ask)?;
             match (self.check_assumptions(&valuation), unsettled) {
@@ -303,8 +331,8 @@ impl<'a> Cases<'a> {
         None
     }
 
-    /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why not. An error is the limit
-    /// that their evaluation reached.
+    /// Returns whether a valuation satisfies the assumptions about facts, and otherwise records why
+    /// not. An error is the limit that their evaluation reached.
     fn check_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
         let text = self.unknowns.show(valuation);
         let read = self.with(valuation);
@@ -313,15 +341,24 @@ impl<'a> Cases<'a> {
         match breach {
             Breach::False(why) => {
                 let message = "no values of the unknown inputs satisfy all assumptions";
-                let finding = Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
-                    .help(format!("for example, it excludes the instance with `{text}`, because {why}"))
-                    .help("change the facts, or the assumptions");
+                let finding =
+                    Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
+                        .help(format!(
+                            "for example, it excludes the instance with `{text}`, because {why}"
+                        ))
+                        .help("change the facts, or the assumptions");
                 self.contradiction.get_or_insert(finding);
             }
-            Breach::Undefined(failure @ EvalError::RuntimeError { error, .. }) if failure.bound().is_none() => {
+            Breach::Undefined(failure @ EvalError::RuntimeError { error, .. })
+                if failure.bound().is_none() =>
+            {
                 let message = format!("an assumption, or a rule that it reads, {error}");
-                let finding = Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
-                self.failure = Some(finding.help(format!("it fails for `{text}`; exclude such values with `assume`")));
+                let finding =
+                    Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
+                self.failure = Some(
+                    finding
+                        .help(format!("it fails for `{text}`; exclude such values with `assume`")),
+                );
             }
             Breach::Undefined(limit) => return Err(limit.bound().unwrap_or(Bound::Solver)),
         }
@@ -343,14 +380,16 @@ impl<'a> Cases<'a> {
     /// Returns the text of the conditions of the oracle's case.
     fn conditions(&self, given: &[bool], oracle: &Oracle<'_>, program: &Program) -> Vec<String> {
         let facts = self.unknowns.facts.iter().zip(given);
-        let facts = facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
+        let facts =
+            facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
         let conditions = oracle.case.path.iter();
         let names = &oracle.line().names;
         facts.chain(conditions.map(|&one| show(one, &oracle.terms, program, names))).collect()
     }
 }
 
-/// Returns the valuation that has the constants at these places of the line, and these `maybe` facts.
+/// Returns the valuation that has the constants at these places of the line, and these `maybe`
+/// facts.
 fn valuation_at(program: &Program, line: &Line, places: &[i128], given: &[bool]) -> Valuation {
     let constants = line.names.iter().cloned().zip(values(program, line, places)).collect();
     Valuation { constants, given: given.to_vec() }
@@ -358,15 +397,18 @@ fn valuation_at(program: &Program, line: &Line, places: &[i128], given: &[bool])
 
 type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
 
-/// Settles the oracle's case with one of two methods, and tries the other if the first reaches a limit. If a program
-/// has counters, the method that takes steps comes first, because the other one would not end.
+/// Settles the oracle's case with one of two methods, and tries the other if the first reaches a
+/// limit. If a program has counters, the method that takes steps comes first, because the other one
+/// would not end.
 fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     // `check` refuses these programs, but `prove` only needs some values for them.
-    let has_other_words = program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
+    let has_other_words =
+        program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
     if has_other_words || program.first_compound().is_some() {
         return Err(Halt::Stopped(Bound::Solver));
     }
-    // The method that takes steps takes no restarts, and doubles no message. Its runs cover those with losses and crashes.
+    // The method that takes steps takes no restarts, and doubles no message. Its runs cover those
+    // with losses and crashes.
     if program.faults.restarts > 0 || program.faults.duplications > 0 {
         return possible::decide_conditions(program, oracle);
     }
@@ -376,18 +418,22 @@ fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Re
         [reach::decide_conditions, possible::decide_conditions]
     };
     match first(program, oracle) {
-        Err(Halt::Stopped(Bound::Facts | Bound::States | Bound::Transitions)) => second(program, oracle),
+        Err(Halt::Stopped(Bound::Facts | Bound::States | Bound::Transitions)) => {
+            second(program, oracle)
+        }
         settled => settled,
     }
 }
 
 /// Returns for each relation whether an assumption depends on it.
 fn assumed(program: &Program) -> Vec<bool> {
-    program.cone_of_influence(program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads()))
+    program.cone_of_influence(
+        program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads()),
+    )
 }
 
-/// Enumerates which of the `maybe` facts are given. Facts that cannot matter are never given. The others are counted up
-/// like a binary number.
+/// Enumerates which of the `maybe` facts are given. Facts that cannot matter are never given. The
+/// others are counted up like a binary number.
 struct Given {
     matters: Vec<usize>,
     next: Option<Vec<bool>>,
@@ -396,7 +442,9 @@ struct Given {
 impl Given {
     /// Starts with no fact given. `relevant` marks the relations whose facts can matter.
     fn of(program: &Program, unknowns: &Unknowns, relevant: &[bool]) -> Self {
-        let named = |name: &str| program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize]);
+        let named = |name: &str| {
+            program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize])
+        };
         let facts = unknowns.facts.iter().enumerate();
         let matters = facts.filter(|(_, fact)| named(&fact.name.text)).map(|(i, _)| i).collect();
         Given { matters, next: Some(vec![false; unknowns.facts.len()]) }

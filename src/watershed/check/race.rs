@@ -1,34 +1,38 @@
 //! Finds the rule at which the two runs of a divergence part, and the messages that race there.
 //!
-//! The analysis ([`analysis::order`]) lists literals that may read different facts if messages arrive in another order,
-//! and facts that may not meet in one step. This module tries each of these points for a *race*, which is two
-//! fair runs of the instance and an output fact that meet these conditions:
+//! The analysis ([`analysis::order`]) lists literals that may read different facts if messages
+//! arrive in another order, and facts that may not meet in one step. This module tries each of
+//! these points for a *race*, which is two fair runs of the instance and an output fact that meet
+//! these conditions:
 //!
 //! 1. The fact becomes permanently true in one run, but not in the other.
-//! 2. Call one of the runs R. The explanation of the fact in R ([`witness::why`]) contains a step s of a node x. In s,
-//!    the rule fires, or negated literals prevent it from firing.
-//! 3. The other run, R′, begins like R. But some deliveries to x are moved from one side of s to the other. What the
-//!    point reads in s depends on them.
+//! 2. Call one of the runs R. The explanation of the fact in R ([`witness::why`]) contains a step s
+//!    of a node x. In s, the rule fires, or negated literals prevent it from firing.
+//! 3. The other run, R′, begins like R. But some deliveries to x are moved from one side of s to
+//!    the other. What the point reads in s depends on them.
 //! 4. In R′, the rule reads something else in the step that corresponds to s.
 //!
 //! Condition 4 depends on the kind of point:
 //!
-//! - *Negated literal.* The rule's positive facts are true again, but the literal has the other value. In each run, a
-//!   fact that it negates is true at x in some step.
-//! - *Aggregate, or literal with `exact`.* The rule's facts are true again. But the group has other members, or the
-//!   cell another value, and the rule does not derive the same fact.
-//! - *Meeting.* Each of the facts is true at x in some step, but they are never all true in the same step.
+//! - *Negated literal.* The rule's positive facts are true again, but the literal has the other
+//!   value. In each run, a fact that it negates is true at x in some step.
+//! - *Aggregate, or literal with `exact`.* The rule's facts are true again. But the group has other
+//!   members, or the cell another value, and the rule does not derive the same fact.
+//! - *Meeting.* Each of the facts is true at x in some step, but they are never all true in the
+//!   same step.
 //!
-//! The moved messages *race* with the last messages on which the rule's positive facts depend. If there are none, they
-//! race with the steps of the node itself.
+//! The moved messages *race* with the last messages on which the rule's positive facts depend. If
+//! there are none, they race with the steps of the node itself.
 //!
-//! **What a race proves.** The reference evaluator simulates both runs, and the conditions are checked in the simulated
-//! runs. Two runs with different outcomes prove that the instance is diffluent. So no race is reported for a confluent
-//! instance. But a race does not prove that this literal alone is the cause. Other rules read the moved messages, too,
-//! and the runs may differ in several places.
+//! **What a race proves.** The reference evaluator simulates both runs, and the conditions are
+//! checked in the simulated runs. Two runs with different outcomes prove that the instance is
+//! diffluent. So no race is reported for a confluent instance. But a race does not prove that this
+//! literal alone is the cause. Other rules read the moved messages, too, and the runs may differ in
+//! several places.
 //!
-//! A literal that only passes on an earlier decision has no race. For example, `q` may be true in all steps of R or in
-//! none. Then no delivery to x changes what `notin q` reads, and sealing `q` would fix nothing.
+//! A literal that only passes on an earlier decision has no race. For example, `q` may be true in
+//! all steps of R or in none. Then no delivery to x changes what `notin q` reads, and sealing `q`
+//! would fix nothing.
 
 mod trial;
 
@@ -95,22 +99,35 @@ pub struct Race {
     pub against: BTreeSet<Message>,
 }
 
-/// Returns the places of a program. A meeting with a single positive literal depends on its negated literals, and these
-/// are points of order themselves. So it is left out.
+/// Returns the places of a program. A meeting with a single positive literal depends on its negated
+/// literals, and these are points of order themselves. So it is left out.
 fn places(program: &Program, analysis: &Analysis) -> Vec<RaceSite> {
     let positive = |meeting: &&Meeting| {
         let atoms = &program.rules[meeting.rule.0 as usize].positive;
         atoms.iter().filter(|atom| meeting.literals.contains(&atom.span)).count() > 1
     };
     let literals = analysis.points_of_order.iter().cloned().map(RaceSite::Literal);
-    literals.chain(analysis.meetings.iter().filter(positive).cloned().map(RaceSite::Meeting)).collect()
+    literals
+        .chain(analysis.meetings.iter().filter(positive).cloned().map(RaceSite::Meeting))
+        .collect()
 }
 
-/// Returns a race between messages that explains the two runs of a diffluent answer, if one takes little work to find.
-pub fn first_race(program: &Program, analysis: &Analysis, answer: &Answer, budget: &Budget) -> Option<Race> {
+/// Returns a race between messages that explains the two runs of a diffluent answer, if one takes
+/// little work to find.
+pub fn first_race(
+    program: &Program,
+    analysis: &Analysis,
+    answer: &Answer,
+    budget: &Budget,
+) -> Option<Race> {
     let witness = answer.witness.as_ref()?;
     // Variations of a run move only messages, and not timers or inputs.
-    if program.environment.words.iter().any(|(word, _)| matches!(word, Word::Timer | Word::May | Word::Must)) {
+    if program
+        .environment
+        .words
+        .iter()
+        .any(|(word, _)| matches!(word, Word::Timer | Word::May | Word::Must))
+    {
         return None;
     }
 
@@ -134,17 +151,22 @@ pub fn first_race(program: &Program, analysis: &Analysis, answer: &Answer, budge
     search.races.into_iter().flatten().find(|race| is_seen(race, witness))
 }
 
-/// Whether messages of a race arrive in another order in the second run of a witness than in the first.
+/// Whether messages of a race arrive in another order in the second run of a witness than in the
+/// first.
 fn is_seen(race: &Race, witness: &Witness) -> bool {
     let arrival = |run: usize, (message, _): &Message| {
         let mut records = witness.runs[run].records.iter();
         records.position(|record| {
-            record.node == message.node && record.delivered.iter().any(|delivered| delivered.fact == message.fact)
+            record.node == message.node
+                && record.delivered.iter().any(|delivered| delivered.fact == message.fact)
         })
     };
-    let order =
-        |run, one, other| arrival(run, one).unwrap_or(usize::MAX).cmp(&arrival(run, other).unwrap_or(usize::MAX));
-    race.moved.iter().any(|one| race.against.iter().any(|other| order(0, one, other) != order(1, one, other)))
+    let order = |run, one, other| {
+        arrival(run, one).unwrap_or(usize::MAX).cmp(&arrival(run, other).unwrap_or(usize::MAX))
+    };
+    race.moved
+        .iter()
+        .any(|one| race.against.iter().any(|other| order(0, one, other) != order(1, one, other)))
 }
 
 /// A search for the races that decide whether `fact` becomes permanently true.
@@ -163,7 +185,9 @@ impl RaceSearch<'_> {
     fn examine(&mut self, run: &LassoRun) {
         let program = self.program;
         let Some(step) = shows(run, self.fact) else { return };
-        let Some(work_left) = self.work_left.checked_sub(cost(program, &run.records)) else { return };
+        let Some(work_left) = self.work_left.checked_sub(cost(program, &run.records)) else {
+            return;
+        };
         self.work_left = work_left;
 
         let mut seen = Seen {
@@ -174,15 +198,23 @@ impl RaceSearch<'_> {
         };
         for reading in BTreeSet::from_iter(seen.reader.readings(self.fact, step)) {
             for (index, place) in self.places.iter().enumerate() {
-                if place.rule() == reading.rule && self.races[index].is_none() && self.work_left > 0 {
+                if place.rule() == reading.rule && self.races[index].is_none() && self.work_left > 0
+                {
                     self.races[index] = self.race_at(place, &mut seen, run, &reading);
                 }
             }
         }
     }
 
-    /// Looks for a variation of the run in which the place reads something else, and the outcome differs in the fact.
-    fn race_at(&mut self, place: &RaceSite, seen: &mut Seen<'_>, run: &LassoRun, reading: &Reading) -> Option<Race> {
+    /// Looks for a variation of the run in which the place reads something else, and the outcome
+    /// differs in the fact.
+    fn race_at(
+        &mut self,
+        place: &RaceSite,
+        seen: &mut Seen<'_>,
+        run: &LassoRun,
+        reading: &Reading,
+    ) -> Option<Race> {
         let program = self.program;
         let node = run.records[reading.step].node;
         let rule = &program.rules[reading.rule.0 as usize];
@@ -191,20 +223,27 @@ impl RaceSearch<'_> {
                 if self.work_left == 0 {
                     return None;
                 }
-                let other = interact(program, &mut Following::new(&trial.variation, ending), self.budget);
-                self.work_left = self.work_left.saturating_sub(cost(program, &other.records).max(1));
+                let other =
+                    interact(program, &mut Following::new(&trial.variation, ending), self.budget);
+                self.work_left =
+                    self.work_left.saturating_sub(cost(program, &other.records).max(1));
 
                 let End::Closed(lasso) = other.end else { continue };
-                let reads_differently = trial.flip.is_in(program, rule, node, &lasso.records, trial.variation.at);
+                let reads_differently =
+                    trial.flip.is_in(program, rule, node, &lasso.records, trial.variation.at);
                 if !reads_differently || run.holds(self.fact) == lasso.holds(self.fact) {
                     continue;
                 }
 
-                // A message does not race with its causes or effects, but with the node's own steps.
-                let depends = |one: &Arrival, other: &Arrival| seen.causes.past(one.sent).contains(&other.at);
-                let is_free =
-                    |other: &&Arrival| trial.moved.iter().all(|one| !depends(one, other) && !depends(other, one));
-                let against: BTreeSet<Arrival> = trial.against.iter().filter(is_free).cloned().collect();
+                // A message does not race with its causes or effects, but with the node's own
+                // steps.
+                let depends =
+                    |one: &Arrival, other: &Arrival| seen.causes.past(one.sent).contains(&other.at);
+                let is_free = |other: &&Arrival| {
+                    trial.moved.iter().all(|one| !depends(one, other) && !depends(other, one))
+                };
+                let against: BTreeSet<Arrival> =
+                    trial.against.iter().filter(is_free).cloned().collect();
                 return Some(Race {
                     span: place.spans()[0],
                     node,
@@ -223,8 +262,8 @@ fn cost(program: &Program, records: &[StepRecord]) -> usize {
     facts + records.len() * (1 + program.rules.len())
 }
 
-/// Returns a step of the loop that shows whether a fact becomes permanently true. If it does not, the fact is false in
-/// this step.
+/// Returns a step of the loop that shows whether a fact becomes permanently true. If it does not,
+/// the fact is false in this step.
 fn shows(run: &LassoRun, fact: &LocatedFact) -> Option<usize> {
     let holds = run.holds(fact);
     (run.stem..run.records.len()).find(|&step| {

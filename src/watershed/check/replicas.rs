@@ -1,7 +1,8 @@
 //! Warns if a program is confluent, but its replicas disagree in every run.
 //!
-//! Nodes of one role often differ on purpose, for example because each has a shard. So we look at one fair run, and take two
-//! nodes for replicas only if each of them passes one of its own output facts to another node of the role, and is sent one.
+//! Nodes of one role often differ on purpose, for example because each has a shard. So we look at
+//! one fair run, and take two nodes for replicas only if each of them passes one of its own output
+//! facts to another node of the role, and is sent one.
 
 use super::Case;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -22,8 +23,10 @@ pub fn warning(case: &Case<'_>) -> Option<Diagnostic> {
     let outcome = answer.known.certain.as_ref().filter(|_| answer.verdict == Verdict::Confluent)?;
     let budget = Budget { max_transitions: MAX_STEPS, ..Budget::default() };
     let steps = LazyCell::new(|| run(program, Policy::Fifo, &budget).records);
-    let mut pairs =
-        program.outputs.iter().flat_map(|&output| program.premises.roles.iter().map(move |&role| (output, role)));
+    let mut pairs = program
+        .outputs
+        .iter()
+        .flat_map(|&output| program.premises.roles.iter().map(move |&role| (output, role)));
     pairs.find_map(|(output, role)| {
         let facts: Vec<&LocatedFact> = outcome.iter().filter(|one| one.fact.relation == output).collect();
         let difference = |nodes: &BTreeSet<NodeId>| {
@@ -51,8 +54,8 @@ pub fn warning(case: &Case<'_>) -> Option<Diagnostic> {
     })
 }
 
-/// Returns the members that both send and receive the values of an output. `outcome` has its ultimate facts, of which there must
-/// be one, and `sources` says on which relations it depends.
+/// Returns the members that both send and receive the values of an output. `outcome` has its
+/// ultimate facts, of which there must be one, and `sources` says on which relations it depends.
 fn replicas(
     program: &Program,
     steps: &[StepRecord],
@@ -68,13 +71,25 @@ fn replicas(
         let own = || outcome.iter().filter(|one| one.node == step.node).map(|one| &one.fact);
         // A row whose key the sender gives up is handed over, and not replicated.
         let stays = |row: &&Fact| {
-            key.is_none_or(|key| own().any(|last| key.columns.iter().all(|&at| last.values[at] == row.values[at])))
+            key.is_none_or(|key| {
+                own().any(|last| key.columns.iter().all(|&at| last.values[at] == row.values[at]))
+            })
         };
-        let rows: Vec<&Fact> =
-            step.derived.iter().filter(|fact| fact.relation == output).filter(stays).chain(own()).collect();
-        for message in step.sent.iter().filter(|message| message.node != step.node && members.contains(&message.node)) {
+        let rows: Vec<&Fact> = step
+            .derived
+            .iter()
+            .filter(|fact| fact.relation == output)
+            .filter(stays)
+            .chain(own())
+            .collect();
+        for message in step
+            .sent
+            .iter()
+            .filter(|message| message.node != step.node && members.contains(&message.node))
+        {
             let is_carried = |row: &&Fact| {
-                !row.values.is_empty() && row.values.iter().all(|value| message.fact.values.contains(value))
+                !row.values.is_empty()
+                    && row.values.iter().all(|value| message.fact.values.contains(value))
             };
             if sources[message.fact.relation.0 as usize] && rows.iter().any(is_carried) {
                 senders.insert(step.node);

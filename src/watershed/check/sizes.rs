@@ -1,7 +1,8 @@
 //! The sizes that `check --const n=2..5` tries, and how far it has come.
 //!
-//! A *size* gives one value to each constant that has a range. Sizes are tried in lexicographic order, so each comes after
-//! all that are smaller in some constants and equal in the others. They are never listed, since a range may be huge.
+//! A *size* gives one value to each constant that has a range. Sizes are tried in lexicographic
+//! order, so each comes after all that are smaller in some constants and equal in the others. They
+//! are never listed, since a range may be huge.
 
 use std::fmt;
 
@@ -26,7 +27,11 @@ impl fmt::Display for ConstantRange {
     /// Writes the range as `--const` takes it: `n=2..5`, or `n=2` if it has one value.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ConstantRange { name, first, last } = self;
-        if first == last { write!(f, "{name}={first}") } else { write!(f, "{name}={first}..{last}") }
+        if first == last {
+            write!(f, "{name}={first}")
+        } else {
+            write!(f, "{name}={first}..{last}")
+        }
     }
 }
 
@@ -47,7 +52,9 @@ impl Sizes {
 
     /// Moves to the next size. Returns `false`, and stays at the current one, if that is the last.
     pub fn advance(&mut self) -> bool {
-        let Some(growing) = self.ranges.iter().zip(&self.values).rposition(|(range, &value)| value < range.last) else {
+        let Some(growing) =
+            self.ranges.iter().zip(&self.values).rposition(|(range, &value)| value < range.last)
+        else {
             return false;
         };
         self.values[growing] += 1;
@@ -64,11 +71,15 @@ impl Sizes {
 
     /// Returns the current size, as a range with one value for each constant.
     pub fn current(&self) -> Vec<ConstantRange> {
-        self.ranges.iter().zip(&self.values).map(|(range, &value)| range.narrowed(value, value)).collect()
+        self.ranges
+            .iter()
+            .zip(&self.values)
+            .map(|(range, &value)| range.narrowed(value, value))
+            .collect()
     }
 
-    /// Returns the sizes before the current one, as disjoint products of ranges. For example, if `k` is in `1..4`, the sizes
-    /// before `n=3, k=2` are `n=1..2, k=1..4` and `n=3, k=1`.
+    /// Returns the sizes before the current one, as disjoint products of ranges. For example, if
+    /// `k` is in `1..4`, the sizes before `n=3, k=2` are `n=1..2, k=1..4` and `n=3, k=1`.
     pub fn verified(&self) -> Vec<Vec<ConstantRange>> {
         let current = self.current();
         let mut products = Vec::new();
@@ -81,10 +92,12 @@ impl Sizes {
         products
     }
 
-    /// Adds the sizes to a clause that says why the check stopped: `with n=4, CLAUSE (verified for n=2..3)`.
+    /// Adds the sizes to a clause that says why the check stopped:
+    /// `with n=4, CLAUSE (verified for n=2..3)`.
     pub fn qualify(&self, clause: &str) -> String {
         let mut text = format!("with {}, {clause}", describe(&self.current()));
-        let verified: Vec<String> = self.verified().iter().map(|product| describe(product)).collect();
+        let verified: Vec<String> =
+            self.verified().iter().map(|product| describe(product)).collect();
         if !verified.is_empty() {
             text += &format!(" (verified for {})", verified.join(", and for "));
         }

@@ -31,14 +31,18 @@ pub fn headline(case: &Case<'_>) -> Headline {
     let (tone, mut meaning) = match answer.verdict {
         Verdict::Confluent => {
             let meaning = match answer.scope {
-                Scope::AllInstances => format!("{}, {SAME}", scope::all_instances(case.program, &answer.restrictions)),
+                Scope::AllInstances => {
+                    format!("{}, {SAME}", scope::all_instances(case.program, &answer.restrictions))
+                }
                 _ => format!("{}{SAME}", valuations::scope(case.valuations)),
             };
-            // A race may decide the `choice` relations, so there can be several outcomes, if only at a smaller size.
+            // A race may decide the `choice` relations, so there can be several outcomes, if only
+            // at a smaller size.
             let may_differ = !answer.known.chosen.is_empty() || case.sizes.is_some();
             let choices = case.program.choices.iter();
-            let names: Vec<String> =
-                choices.map(|&relation| format!("`{}`", case.program.relation(relation).name)).collect();
+            let names: Vec<String> = choices
+                .map(|&relation| format!("`{}`", case.program.relation(relation).name))
+                .collect();
             let besides = if may_differ && !names.is_empty() {
                 format!("apart from the choice of {}, ", listed(&names, MAX_FACTS))
             } else {
@@ -51,16 +55,19 @@ pub fn headline(case: &Case<'_>) -> Headline {
         Verdict::Diffluent if has_faults(case) => {
             (Tone::Bad, "the outcome depends on faults and message timing".to_string())
         }
-        Verdict::Diffluent => (Tone::Bad, "the outcome depends on when messages arrive".to_string()),
+        Verdict::Diffluent => {
+            (Tone::Bad, "the outcome depends on when messages arrive".to_string())
+        }
         Verdict::Violated => {
             let inputs = if case.valuations.is_some() { "for some inputs, " } else { "" };
             (Tone::Bad, format!("{inputs}{}", violated_properties(case)))
         }
         Verdict::Inconclusive => {
             let meaning = match answer.basis {
-                Basis::Bound(bound) => {
-                    advice::no_answer(bound, &advice::meaning_of(case.program, bound, &answer.known.statistics))
-                }
+                Basis::Bound(bound) => advice::no_answer(
+                    bound,
+                    &advice::meaning_of(case.program, bound, &answer.known.statistics),
+                ),
                 _ => "a limit was reached".to_string(),
             };
             (Tone::Open, meaning)
@@ -74,7 +81,8 @@ pub fn headline(case: &Case<'_>) -> Headline {
     Headline::new(answer.verdict.name(), tone, meaning)
 }
 
-/// Returns a clause that names the properties that hold. The implicit keys of tables would only distract from the others.
+/// Returns a clause that names the properties that hold. The implicit keys of tables would only
+/// distract from the others.
 fn holding_properties(case: &Case<'_>) -> String {
     let mut all = with_status(case, |status| matches!(status, GoalStatus::Holds(_)));
     if !all.iter().all(|one| case.program.is_implicit_key(one)) {
@@ -85,8 +93,8 @@ fn holding_properties(case: &Case<'_>) -> String {
     format!("{scope}verified {names}{}", on_this_instance(case))
 }
 
-/// Returns the end of a verdict about a single instance, such as ` on this instance (3 nodes, at most 1 restart)`.
-/// It is empty if the verdict has a wider scope.
+/// Returns the end of a verdict about a single instance, such as
+/// ` on this instance (3 nodes, at most 1 restart)`. It is empty if the verdict has a wider scope.
 fn on_this_instance(case: &Case<'_>) -> String {
     if let Some(sizes) = case.sizes {
         return for_all_sizes(case, sizes);
@@ -100,15 +108,20 @@ fn on_this_instance(case: &Case<'_>) -> String {
     } else {
         ", no faults".to_string()
     };
-    let names = Vec::from_iter(limits.nodes.iter().flatten().map(|&node| case.program.show_node(node)));
-    let faulty =
-        if names.is_empty() || !limits.allow_any() { String::new() } else { format!("; faulty: {}", names.join(", ")) };
+    let names =
+        Vec::from_iter(limits.nodes.iter().flatten().map(|&node| case.program.show_node(node)));
+    let faulty = if names.is_empty() || !limits.allow_any() {
+        String::new()
+    } else {
+        format!("; faulty: {}", names.join(", "))
+    };
     let mut parts = vec![counted(case.program.nodes.len() as u64, "node")];
     parts.extend(scope::highlights(case.program, &case.answer.restrictions));
     format!(" on this instance ({}{faults}{faulty})", parts.join(", "))
 }
 
-/// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no nodes, since they vary with the size.
+/// Returns the end of a verdict about a range, such as ` for n=2..5 (no faults)`. It names no
+/// nodes, since they vary with the size.
 fn for_all_sizes(case: &Case<'_>, sizes: &sizes::Sizes) -> String {
     let faults = &case.program.faults;
     let mut parts = scope::highlights_of_range(case.program, &case.answer.restrictions);
@@ -121,7 +134,8 @@ fn for_all_sizes(case: &Case<'_>, sizes: &sizes::Sizes) -> String {
     format!(" for {} ({})", sizes::describe(sizes.ranges()), parts.join(", "))
 }
 
-/// Returns a clause that says what can go wrong, or that lists the violated properties if there are several.
+/// Returns a clause that says what can go wrong, or that lists the violated properties if there are
+/// several.
 pub fn violated_properties(case: &Case<'_>) -> String {
     let program = case.program;
     let violated = with_status(case, |status| status == GoalStatus::Fails);
@@ -165,7 +179,9 @@ fn with_status<'a>(case: &Case<'a>, is_wanted: fn(GoalStatus<'_>) -> bool) -> Ve
 /// Returns whether one of the two runs that differ has a fault.
 fn has_faults(case: &Case<'_>) -> bool {
     let schedules = case.answer.witness.iter().flat_map(|witness| &witness.schedules);
-    schedules.flat_map(|schedule| schedule.stem.iter().chain(&schedule.cycle)).any(|step| !step.faults.is_empty())
+    schedules
+        .flat_map(|schedule| schedule.stem.iter().chain(&schedule.cycle))
+        .any(|step| !step.faults.is_empty())
 }
 
 /// Returns what to call some properties, and their declarations.
@@ -177,7 +193,8 @@ fn properties(program: &Program, properties: &[&Property]) -> (String, String) {
         (false, 1) => "property",
         (false, _) => "properties",
     };
-    let names: Vec<String> = properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
+    let names: Vec<String> =
+        properties.iter().map(|one| format!("`{}`", program.show_property(one))).collect();
     (noun.to_string(), conjoined(&names, MAX_FACTS))
 }
 
@@ -188,20 +205,35 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
     parts.push(view::rows("answer", rows(case)));
     let class = is_about_outcome(case).then(|| classification::row(case.sources, case.analysis));
     let shown = if case.command == "explore" { Shown::Always } else { Shown::Verbose };
-    parts.push(view::rows("answer", background(case).into_iter().chain(class).collect()).shown(shown));
+    parts.push(
+        view::rows("answer", background(case).into_iter().chain(class).collect()).shown(shown),
+    );
     parts.extend(size::part(case));
     parts.extend(models(case).map(|part| part.shown(shown)));
     let is_about_outcome = is_about_outcome(case);
     if is_about_outcome {
-        parts.extend(classification::details(case.program, case.sources, case.analysis, Shown::Verbose));
+        parts.extend(classification::details(
+            case.program,
+            case.sources,
+            case.analysis,
+            Shown::Verbose,
+        ));
     }
     parts.extend(vacuous::counts(case));
 
     let rows = view::search(statistics, search).into_iter().chain(size::obstacles(case)).collect();
     parts.push(view::rows("search", rows).shown(Shown::Verbose));
     parts.extend(view::jobs(case.program, &case.answer.jobs));
-    let points = case.analysis.points_of_order.iter().filter(|_| is_about_outcome).map(|point| point.span).collect();
-    parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
+    let points = case
+        .analysis
+        .points_of_order
+        .iter()
+        .filter(|_| is_about_outcome)
+        .map(|point| point.span)
+        .collect();
+    parts.push(
+        Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage),
+    );
     parts.push(next(case));
     Document {
         headline: headline(case),
@@ -211,9 +243,11 @@ pub fn document<'a>(case: &Case<'a>, statistics: &Statistics) -> Document<'a> {
     }
 }
 
-/// Returns whether the verdict is about the outcome. Classes and points of order say nothing about properties.
+/// Returns whether the verdict is about the outcome. Classes and points of order say nothing about
+/// properties.
 fn is_about_outcome(case: &Case<'_>) -> bool {
-    case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked && case.answer.verdict != Verdict::Violated
+    case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked
+        && case.answer.verdict != Verdict::Violated
 }
 
 /// Returns the sentences below the headline: what happens, and where.
@@ -222,12 +256,22 @@ fn summary(case: &Case<'_>) -> Vec<Text> {
     if let Some(sizes) = case.sizes
         && case.is_verified()
     {
-        sentences.push(format!("The details are for the largest size, {}.", sizes::describe(&sizes.current())).into());
+        sentences.push(
+            format!("The details are for the largest size, {}.", sizes::describe(&sizes.current()))
+                .into(),
+        );
     }
     sentences.extend(refutation_or_limit(case));
-    if case.answer.violations.iter().flat_map(|found| &found.schedule.cycle).any(|step| !step.waiting_loops.is_empty())
+    if case
+        .answer
+        .violations
+        .iter()
+        .flat_map(|found| &found.schedule.cycle)
+        .any(|step| !step.waiting_loops.is_empty())
     {
-        sentences.push("The system can stay busy forever, so `timely` does not hold its timers back.".into());
+        sentences.push(
+            "The system can stay busy forever, so `timely` does not hold its timers back.".into(),
+        );
     }
     sentences.extend(vacuous::limit_of_violation(case));
     sentences
@@ -242,12 +286,17 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     if answer.witness.is_some() {
         let mut sentences = Vec::new();
         if let Some(race) = case.race {
-            let rule = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
+            let rule =
+                Text::from("The order matters at ").and(Text::place(case.sources, race.span));
             sentences.push(rule.and(format!(": {}.", race::describe(program, race))));
         }
         // The runs fill a screen, and the answers to these questions follow them.
         let stated = |is_wanted| {
-            Vec::from_iter(with_status(case, is_wanted).into_iter().filter(|one| !program.is_implicit_key(one)))
+            Vec::from_iter(
+                with_status(case, is_wanted)
+                    .into_iter()
+                    .filter(|one| !program.is_implicit_key(one)),
+            )
         };
         let kept = stated(|status| matches!(status, GoalStatus::Holds(_)));
         if !kept.is_empty() {
@@ -258,8 +307,11 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
         let open = stated(|status| status == GoalStatus::Open);
         if !open.is_empty() {
             let (noun, names) = properties(program, &open);
-            let why =
-                answer.known.bound().map(|bound| format!(", because {}", advice::meaning(bound))).unwrap_or_default();
+            let why = answer
+                .known
+                .bound()
+                .map(|bound| format!(", because {}", advice::meaning(bound)))
+                .unwrap_or_default();
             sentences.push(format!("There is no answer for the {noun} {names}{why}.").into());
         }
         return sentences;
@@ -270,8 +322,15 @@ fn refutation_or_limit(case: &Case<'_>) -> Vec<Text> {
     }
     let are = if found.frontier == 1 { "is" } else { "are" };
     let asks = answer.goal_status(Goal::Outcome) == GoalStatus::Open;
-    let open = if asks { "so confluence is undecided" } else { "so a counterexample may still exist" };
-    vec![format!("{} of the {} states {are} not explored yet, {open}.", found.frontier, found.states).into()]
+    let open =
+        if asks { "so confluence is undecided" } else { "so a counterexample may still exist" };
+    vec![
+        format!(
+            "{} of the {} states {are} not explored yet, {open}.",
+            found.frontier, found.states
+        )
+        .into(),
+    ]
 }
 
 /// Returns the traces. If a property is violated, the runs with different outcomes are details.
@@ -298,7 +357,8 @@ pub fn rows(case: &Case<'_>) -> Vec<Row> {
         rows.push(Row::new("inputs", classification::inputs(case.program)));
     }
 
-    let restrictions = case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
+    let restrictions =
+        case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
     rows.extend(scope::rows(case.program, case.sources, restrictions));
     rows.extend(scope::audit_row(&scope::unexamined(case.sources, &case.answer.known.unexamined)));
 
@@ -310,7 +370,9 @@ fn has_own_row(restriction: &Restriction) -> bool {
     use Restriction::{Assumed, Drift, Timely};
     matches!(
         restriction,
-        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_)) | Drift(_) | Timely
+        Assumed(Assumption::Serial(..) | Assumption::Fifo | Assumption::InputLimit(_))
+            | Drift(_)
+            | Timely
     )
 }
 
@@ -321,17 +383,25 @@ fn questions(case: &Case<'_>) -> Vec<Row> {
         GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
         GoalStatus::Open => "open".to_string(),
         GoalStatus::Holds(Reason::Explored) => holds.to_string(),
-        GoalStatus::Holds(Reason::Theorem(theorem @ prover::THEOREM)) => format!("{holds} ({})", theorem.basis()),
+        GoalStatus::Holds(Reason::Theorem(theorem @ prover::THEOREM)) => {
+            format!("{holds} ({})", theorem.basis())
+        }
         GoalStatus::Holds(Reason::Theorem(theorem)) => {
             format!("{holds} for any number of nodes and any input ({})", theorem.basis())
         }
         GoalStatus::Fails => fails.to_string(),
         GoalStatus::FailsFor(other) => format!("{fails} for `{other}`"),
     };
-    let row = |(index, property)| view::property(program, property, &state(Goal::Property(index), "holds", "violated"));
+    let row = |(index, property)| {
+        view::property(program, property, &state(Goal::Property(index), "holds", "violated"))
+    };
     let mut rows: Vec<Row> = program.properties.iter().enumerate().map(row).collect();
     let hints = program.premises.hints.iter().map(|(_, span)| Text::place(case.sources, *span));
-    rows.extend(hints.map(|place| Row::new("lemma", place.and(": not checked, because only `prove` reads it"))));
+    rows.extend(
+        hints.map(|place| {
+            Row::new("lemma", place.and(": not checked, because only `prove` reads it"))
+        }),
+    );
     if program.asks_for_outcome() && !program.properties.is_empty() {
         rows.push(Row::new("outcome", state(Goal::Outcome, "confluent", "diffluent")));
     }
@@ -349,15 +419,24 @@ pub fn outcome(case: &Case<'_>) -> Vec<Row> {
         rows.push(Row::new("contested", Text::facts(shown(program, &findings.contested))));
     }
     if !findings.chosen.is_empty() {
-        let names: Vec<&str> = program.choices.iter().map(|&choice| program.relation(choice).name.as_str()).collect();
-        let race = (!names.is_empty()).then(|| format!("a race, as `choice {}` allows", names.join(", ")));
-        let causes: Vec<String> =
-            program.compares_inputs().then(|| "the inputs".to_string()).into_iter().chain(race).collect();
+        let names: Vec<&str> =
+            program.choices.iter().map(|&choice| program.relation(choice).name.as_str()).collect();
+        let race =
+            (!names.is_empty()).then(|| format!("a race, as `choice {}` allows", names.join(", ")));
+        let causes: Vec<String> = program
+            .compares_inputs()
+            .then(|| "the inputs".to_string())
+            .into_iter()
+            .chain(race)
+            .collect();
         let what = format!("decided by {}", causes.join(" or by "));
         rows.push(Row::new("chosen", view::facts(shown(program, &findings.chosen), &what)));
     }
     if !findings.undecided.is_empty() {
-        rows.push(Row::new("undecided", view::facts(shown(program, &findings.undecided), "perhaps contested")));
+        rows.push(Row::new(
+            "undecided",
+            view::facts(shown(program, &findings.undecided), "perhaps contested"),
+        ));
     }
     rows
 }
@@ -372,14 +451,22 @@ pub fn background(case: &Case<'_>) -> Vec<Row> {
             _ => "permanently true in every fair run in which its node does not crash",
         };
         rows.push(Row::new("certain", view::facts(shown(program, certain), what)));
-    } else if case.answer.verdict == Verdict::Confluent && case.instances.is_none() && case.valuations.is_none() {
+    } else if case.answer.verdict == Verdict::Confluent
+        && case.instances.is_none()
+        && case.valuations.is_none()
+    {
         rows.push(Row::new("certain", "not computed: the outcome is too large for the limits"));
     }
     if findings.models_found > 1 {
         let least = if findings.models_complete { "" } else { "at least " };
-        let meaning = "an ultimate model is the set of output facts that become permanently true in a run";
-        let crashed = if program.faults.crashes > 0 { ", except those of crashed nodes" } else { "" };
-        rows.push(Row::new("models", format!("{least}{} ultimate models ({meaning}{crashed})", findings.models_found)));
+        let meaning =
+            "an ultimate model is the set of output facts that become permanently true in a run";
+        let crashed =
+            if program.faults.crashes > 0 { ", except those of crashed nodes" } else { "" };
+        rows.push(Row::new(
+            "models",
+            format!("{least}{} ultimate models ({meaning}{crashed})", findings.models_found),
+        ));
     }
     rows
 }
@@ -401,8 +488,7 @@ fn models<'a>(case: &Case<'_>) -> Option<Part<'a>> {
 
 fn basis(case: &Case<'_>) -> String {
     let answered_for_all = case.valuations.filter(|_| case.answer.known.cut.is_none());
-    let is_reachable =
-        |goal| matches!(goal, Goal::Property(at) if case.program.properties[at].kind == PropertyKind::Reachable);
+    let is_reachable = |goal| matches!(goal, Goal::Property(at) if case.program.properties[at].kind == PropertyKind::Reachable);
     match case.answer.basis {
         Basis::Theorem(theorem) => view::theorem(&theorem),
         basis if case.answer.verdict == Verdict::Holds && case.answer.goals.iter().all(is_reachable) => {
@@ -428,8 +514,12 @@ fn basis(case: &Case<'_>) -> String {
 /// Returns the commands that replay the runs, and what to try next.
 fn next<'a>(case: &Case<'_>) -> Part<'a> {
     let (program, answer) = (case.program, case.answer);
-    let violating: Vec<String> = answer.property_runs().iter().map(|found| found.schedule.show(program)).collect();
-    let pair = answer.witness.iter().flat_map(|witness| witness.schedules.each_ref().map(|run| run.show(program)));
+    let violating: Vec<String> =
+        answer.property_runs().iter().map(|found| found.schedule.show(program)).collect();
+    let pair = answer
+        .witness
+        .iter()
+        .flat_map(|witness| witness.schedules.each_ref().map(|run| run.show(program)));
     let schedules: Vec<String> = if violating.is_empty() { pair.collect() } else { violating };
     let mut commands = if schedules.is_empty() {
         Vec::new()
@@ -447,7 +537,8 @@ fn next<'a>(case: &Case<'_>) -> Part<'a> {
 
 /// Returns whether a run violates a key, and has a step that receives several messages.
 fn breaks_key_in_batch(found: &ReplayedViolation) -> bool {
-    matches!(found.property.promise, Some(Promise::Key(_))) && found.schedule.steps().any(|step| step.deliver.len() > 1)
+    matches!(found.property.promise, Some(Promise::Key(_)))
+        && found.schedule.steps().any(|step| step.deliver.len() > 1)
 }
 
 fn next_steps(case: &Case<'_>) -> Vec<String> {
@@ -455,13 +546,16 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::wrong_lemma(case));
     if let Basis::Bound(bound) = answer.basis {
         if let Some(sizes) = case.sizes {
-            let options: Vec<String> = sizes.current().iter().map(|value| format!("--const {value}")).collect();
+            let options: Vec<String> =
+                sizes.current().iter().map(|value| format!("--const {value}")).collect();
             steps.push(format!("continue with this size alone: `{}`", options.join(" ")));
         }
         steps.extend(advice::advice(program, case.analysis, bound, answer));
     }
     match answer.verdict {
-        Verdict::Diffluent if !has_faults(case) && unsupported::COORDINATE.refusal(program).is_none() => {
+        Verdict::Diffluent
+            if !has_faults(case) && unsupported::COORDINATE.refusal(program).is_none() =>
+        {
             steps.push("`watershed coordinate` looks for a fix".to_string());
         }
         Verdict::Violated if answer.violations.iter().any(breaks_key_in_batch) => {
@@ -477,7 +571,10 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 && program.environment.words.is_empty()
                 && program.first_compound().is_none() =>
         {
-            steps.push("`watershed prove` looks for a proof for any number of nodes and any input".to_string());
+            steps.push(
+                "`watershed prove` looks for a proof for any number of nodes and any input"
+                    .to_string(),
+            );
         }
         _ => {}
     }
@@ -487,20 +584,27 @@ fn next_steps(case: &Case<'_>) -> Vec<String> {
                 .to_string(),
         );
     }
-    let has_steps =
-        answer.witness.is_some() || answer.violations.iter().any(|found| !found.violation.records.is_empty());
+    let has_steps = answer.witness.is_some()
+        || answer.violations.iter().any(|found| !found.violation.records.is_empty());
     if has_steps && !case.in_depth {
-        steps.push("`-v` shows every step, and `--why` any further reasons (explained steps have a *)".to_string());
+        steps.push(
+            "`-v` shows every step, and `--why` any further reasons (explained steps have a *)"
+                .to_string(),
+        );
     }
-    let declares_durable = program.durable.iter().any(|relation| !program.helpers.contains(relation));
+    let declares_durable =
+        program.durable.iter().any(|relation| !program.helpers.contains(relation));
     let expects_restarts = declares_durable || program.environment.restarted.is_some();
-    if expects_restarts && program.faults.restarts == 0 && matches!(answer.verdict, Verdict::Holds | Verdict::Confluent)
+    if expects_restarts
+        && program.faults.restarts == 0
+        && matches!(answer.verdict, Verdict::Holds | Verdict::Confluent)
     {
         steps.push(
             "add `--restarts 1 --omissions 1` to test recovery, since no node restarted in this search".to_string(),
         );
     }
-    if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0) {
+    if let Some(unseen) = case.vacuity.map(|found| found.unseen as u64).filter(|&unseen| unseen > 0)
+    {
         steps.push(format!("`--verbose` lists {} that may never fire", counted(unseen, "rule")));
     }
     let has_open = answer.goals.iter().any(|goal| answer.goal_status(goal) == GoalStatus::Open);

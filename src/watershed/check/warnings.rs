@@ -14,8 +14,8 @@ use semantics::budget::Bound;
 use std::cmp::Reverse;
 use verify::{Basis, Verdict};
 
-/// Returns the warnings about an answer that no comment allows. Those about a vacuous answer are left out if one of the
-/// `reported` codes may already name the cause.
+/// Returns the warnings about an answer that no comment allows. Those about a vacuous answer are
+/// left out if one of the `reported` codes may already name the cause.
 pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
@@ -28,7 +28,8 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     warnings.extend(replicas::warning(case));
     warnings.extend(case.answer.withdrawal());
     warnings.extend(environment::warnings(case));
-    let unrelated = [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
+    let unrelated =
+        [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
     if !reported.iter().any(|code| code.questions_answer() && !unrelated.contains(code)) {
         warnings.extend(empty_outcomes(case));
         warnings.extend(vacuous::dead_rules(case));
@@ -42,17 +43,26 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     warnings
 }
 
-/// Returns the one warning that best explains why a search reached a limit, if there is one that no comment allows.
+/// Returns the one warning that best explains why a search reached a limit, if there is one that no
+/// comment allows.
 fn cause_of_limit(case: &Case<'_>, bound: Bound) -> Option<Diagnostic> {
-    let counters = suspect_counters(case, bound).into_iter().map(|counter| infinite::warning(case.program, &counter));
-    let instabilities = suspect_instabilities(case).into_iter().map(|found| safety::warning(case.program, &found));
+    let counters = suspect_counters(case, bound)
+        .into_iter()
+        .map(|counter| infinite::warning(case.program, &counter));
+    let instabilities =
+        suspect_instabilities(case).into_iter().map(|found| safety::warning(case.program, &found));
     let candidates: Vec<Diagnostic> = match bound {
         Bound::States | Bound::Transitions | Bound::Time | Bound::Memory | Bound::Models => {
             counters.chain(instabilities).collect()
         }
         Bound::Facts | Bound::Integer | Bound::Value => counters.collect(),
         Bound::Copies => instabilities.collect(),
-        Bound::Interrupt | Bound::Timely | Bound::Law | Bound::Solver | Bound::Proof | Bound::Process => Vec::new(),
+        Bound::Interrupt
+        | Bound::Timely
+        | Bound::Law
+        | Bound::Solver
+        | Bound::Proof
+        | Bound::Process => Vec::new(),
     };
     candidates.into_iter().find(|warning| !case.sources.silences(warning))
 }
@@ -76,8 +86,8 @@ fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
     counters
 }
 
-/// Returns the resent messages and the recursions that may have made a search large, the one with the most variants first.
-/// A small search rules out none of them.
+/// Returns the resent messages and the recursions that may have made a search large, the one with
+/// the most variants first. A small search rules out none of them.
 fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
     let program = case.program;
     let heads = |instability: &Instability| -> Vec<RelationId> {
@@ -86,7 +96,8 @@ fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
     };
     let mut instabilities = safety::unintended(program, case.analysis);
     // Every table is a recursion, so that alone explains nothing.
-    instabilities.retain(|instability| !heads(instability).into_iter().all(|head| program.is_table(head)));
+    instabilities
+        .retain(|instability| !heads(instability).into_iter().all(|head| program.is_table(head)));
     let Some(profile) = advice::large_search(case.answer) else { return instabilities };
 
     let varied = || profile.messages.iter().chain(&profile.relations);
@@ -104,7 +115,8 @@ fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
     instabilities
 }
 
-/// Warns if the program is confluent, but no output fact becomes permanently true, or none of a declared output can.
+/// Warns if the program is confluent, but no output fact becomes permanently true, or none of a
+/// declared output can.
 fn empty_outcomes(case: &Case<'_>) -> Vec<Diagnostic> {
     let Case { program, answer, .. } = *case;
     if answer.verdict != Verdict::Confluent || program.facts.is_empty() {
@@ -112,23 +124,32 @@ fn empty_outcomes(case: &Case<'_>) -> Vec<Diagnostic> {
     }
     let help = |output| {
         let keep = persistence_rule(program, output);
-        format!("to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire")
+        format!(
+            "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
+        )
     };
     if answer.known.certain.as_ref().is_some_and(Vec::is_empty) && answer.known.chosen.is_empty() {
-        let message = "all runs agree, but on an empty outcome: no output fact becomes permanently true";
+        let message =
+            "all runs agree, but on an empty outcome: no output fact becomes permanently true";
         let warning = |&output| Diagnostic::new(codes::EMPTY_OUTCOME, message).help(help(output));
         return program.outputs.first().map(warning).into_iter().collect();
     }
     // An output that is merely empty in this instance, like `abort` if all vote yes, is no mistake.
     let recurrence = Recurrence::of(program, &case.analysis.dependencies);
-    let fleeting = program.outputs.iter().filter(|&&output| program.outputs_declared && !recurrence.relation(output));
+    let fleeting = program
+        .outputs
+        .iter()
+        .filter(|&&output| program.outputs_declared && !recurrence.relation(output));
     let warning = |&output| {
         let relation = program.relation(output);
         let rule = program.rules.iter().find(|rule| rule.head.relation == output);
-        let message =
-            format!("the output `{}` is empty in every outcome, because no rule keeps its facts", relation.name);
+        let message = format!(
+            "the output `{}` is empty in every outcome, because no rule keeps its facts",
+            relation.name
+        );
         let span = rule.map_or(relation.span, |rule| rule.head.span);
-        Diagnostic::at(codes::EMPTY_OUTCOME, span, message, "only transiently true").help(help(output))
+        Diagnostic::at(codes::EMPTY_OUTCOME, span, message, "only transiently true")
+            .help(help(output))
     };
     fleeting.map(warning).collect()
 }

@@ -1,11 +1,12 @@
-//! Finds properties that look in the wrong place: they read a relation at a named node that never has it, although another
-//! node does (semantics §3).
+//! Finds properties that look in the wrong place: they read a relation at a named node that never
+//! has it, although another node does (semantics §3).
 
 use super::Case;
 use dedalus::diagnostic::codes;
 use dedalus::program::resolve::possible_locations;
 use dedalus::program::{
-    Atom, Expr, Head, NegatedTerm, NodeId, Program, Property, RelationId, Rule, RuleKind, Spelling, Term,
+    Atom, Expr, Head, NegatedTerm, NodeId, Program, Property, RelationId, Rule, RuleKind, Spelling,
+    Term,
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
@@ -35,14 +36,19 @@ pub struct WrongNode<'p> {
     pub holders: Vec<NodeId>,
 }
 
-/// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a comment allows them.
+/// Returns the atoms at named nodes in the rules of these properties and of their helpers, unless a
+/// comment allows them.
 pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<LocatedRead<'p>> {
     let program = case.program;
     if program.spelling == Spelling::FirstColumn {
         return Vec::new();
     }
-    let is_goal = |relation| program.properties.iter().any(|property| property.relation == relation);
-    let effects = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive && !is_goal(rule.head.relation));
+    let is_goal =
+        |relation| program.properties.iter().any(|property| property.relation == relation);
+    let effects = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind != RuleKind::Deductive && !is_goal(rule.head.relation));
     let is_protocol = case.analysis.dependencies.read_by(effects.map(|rule| rule.head.relation));
 
     let mut reads = Vec::new();
@@ -53,7 +59,12 @@ pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<Lo
             if !seen.insert(head) {
                 continue;
             }
-            for rule in program.rules.iter().chain(&program.observers).filter(|rule| rule.head.relation == head) {
+            for rule in program
+                .rules
+                .iter()
+                .chain(&program.observers)
+                .filter(|rule| rule.head.relation == head)
+            {
                 open.extend(rule.reads().filter(|read| !is_protocol[read.0 as usize]));
                 reads.extend(reads_of_rule(program, property, rule));
             }
@@ -66,16 +77,24 @@ pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<Lo
     reads
 }
 
-fn reads_of_rule<'p>(program: &Program, property: &'p Property, rule: &'p Rule) -> Vec<LocatedRead<'p>> {
-    let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span, atom.terms.first().copied()));
+fn reads_of_rule<'p>(
+    program: &Program,
+    property: &'p Property,
+    rule: &'p Rule,
+) -> Vec<LocatedRead<'p>> {
+    let positive =
+        rule.positive.iter().map(|atom| (atom.relation, atom.span, atom.terms.first().copied()));
     let negative = rule.negative.iter().map(|atom| match atom.terms.first() {
-        Some(NegatedTerm::Expr(Expr::Constant(value))) => (atom.relation, atom.span, Some(Term::Constant(*value))),
+        Some(NegatedTerm::Expr(Expr::Constant(value))) => {
+            (atom.relation, atom.span, Some(Term::Constant(*value)))
+        }
         _ => (atom.relation, atom.span, None),
     });
 
     let mut reads = Vec::new();
     for (relation, span, first_term) in positive.chain(negative) {
-        let location = if program.relation(rule.head.relation).observer { first_term } else { rule.location };
+        let location =
+            if program.relation(rule.head.relation).observer { first_term } else { rule.location };
         let relation = program.original(relation);
         let is_generated = program.is_hidden(relation) || program.helpers.contains(&relation);
         if is_generated || program.is_built_in(relation) || program.relation(relation).observer {
@@ -90,8 +109,13 @@ fn reads_of_rule<'p>(program: &Program, property: &'p Property, rule: &'p Rule) 
     reads
 }
 
-/// Returns the reads at a wrong node. A node is not wrong if it gets the relation in one of the `variants` of the instance.
-pub fn find<'p>(reads: &[LocatedRead<'p>], prober: &Prober<'_>, variants: &[Prober<'_>]) -> Vec<WrongNode<'p>> {
+/// Returns the reads at a wrong node. A node is not wrong if it gets the relation in one of the
+/// `variants` of the instance.
+pub fn find<'p>(
+    reads: &[LocatedRead<'p>],
+    prober: &Prober<'_>,
+    variants: &[Prober<'_>],
+) -> Vec<WrongNode<'p>> {
     let program = prober.program;
     let bodies: Vec<Rule> = reads.iter().map(|read| has_fact(program, read, read.node)).collect();
     let sampled = prober.sample(&bodies, false).truths;
@@ -104,14 +128,20 @@ pub fn find<'p>(reads: &[LocatedRead<'p>], prober: &Prober<'_>, variants: &[Prob
         }
         let possible = possible_locations(program, read.relation);
         let is_ruled_out = !possible.contains(&read.node);
-        let everywhere: Vec<Rule> = possible.iter().map(|&node| has_fact(program, &read, node)).collect();
+        let everywhere: Vec<Rule> =
+            possible.iter().map(|&node| has_fact(program, &read, node)).collect();
         let mut truths = prober.sample(&everywhere, false).truths;
-        // Forbidden relations are empty everywhere, so a search for a holder pays only if the node is known to be wrong.
+        // Forbidden relations are empty everywhere, so a search for a holder pays only if the node
+        // is known to be wrong.
         if is_ruled_out && !truths.iter().copied().any(is_seen) {
             truths = prober.probe(&everywhere);
         }
-        let holders: Vec<NodeId> =
-            possible.into_iter().zip(truths).filter(|&(_, truth)| is_seen(truth)).map(|(node, _)| node).collect();
+        let holders: Vec<NodeId> = possible
+            .into_iter()
+            .zip(truths)
+            .filter(|&(_, truth)| is_seen(truth))
+            .map(|(node, _)| node)
+            .collect();
 
         let body = [body];
         if !holders.is_empty()

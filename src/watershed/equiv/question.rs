@@ -1,10 +1,11 @@
-//! Decides whether two programs have the same ultimate models on their instances. This helps to compare variants that
-//! were written by hand.
+//! Decides whether two programs have the same ultimate models on their instances. This helps to
+//! compare variants that were written by hand.
 //!
-//! Both programs are explored completely, with the same output relations. Then their models are compared as sets of
-//! facts, by name. Suppose that only one program has a certain model. The answer shows a run of this program that ends
-//! with the model, replayed with the reference evaluator. The exploration of the other program, or a theorem, shows
-//! that the other program has no run with this model.
+//! Both programs are explored completely, with the same output relations. Then their models are
+//! compared as sets of facts, by name. Suppose that only one program has a certain model. The
+//! answer shows a run of this program that ends with the model, replayed with the reference
+//! evaluator. The exploration of the other program, or a theorem, shows that the other program has
+//! no run with this model.
 
 use crate::keywords::EquivVerdict;
 use analysis::analyse;
@@ -79,8 +80,9 @@ pub struct Compared {
     pub search: [SearchStatistics; 2],
 }
 
-/// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one program declares
-/// outputs, the other must have them. Otherwise, these are the outputs that both programs derive.
+/// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one
+/// program declares outputs, the other must have them. Otherwise, these are the outputs that both
+/// programs derive.
 fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable> {
     let names = |program: &Program| -> Vec<String> {
         program.outputs.iter().map(|&output| program.relation(output).name.clone()).collect()
@@ -103,7 +105,9 @@ fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable>
     let mut outputs = Vec::new();
     for name in wanted {
         let [one, other] = programs.map(|program| {
-            program.relation_named(&name).filter(|id| !program.helpers.contains(id) && !program.relation(*id).observer)
+            program
+                .relation_named(&name)
+                .filter(|id| !program.helpers.contains(id) && !program.relation(*id).observer)
         });
         let (Some(one), Some(other)) = (one, other) else {
             if lenient {
@@ -120,7 +124,8 @@ fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable>
     if outputs.is_empty() { Err(NotComparable::Nothing) } else { Ok(outputs) }
 }
 
-/// Sets the outputs of both programs to the relations that are compared, and analyzes the programs again.
+/// Sets the outputs of both programs to the relations that are compared, and analyzes the programs
+/// again.
 ///
 /// # Errors
 /// If there is nothing to compare.
@@ -161,10 +166,12 @@ pub fn compare(
 /// Compares two programs with the same outputs.
 ///
 /// # Errors
-/// If a rule fails with a runtime error in some reachable step. The error has the index of the program.
+/// If a rule fails with a runtime error in some reachable step. The error has the index of the
+/// program.
 ///
 /// # Panics
-/// If a run does not replay with the reference evaluator. An internal error is better than a wrong verdict.
+/// If a run does not replay with the reference evaluator. An internal error is better than a wrong
+/// verdict.
 pub fn compare_by(
     sides: &[Model; 2],
     demand: Demand,
@@ -177,14 +184,17 @@ pub fn compare_by(
     let mut found = Vec::new();
     let mut bound = None;
     for (number, side) in sides.iter().enumerate() {
-        let problem = Problem::new(&side.program, &side.analysis).with_single_outcome().with_properties(|_| false);
+        let problem = Problem::new(&side.program, &side.analysis)
+            .with_single_outcome()
+            .with_properties(|_| false);
         let answer = decide(&problem, plan, budget, watch).map_err(|error| (number, error))?;
         if let Basis::Bound(hit) = answer.basis {
             bound = bound.or(Some(hit));
         }
         found.push(answer.known);
     }
-    let [first, second] = [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
+    let [first, second] =
+        [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
     let models = [found[0].models_found, found[1].models_found];
     let search = [found[0].statistics, found[1].statistics];
     let compared = |comparison| Compared { comparison, models, search };
@@ -193,10 +203,14 @@ pub fn compare_by(
             continue;
         }
         for (model, named) in found[side].models.iter().zip(own) {
-            if others.contains(named) || !excludes(&sides[1 - side].program, &found[1 - side], named) {
+            if others.contains(named)
+                || !excludes(&sides[1 - side].program, &found[1 - side], named)
+            {
                 continue;
             }
-            if let Some(difference) = run_to(&sides[side].program, side, model, budget, options, watch) {
+            if let Some(difference) =
+                run_to(&sides[side].program, side, model, budget, options, watch)
+            {
                 return Ok(compared(Comparison::Different(Box::new(difference))));
             }
         }
@@ -214,16 +228,22 @@ pub fn compare_by(
     }))
 }
 
-/// Returns whether a program has no run with `model`, which is not among the models that were found. Either all models
-/// were found, or a single fact shows it: `model` lacks a fact of every run, or has a fact that no run has.
+/// Returns whether a program has no run with `model`, which is not among the models that were
+/// found. Either all models were found, or a single fact shows it: `model` lacks a fact of every
+/// run, or has a fact that no run has.
 fn excludes(program: &Program, findings: &Evidence, model: &BTreeSet<NamedFact>) -> bool {
     if findings.models_complete {
         return true;
     }
-    let Some(certain) = findings.certain.as_ref().filter(|_| findings.has_all_facts(program)) else { return false };
+    let Some(certain) = findings.certain.as_ref().filter(|_| findings.has_all_facts(program))
+    else {
+        return false;
+    };
     let certain: BTreeSet<NamedFact> = certain.iter().map(|fact| named(program, fact)).collect();
-    let contested: BTreeSet<NamedFact> = findings.contested.iter().map(|fact| named(program, fact)).collect();
-    !certain.is_subset(model) || model.iter().any(|fact| !certain.contains(fact) && !contested.contains(fact))
+    let contested: BTreeSet<NamedFact> =
+        findings.contested.iter().map(|fact| named(program, fact)).collect();
+    !certain.is_subset(model)
+        || model.iter().any(|fact| !certain.contains(fact) && !contested.contains(fact))
 }
 
 fn run_to(
@@ -236,19 +256,32 @@ fn run_to(
 ) -> Option<Difference> {
     let schedule = run_with_model(program, model, budget, options, watch)?;
     let patient = Budget { max_facts: budget.max_facts, ..Budget::default() };
-    let run = check_lasso(program, &schedule, &patient)
-        .unwrap_or_else(|_| panic!("internal error: a run does not replay: {}", schedule.show(program)));
+    let run = check_lasso(program, &schedule, &patient).unwrap_or_else(|_| {
+        panic!("internal error: a run does not replay: {}", schedule.show(program))
+    });
     let outputs = |fact: &&LocatedFact| program.outputs.contains(&fact.fact.relation);
     let reached: BTreeSet<LocatedFact> = run.ultimate.iter().filter(outputs).cloned().collect();
-    assert!(reached == *model, "internal error: a run has another ultimate model: {}", schedule.show(program));
+    assert!(
+        reached == *model,
+        "internal error: a run has another ultimate model: {}",
+        schedule.show(program)
+    );
     Some(Difference { side, model: model.clone(), schedule, run })
 }
 
 fn named_models(program: &Program, findings: &Evidence) -> Vec<BTreeSet<NamedFact>> {
-    findings.models.iter().map(|model| model.iter().map(|fact| named(program, fact)).collect()).collect()
+    findings
+        .models
+        .iter()
+        .map(|model| model.iter().map(|fact| named(program, fact)).collect())
+        .collect()
 }
 
 fn named(program: &Program, fact: &LocatedFact) -> NamedFact {
     let columns = fact.fact.values.iter().map(|&value| program.constant(value)).collect();
-    (program.relation(fact.fact.relation).name.clone(), program.constant(program.node_value(fact.node)), columns)
+    (
+        program.relation(fact.fact.relation).name.clone(),
+        program.constant(program.node_value(fact.node)),
+        columns,
+    )
 }

@@ -21,9 +21,11 @@ pub fn headline(case: &EquivCase) -> Headline {
             };
             Headline::new(EquivVerdict::Same, Tone::Good, meaning)
         }
-        Comparison::Open(bound) => {
-            Headline::new(EquivVerdict::Open, Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
-        }
+        Comparison::Open(bound) => Headline::new(
+            EquivVerdict::Open,
+            Tone::Open,
+            advice::no_answer(*bound, advice::meaning(*bound)),
+        ),
         Comparison::Different(difference) => {
             let (own, other) = (files(case, difference.side), files(case, 1 - difference.side));
             Headline::new(
@@ -41,15 +43,21 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &crate::json::Statistics) -
         Comparison::Different(difference) => Some(difference),
         _ => None,
     };
-    let mut parts: Vec<Part<'a>> = difference.iter().map(|difference| run(case, difference)).collect();
+    let mut parts: Vec<Part<'a>> =
+        difference.iter().map(|difference| run(case, difference)).collect();
     let program = &case.sides[0].program;
-    let outputs: Vec<&str> = program.outputs.iter().map(|&output| program.relation(output).name.as_str()).collect();
+    let outputs: Vec<&str> =
+        program.outputs.iter().map(|&output| program.relation(output).name.as_str()).collect();
     let mut rows = Vec::new();
     if let Some(difference) = difference {
         let model = shown(&case.sides[difference.side].program, &difference.model);
-        rows.push(Row::new("outcome", view::facts(model, "permanently true at the end of this run")));
+        rows.push(Row::new(
+            "outcome",
+            view::facts(model, "permanently true at the end of this run"),
+        ));
     }
-    let [first, second] = case.compared.models.map(|models| counted(models as u64, "ultimate model"));
+    let [first, second] =
+        case.compared.models.map(|models| counted(models as u64, "ultimate model"));
     rows.push(Row::new("models", format!("{first} of the first program, {second} of the second")));
     rows.push(Row::new("compared", format!("the facts of {}", outputs.join(", "))));
     rows.extend(case.sides.iter().filter_map(|side| view::network(&side.program)).take(1));
@@ -58,7 +66,12 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &crate::json::Statistics) -
         let schedule = difference.schedule.show(&case.sides[difference.side].program);
         view::next(view::replays(&case.shell_words[difference.side], None, &[schedule]), &[])
     }));
-    Document { headline: headline(case), parts, statistics: view::statistics(statistics, None), ..Document::default() }
+    Document {
+        headline: headline(case),
+        parts,
+        statistics: view::statistics(statistics, None),
+        ..Document::default()
+    }
 }
 
 fn run<'a>(case: &'a EquivCase, difference: &'a Difference) -> Part<'a> {

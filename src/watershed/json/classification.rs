@@ -35,14 +35,15 @@ pub struct ClassificationObject {
     pub edb: Vec<EdbObject>,
     /// The relations of each stratum, from the lowest to the highest. Only deductive rules count.
     pub strata: Vec<Vec<String>>,
-    /// The strata if rules with `@next` and `@async` count, too. `null` if there is a cycle through negation or
-    /// aggregation.
+    /// The strata if rules with `@next` and `@async` count, too. `null` if there is a cycle through
+    /// negation or aggregation.
     pub strata_of_all_rules: Option<Vec<Vec<String>>>,
     /// The literals whose truth depends on which messages have arrived.
     pub points_of_order: Vec<PointObject>,
     /// Rule bodies whose facts hold together only under some schedules.
     pub meetings: Vec<MeetingObject>,
-    /// Whether the facts of every node stop changing in every fair run, as far as the analysis can tell.
+    /// Whether the facts of every node stop changing in every fair run, as far as the analysis can
+    /// tell.
     pub falls_quiet: bool,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
@@ -57,8 +58,8 @@ pub struct RulesObject {
     pub total: usize,
     /// The number of rules without `@next` or `@async`.
     pub deductive: usize,
-    /// The number of rules with `@next`. They include persistence rules that only keep facts of the first step,
-    /// although these facts are treated as static.
+    /// The number of rules with `@next`. They include persistence rules that only keep facts of the
+    /// first step, although these facts are treated as static.
     pub inductive: usize,
     /// The number of rules with `@async`.
     pub asynchronous: usize,
@@ -73,7 +74,13 @@ impl RulesObject {
         let (deductive, inductive) = (of(RuleKind::Deductive), of(RuleKind::Inductive) + kept);
         let asynchronous = of(RuleKind::Async);
         let total = deductive + inductive + asynchronous;
-        RulesObject { total, deductive, inductive, asynchronous, observers: program.observers.len() }
+        RulesObject {
+            total,
+            deductive,
+            inductive,
+            asynchronous,
+            observers: program.observers.len(),
+        }
     }
 }
 
@@ -133,8 +140,8 @@ pub struct PointObject {
 /// A rule body whose facts hold together only if their messages arrive in the right steps.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct MeetingObject {
-    /// `same-channel` for two messages of one relation, `scratches` for messages of two relations, or `growing` for a
-    /// message and facts that are kept.
+    /// `same-channel` for two messages of one relation, `scratches` for messages of two relations,
+    /// or `growing` for a message and facts that are kept.
     pub kind: MeetingCause,
     /// Whether the derived fact is kept after the step.
     pub remembered: bool,
@@ -160,7 +167,9 @@ impl ClassificationObject {
     ) -> Self {
         let class = analysis.classification.class.into();
         let name = |relation: &RelationId| program.relation(*relation).name.clone();
-        let names = |rows: Vec<Vec<RelationId>>| rows.iter().map(|row| row.iter().map(name).collect()).collect();
+        let names = |rows: Vec<Vec<RelationId>>| {
+            rows.iter().map(|row| row.iter().map(name).collect()).collect()
+        };
         ClassificationObject {
             program: files,
             class,
@@ -177,7 +186,8 @@ impl ClassificationObject {
             }),
             edb: edb(program),
             strata: names(strata::by_stratum(program)),
-            strata_of_all_rules: strata::of_all_rules(&analysis.dependencies).map(|of| names(rows(program, &of))),
+            strata_of_all_rules: strata::of_all_rules(&analysis.dependencies)
+                .map(|of| names(rows(program, &of))),
             points_of_order: points(program, sources, analysis),
             meetings: meetings(program, sources, analysis),
             falls_quiet: analysis.falls_quiet(),
@@ -187,7 +197,8 @@ impl ClassificationObject {
     }
 }
 
-/// Returns the EDB relations with their kinds, in the order of the program. Built-in relations are left out.
+/// Returns the EDB relations with their kinds, in the order of the program. Built-in relations are
+/// left out.
 pub fn edb(program: &Program) -> Vec<EdbObject> {
     (program.relations.iter())
         .filter(|relation| relation.is_edb() && !relation.builtin)
@@ -211,7 +222,11 @@ fn rows(program: &Program, strata: &[usize]) -> Vec<Vec<RelationId>> {
 }
 
 /// Returns the reasons why a program is not in a smaller class.
-pub(super) fn reasons(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<ReasonObject> {
+pub(super) fn reasons(
+    program: &Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+) -> Vec<ReasonObject> {
     (analysis.classification.reasons.iter())
         .map(|reason| ReasonObject {
             keeps_out_of: reason.keeps_out_of.into(),

@@ -7,8 +7,8 @@ use dedalus::source::{SourceMap, Span};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// A place in a source file. Lines and columns start at 1, and columns count characters. All fields are `null` if there
-/// is no place.
+/// A place in a source file. Lines and columns start at 1, and columns count characters. All fields
+/// are `null` if there is no place.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct SpanObject {
     /// The source file, as the user wrote it.
@@ -27,7 +27,8 @@ impl SpanObject {
     /// Returns the place of a span.
     pub fn new(sources: &SourceMap, span: Span) -> Self {
         let (line, column) = sources.line_column(span);
-        let (end_line, end_column) = sources.line_column(Span { start: span.end.max(span.start), ..span });
+        let (end_line, end_column) =
+            sources.line_column(Span { start: span.end.max(span.start), ..span });
         SpanObject {
             file: Some(sources.file(span.file).name.clone()),
             line: Some(line),
@@ -68,7 +69,11 @@ impl DiagnosticObject {
             code: diagnostic.code.0,
             severity: diagnostic.severity().into(),
             message: diagnostic.message.clone(),
-            place: diagnostic.primary.as_ref().map(|l| SpanObject::new(sources, l.span)).unwrap_or_default(),
+            place: diagnostic
+                .primary
+                .as_ref()
+                .map(|l| SpanObject::new(sources, l.span))
+                .unwrap_or_default(),
             help: diagnostic.help.clone(),
         }
     }

@@ -34,8 +34,8 @@ pub struct EquivObject {
     pub statistics: Statistics,
     /// The number of distinct ultimate models of each program.
     pub models: [usize; 2],
-    /// A run of one program with an outcome that the other program does not have. `null` if the answer is not
-    /// `different`.
+    /// A run of one program with an outcome that the other program does not have. `null` if the
+    /// answer is not `different`.
     pub difference: Option<DifferenceObject>,
 }
 
@@ -57,7 +57,11 @@ pub struct DifferenceObject {
 
 impl EquivObject {
     /// Creates the object for the answer of `equiv`.
-    pub fn new(case: &EquivCase, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        case: &EquivCase,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let [program, other] = case.files.clone();
         let comparison = &case.compared.comparison;
         let basis = match comparison {
@@ -72,7 +76,9 @@ impl EquivObject {
             Comparison::Different(difference) => {
                 let of = &case.sides[difference.side].program;
                 let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
-                let steps = |records: &[_]| records.iter().map(|record| StepObject::new(of, record)).collect();
+                let steps = |records: &[_]| {
+                    records.iter().map(|record| StepObject::new(of, record)).collect()
+                };
                 Some(DifferenceObject {
                     of: [EquivSide::First, EquivSide::Second][difference.side],
                     model: shown(of, &difference.model),

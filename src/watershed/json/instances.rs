@@ -11,7 +11,8 @@ pub struct InstancesObject {
     pub bounds: String,
     /// The number of instances that were checked. Instances that differ only in names count once.
     pub checked: usize,
-    /// The number of these instances in which a rule fails with a runtime error. The answer does not cover them.
+    /// The number of these instances in which a rule fails with a runtime error. The answer does
+    /// not cover them.
     pub erring: usize,
     /// The number of instances that were skipped, because their facts violate a declared `key`.
     pub excluded: usize,

@@ -14,13 +14,14 @@ use serde::Serialize;
 pub struct PolarityObject {
     /// The name of the relation.
     pub relation: String,
-    /// Properties of each fact in every fair run of every instance. `up`: once it holds, it holds at all later steps.
-    /// `down`: once it does not hold, it never holds again. `timed`: the step number determines whether it holds.
-    /// `occurs`: it holds at some step in every fair run or in none.
+    /// Properties of each fact in every fair run of every instance. `up`: once it holds, it holds
+    /// at all later steps. `down`: once it does not hold, it never holds again. `timed`: the step
+    /// number determines whether it holds. `occurs`: it holds at some step in every fair run or in
+    /// none.
     pub flags: Vec<&'static str>,
-    /// Whether the permanently true facts are the same in all fair runs, and why. `flagged`: the relation has a flag.
-    /// `ends`: its facts hold at finitely many steps only. `settles`: from some step on, its facts are a function of
-    /// the step number. `open`: this is not known.
+    /// Whether the permanently true facts are the same in all fair runs, and why. `flagged`: the
+    /// relation has a flag. `ends`: its facts hold at finitely many steps only. `settles`: from
+    /// some step on, its facts are a function of the step number. `open`: this is not known.
     pub standing: OutputStanding,
     /// The rule that may prevent this. `null` unless `standing` is `open`.
     pub spoiler: Option<SpoilerObject>,
@@ -43,14 +44,25 @@ pub struct SpoilerObject {
 }
 
 /// Returns an object for each relation that is part of a node's state, in the order of the program.
-pub fn polarity(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<PolarityObject> {
-    let ids = (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
+pub fn polarity(
+    program: &Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+) -> Vec<PolarityObject> {
+    let ids =
+        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
     ids.filter_map(|id| PolarityObject::new(program, sources, analysis, id)).collect()
 }
 
 impl PolarityObject {
-    /// Creates the object of a relation. Returns `None` if the relation is not part of a node's state.
-    pub fn new(program: &Program, sources: &SourceMap, analysis: &Analysis, id: RelationId) -> Option<Self> {
+    /// Creates the object of a relation. Returns `None` if the relation is not part of a node's
+    /// state.
+    pub fn new(
+        program: &Program,
+        sources: &SourceMap,
+        analysis: &Analysis,
+        id: RelationId,
+    ) -> Option<Self> {
         let standing = analysis.polarity.standing(id);
         let (name, spoiler) = match standing {
             Standing::Observed => return None,
@@ -71,7 +83,11 @@ impl PolarityObject {
                 relation: program.relation(spoiler.relation).name.clone(),
                 message: spoiler.message(program),
                 place: SpanObject::new(sources, program.rules[spoiler.rule.0 as usize].head.span),
-                literals: spoiler.literals.iter().map(|&span| SpanObject::new(sources, span)).collect(),
+                literals: spoiler
+                    .literals
+                    .iter()
+                    .map(|&span| SpanObject::new(sources, span))
+                    .collect(),
             }),
         })
     }

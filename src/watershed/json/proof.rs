@@ -1,8 +1,8 @@
 //! The JSON object of `prove`.
 
 use crate::json::{
-    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject, classification,
-    invariants, nodes, outputs, polarity, witness,
+    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject,
+    classification, invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
 use crate::prove::grounds;
@@ -23,22 +23,25 @@ pub struct ProofObject {
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
     pub class: ClassName,
-    /// `confluent` or `holds` if all goals were proved for all instances. `diffluent` or `violated` if the program's own instance or
-    /// a small one is a counterexample. Otherwise `inconclusive`.
+    /// `confluent` or `holds` if all goals were proved for all instances. `diffluent` or `violated`
+    /// if the program's own instance or a small one is a counterexample. Otherwise `inconclusive`.
     pub verdict: Verdict,
-    /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise `bounded`.
+    /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise
+    /// `bounded`.
     pub scope: Scope,
-    /// `theorem:<name>`, `proof:<name>`, `explored`, `bound:proof` if no theorem or proof was found, or the limit that ended the work.
+    /// `theorem:<name>`, `proof:<name>`, `explored`, `bound:proof` if no theorem or proof was
+    /// found, or the limit that ended the work.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|bound:.+)$"))]
     pub basis: String,
     /// The nodes of the network. If a small instance is the counterexample, these are its nodes.
     pub nodes: Vec<String>,
-    /// The values of the unknown inputs in the program's own instance, as a text for `--valuation`. `null` if it has none.
+    /// The values of the unknown inputs in the program's own instance, as a text for `--valuation`.
+    /// `null` if it has none.
     pub valuation: Option<String>,
     /// The output relations.
     pub outputs: Vec<String>,
-    /// The facts that are permanently true in some fair runs of the instance, but not in others. `null` if they were
-    /// not computed.
+    /// The facts that are permanently true in some fair runs of the instance, but not in others.
+    /// `null` if they were not computed.
     pub contested: Option<Vec<String>>,
     /// Two runs of the instance with different outcomes.
     pub witness: Option<WitnessObject>,
@@ -58,10 +61,11 @@ pub struct ProofObject {
     pub instance_confluent: Option<bool>,
     /// The small instances that were searched for a counterexample. `null` if none were searched.
     pub instances: Option<InstancesObject>,
-    /// The limit that ended this search, or the search of one of these instances. `null` if no limit was reached.
+    /// The limit that ended this search, or the search of one of these instances. `null` if no
+    /// limit was reached.
     pub instances_bound: Option<String>,
-    /// The small instance that is the counterexample, as a text for `--instance`. `contested` and `witness` refer to
-    /// it.
+    /// The small instance that is the counterexample, as a text for `--instance`. `contested` and
+    /// `witness` refer to it.
     pub instance: Option<String>,
     /// A declaration that excludes this instance, and that the program's own instance satisfies.
     pub exclusion: Option<String>,
@@ -90,15 +94,18 @@ pub struct GoalObject {
     pub lemmas: Vec<String>,
     /// The parts of its invariant over states.
     pub invariant: Vec<String>,
-    /// The kinds of faults under which it also holds, in any number: `omissions`, `crashes`, `duplications`, `restarts`.
+    /// The kinds of faults under which it also holds, in any number: `omissions`, `crashes`,
+    /// `duplications`, `restarts`.
     pub covers: Vec<&'static str>,
     /// Why it follows from commuting updates, in words.
     pub reasons: Vec<String>,
     /// Without a proof: the obligation that failed, if `story` is a counterexample to one.
     pub obligation: Option<String>,
-    /// The body of a lemma that would exclude this counterexample, and that no simulated state matches.
+    /// The body of a lemma that would exclude this counterexample, and that no simulated state
+    /// matches.
     pub candidate: Option<String>,
-    /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be like this.
+    /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be
+    /// like this.
     pub story: Vec<String>,
 }
 
@@ -108,7 +115,11 @@ impl GoalObject {
         Some(match proof.finding(goal)? {
             Finding::Proved(one) => GoalObject {
                 proved: true,
-                uses: one.properties.iter().map(|&index| proof.name(Goal::Property(index))).collect(),
+                uses: one
+                    .properties
+                    .iter()
+                    .map(|&index| proof.name(Goal::Property(index)))
+                    .collect(),
                 lemmas: one.lemmas.clone(),
                 invariant: one.invariants.clone(),
                 reasons: one.reasons.clone(),
@@ -128,11 +139,17 @@ impl GoalObject {
 
 impl ProofObject {
     /// Creates the object for the answer of `prove`.
-    pub fn new(proof: &Proof<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        proof: &Proof<'_>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let Proof { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let for_all =
-            |(index, object)| InvariantObject { holds: proof.goal_status(Goal::Property(index)).holds(), ..object };
+        let for_all = |(index, object)| InvariantObject {
+            holds: proof.goal_status(Goal::Property(index)).holds(),
+            ..object
+        };
         ProofObject {
             program: proof.files.to_vec(),
             class: analysis.classification.class.into(),
@@ -142,7 +159,11 @@ impl ProofObject {
             nodes: nodes(case.program),
             valuation: proof.valuation.map(str::to_string),
             outputs: outputs(program),
-            contested: case.answer.witness.as_ref().map(|_| shown(case.program, &case.answer.known.contested)),
+            contested: case
+                .answer
+                .witness
+                .as_ref()
+                .map(|_| shown(case.program, &case.answer.known.contested)),
             witness: witness(&case),
             invariants: invariants(&case).into_iter().enumerate().map(for_all).collect(),
             confluent: proof.goal_status(Goal::Outcome).holds(),
@@ -156,9 +177,18 @@ impl ProofObject {
             goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
             instance_confluent: proof.confluence(),
             instances: case.instances.map(InstancesObject::new),
-            instances_bound: found.others.small.as_ref().and_then(|small| small.bound).map(|bound| bound.to_string()),
+            instances_bound: found
+                .others
+                .small
+                .as_ref()
+                .and_then(|small| small.bound)
+                .map(|bound| bound.to_string()),
             instance: case.instance.map(str::to_string),
-            exclusion: found.others.counterexample.as_ref().and_then(|random| random.assumption.clone()),
+            exclusion: found
+                .others
+                .counterexample
+                .as_ref()
+                .and_then(|random| random.assumption.clone()),
             random_instances: found.others.random,
             edb: classification::edb(program),
             assumptions: proof.assumptions(),

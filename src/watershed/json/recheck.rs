@@ -18,7 +18,8 @@ use verify::restriction;
 pub struct RecheckObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `accepted` if the certificate proves all goals of the program, `refused` if it does not, or `inconclusive`.
+    /// `accepted` if the certificate proves all goals of the program, `refused` if it does not, or
+    /// `inconclusive`.
     pub verdict: RecheckVerdict,
     /// What is wrong with the certificate, or the limit that was reached, such as `bound:solver`.
     pub reason: Option<String>,
@@ -34,7 +35,8 @@ pub struct RecheckObject {
     pub assumptions: Vec<String>,
     /// The places of the rules whose translation the audit could not test.
     pub unexamined: Vec<String>,
-    /// The goals that an accepted certificate was not asked to prove, because `--property` does not select them.
+    /// The goals that an accepted certificate was not asked to prove, because `--property` does not
+    /// select them.
     pub skipped: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
@@ -43,7 +45,8 @@ pub struct RecheckObject {
 }
 
 impl RecheckObject {
-    /// Creates the object, without diagnostics and statistics. `files` are the names of the program's files.
+    /// Creates the object, without diagnostics and statistics. `files` are the names of the
+    /// program's files.
     pub fn new(
         files: Vec<String>,
         program: &Program,
@@ -66,8 +69,11 @@ impl RecheckObject {
         };
         match result {
             Ok(Accepted { contents, solvers, audit, skipped }) => {
-                let assumptions =
-                    scope::sentences(program, sources, &restriction::of_proof(program, contents.assumptions));
+                let assumptions = scope::sentences(
+                    program,
+                    sources,
+                    &restriction::of_proof(program, contents.assumptions),
+                );
                 let queries = contents.queries.len();
                 RecheckObject {
                     verdict: RecheckVerdict::Accepted,
@@ -86,7 +92,9 @@ impl RecheckObject {
                 line: flaw.line,
                 ..object
             },
-            Err(Objection::Inconclusive(bound)) => RecheckObject { reason: Some(format!("bound:{bound}")), ..object },
+            Err(Objection::Inconclusive(bound)) => {
+                RecheckObject { reason: Some(format!("bound:{bound}")), ..object }
+            }
         }
     }
 
@@ -95,7 +103,8 @@ impl RecheckObject {
         let reason = self.reason.clone().unwrap_or_default();
         let (tone, meaning) = match (self.verdict, self.line) {
             (RecheckVerdict::Accepted, _) if !self.skipped.is_empty() => {
-                let skipped: Vec<String> = self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
+                let skipped: Vec<String> =
+                    self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
                 (
                     Tone::Good,
                     format!(
@@ -118,19 +127,32 @@ impl RecheckObject {
         let mut rows = Vec::new();
         if self.queries > 0 {
             let solvers = self.solvers.join(" and ");
-            rows.push(Row::new("queries", format!("{}, all unsatisfiable according to {solvers}", self.queries)));
+            rows.push(Row::new(
+                "queries",
+                format!("{}, all unsatisfiable according to {solvers}", self.queries),
+            ));
         }
-        rows.extend(view::labeled("unchecked", self.unchecked.iter().map(|step| step.as_str().into())));
-        rows.extend(view::labeled("assumes", self.assumptions.iter().map(|text| text.as_str().into())));
+        rows.extend(view::labeled(
+            "unchecked",
+            self.unchecked.iter().map(|step| step.as_str().into()),
+        ));
+        rows.extend(view::labeled(
+            "assumes",
+            self.assumptions.iter().map(|text| text.as_str().into()),
+        ));
         rows.extend(scope::audit_row(&self.unexamined));
         let steps = [
-            (self.solvers.len() == 1, "install cvc5 (`pip install cvc5`), so that a second solver checks the queries"),
+            (
+                self.solvers.len() == 1,
+                "install cvc5 (`pip install cvc5`), so that a second solver checks the queries",
+            ),
             (
                 self.verdict == RecheckVerdict::Refused,
                 "use the options of the proof, or write a new certificate with `--certificate`",
             ),
         ];
-        let steps: Vec<String> = steps.iter().filter(|step| step.0).map(|step| step.1.to_string()).collect();
+        let steps: Vec<String> =
+            steps.iter().filter(|step| step.0).map(|step| step.1.to_string()).collect();
         Document {
             headline: Headline::new(self.verdict, tone, meaning),
             summary: Vec::new(),

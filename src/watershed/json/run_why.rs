@@ -11,8 +11,9 @@ use witness::trace::{Reason, Subject, Topic};
 pub struct RunWhyObject {
     /// The condition in words, such as `s2 has no log(_, 1)`.
     pub fact: String,
-    /// The run that is explained. `holds`: the contested fact becomes permanently true in it. `lacks`: the other run of the
-    /// witness. `violation`: the run that violates a property, or shows a `reachable` one.
+    /// The run that is explained. `holds`: the contested fact becomes permanently true in it.
+    /// `lacks`: the other run of the witness. `violation`: the run that violates a property, or
+    /// shows a `reachable` one.
     pub run: ExplainedRun,
     /// The violated or reached property, as declared, or `null` for a divergence.
     pub property: Option<String>,
@@ -27,7 +28,8 @@ pub struct RunWhyObject {
 pub struct CitationObject {
     /// The reason in words.
     pub text: String,
-    /// The index of the step, counted from 0 over the stem and the loop, or `null` if the reason is about how the run ends.
+    /// The index of the step, counted from 0 over the stem and the loop, or `null` if the reason is
+    /// about how the run ends.
     pub step: Option<usize>,
     /// The rules between its trigger and its effect, or the one that refuses the trigger.
     pub rules: Vec<SpanObject>,
@@ -36,10 +38,14 @@ pub struct CitationObject {
 impl RunWhyObject {
     /// Explains each condition that the runs of a subject show.
     pub fn all(subject: &Subject<'_>) -> Vec<Self> {
-        let property = subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
+        let property =
+            subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
         let reason = |Reason { text, step, quoted, mentioned, .. }| {
-            let rules =
-                quoted.iter().chain(&mentioned).map(|rule| SpanObject::new(subject.sources, rule.span)).collect();
+            let rules = quoted
+                .iter()
+                .chain(&mentioned)
+                .map(|rule| SpanObject::new(subject.sources, rule.span))
+                .collect();
             CitationObject { text, step, rules }
         };
         let object = |topic: Topic| RunWhyObject {

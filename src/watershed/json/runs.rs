@@ -13,10 +13,12 @@ pub struct RunObject {
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
     pub class: ClassName,
-    /// `asynchronous` for a run. `stratified` if the model was computed stratum by stratum, without a run.
+    /// `asynchronous` for a run. `stratified` if the model was computed stratum by stratum, without
+    /// a run.
     pub semantics: RunSemantics,
-    /// `violated` if the run violates a property. Otherwise `ended` if the run repeats a loop or the model was computed,
-    /// `left` if the rounds repeat in a loop that is not a fair run, or `inconclusive`.
+    /// `violated` if the run violates a property. Otherwise `ended` if the run repeats a loop or
+    /// the model was computed, `left` if the rounds repeat in a loop that is not a fair run, or
+    /// `inconclusive`.
     pub verdict: RunVerdict,
     /// `explored` for a run, `evaluated` for a model without a run, or the limit that was reached.
     #[schemars(regex(pattern = "^(explored|evaluated|bound:.+)$"))]
@@ -53,8 +55,8 @@ pub struct CostObject {
     pub messages: usize,
     /// The number of messages that are sent each time the loop repeats.
     pub resent: usize,
-    /// The number of steps before the loop, divided by the number of nodes and rounded up. If the run consists of
-    /// rounds, this is their number.
+    /// The number of steps before the loop, divided by the number of nodes and rounded up. If the
+    /// run consists of rounds, this is their number.
     pub rounds: usize,
 }
 

@@ -29,7 +29,8 @@ pub struct TestedProgram {
     pub result: TestResult,
     /// `dedalus+`, `dedalus-s` or `dedalus`. `null` if the program has errors.
     pub class: Option<&'static str>,
-    /// The verdict as in `check`, or `error`. `null` if all expectations are about faults in synchronous rounds.
+    /// The verdict as in `check`, or `error`. `null` if all expectations are about faults in
+    /// synchronous rounds.
     pub verdict: Option<ProgramVerdict>,
     /// The number of states of the instance. `null` if it was not explored.
     pub states: Option<usize>,

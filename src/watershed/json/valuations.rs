@@ -10,9 +10,11 @@ use verify::valuations::{Decided, Searched};
 pub struct ValuationsObject {
     /// The unknowns, as the program writes them.
     pub unknowns: String,
-    /// The values for which the answer was found, as a text for `--valuation`. `null` if the answer covers all values.
+    /// The values for which the answer was found, as a text for `--valuation`. `null` if the answer
+    /// covers all values.
     pub valuation: Option<String>,
-    /// The cases, in the order in which they were decided. If a case is not confluent, the search may end there.
+    /// The cases, in the order in which they were decided. If a case is not confluent, the search
+    /// may end there.
     pub cases: Vec<CaseObject>,
     /// The number of path conditions that the solver checked.
     pub solved: u64,

@@ -37,10 +37,15 @@ impl<'a> Proof<'a> {
 
     /// Iterates over the open goals that could fail in some way, as far as the solver can tell.
     pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a Story)> {
-        let open = self.found.own.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open);
-        open.filter_map(
-            |goal| if let Finding::Open(Some(story)) = self.finding(goal)? { Some((goal, story)) } else { None },
-        )
+        let open =
+            self.found.own.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open);
+        open.filter_map(|goal| {
+            if let Finding::Open(Some(story)) = self.finding(goal)? {
+                Some((goal, story))
+            } else {
+                None
+            }
+        })
     }
 
     /// Iterates over the lemmas that only proofs read, each with what the latest attempt has found.
@@ -84,13 +89,16 @@ impl<'a> Proof<'a> {
             let (file, offset) = (FileId(file.parse().ok()?), offset.parse().ok()?);
             Some(self.sources.place(Span::new(file, offset, offset)).replace(['\n', '\r'], " "))
         };
-        for line in self.found.own.known.findings.iter().flat_map(|findings| findings.certificate.lines()) {
+        for line in
+            self.found.own.known.findings.iter().flat_map(|findings| findings.certificate.lines())
+        {
             let places: Option<Vec<String>> =
                 line.strip_prefix("; ").and_then(|marks| marks.split(' ').map(place).collect());
             let _ = writeln!(
                 text,
                 "{}",
-                places.map_or_else(|| line.to_string(), |places| format!("; {}", places.join(", ")))
+                places
+                    .map_or_else(|| line.to_string(), |places| format!("; {}", places.join(", ")))
             );
         }
         text
@@ -109,7 +117,8 @@ fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
 }
 
-/// Returns the rules of a program and the facts of its derived relations as they are written, each on one line.
+/// Returns the rules of a program and the facts of its derived relations as they are written, each
+/// on one line.
 pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
     let facts = program.premises.facts.iter().map(|given| given.span);
     let spans: BTreeSet<Span> = all_rules(program).map(|rule| rule.span).chain(facts).collect();
@@ -117,7 +126,14 @@ pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
 }
 
 /// Returns the names of the faults that a proof covers.
-pub fn faults(Coverage { omissions, crashes, duplications, restarts }: Coverage) -> Vec<&'static str> {
-    let all = [(omissions, "omissions"), (crashes, "crashes"), (duplications, "duplications"), (restarts, "restarts")];
+pub fn faults(
+    Coverage { omissions, crashes, duplications, restarts }: Coverage,
+) -> Vec<&'static str> {
+    let all = [
+        (omissions, "omissions"),
+        (crashes, "crashes"),
+        (duplications, "duplications"),
+        (restarts, "restarts"),
+    ];
     all.into_iter().filter_map(|(is_covered, name)| is_covered.then_some(name)).collect()
 }

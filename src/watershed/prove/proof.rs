@@ -20,8 +20,8 @@ use verify::{Basis, Goal, GoalStatus, Verdict};
 pub struct Proof<'a> {
     /// The names of the files, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that name the program in another command, quoted for a shell. They include the small instance that
-    /// refutes the program, if there is one.
+    /// The arguments that name the program in another command, quoted for a shell. They include the
+    /// small instance that refutes the program, if there is one.
     pub shell_words: &'a [String],
     /// The values of the unknown inputs in the program's own instance, as a text for `--valuation`.
     pub valuation: Option<&'a str>,
@@ -41,24 +41,30 @@ impl<'a> Proof<'a> {
         self.found.refuting().map(|(found, _)| found)
     }
 
-    /// Returns the instance that the answer is about: a small one if it refutes a goal, and otherwise the program's own
-    /// instance.
+    /// Returns the instance that the answer is about: a small one if it refutes a goal, and
+    /// otherwise the program's own instance.
     pub fn case(&self) -> Case<'a> {
         let (names, answer) = ([self.files, self.shell_words], self.found.answer());
         let case = match self.refuting() {
             Some(family::Found { text, read, .. }) => {
                 let (program, analysis) = readable(read, text);
-                Case { instance: Some(text), ..Case::new("prove", names, &read.sources, (program, analysis), answer) }
+                Case {
+                    instance: Some(text),
+                    ..Case::new("prove", names, &read.sources, (program, analysis), answer)
+                }
             }
             None => Case::new("prove", names, self.sources, (self.program, self.analysis), answer),
         };
-        Case { instances: self.found.others.small.as_ref().and_then(|small| small.searched), ..case }
+        Case {
+            instances: self.found.others.small.as_ref().and_then(|small| small.searched),
+            ..case
+        }
     }
 
-    /// Returns the answer to a question about all instances. What only a search has shown is open, except for `reachable`.
+    /// Returns the answer to a question about all instances. What only a search has shown is open,
+    /// except for `reachable`.
     pub fn goal_status(&self, goal: Goal) -> GoalStatus<'a> {
-        let is_example =
-            matches!(goal, Goal::Property(at) if self.program.properties[at].kind == PropertyKind::Reachable);
+        let is_example = matches!(goal, Goal::Property(at) if self.program.properties[at].kind == PropertyKind::Reachable);
         match (self.found.own.goal_status(goal), self.found.answer().goal_status(goal)) {
             (own @ (GoalStatus::NotAsked | GoalStatus::Holds(Reason::Theorem(_))), _) => own,
             (own @ GoalStatus::Holds(_), _) if is_example => own,
@@ -67,8 +73,8 @@ impl<'a> Proof<'a> {
         }
     }
 
-    /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of the program's own instance
-    /// are examined as they are for `check`.
+    /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of
+    /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
         if !matches!(self.verdict(), Verdict::Confluent | Verdict::Holds) {
             return self.found.own.withdrawal().into_iter().collect();
@@ -78,7 +84,8 @@ impl<'a> Proof<'a> {
         warnings(&Case { vacuity: Some(&vacuity), ..case }, &[])
     }
 
-    /// Returns whether the program's own instance is confluent. Returns `None` if a search did not decide that.
+    /// Returns whether the program's own instance is confluent. Returns `None` if a search did not
+    /// decide that.
     pub fn confluence(&self) -> Option<bool> {
         self.found.own.goal_status(Goal::Outcome).holds().filter(|_| self.found.theorem().is_none())
     }

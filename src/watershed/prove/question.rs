@@ -1,7 +1,7 @@
 //! Decides the goals of a program for all instances.
 //!
-//! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs. Then lemmas are
-//! guessed, and further instances are searched.
+//! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs.
+//! Then lemmas are guessed, and further instances are searched.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use prover::Story;
@@ -17,7 +17,8 @@ use verify::scheduler::{Context, SUDDEN_LIMITS, decide_in};
 use verify::valuations::{self, FamilyAnswer, NoAnswer};
 use verify::{Answer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, family, instance};
 
-/// The maximum number of states that are explored for a counterexample, unless the caller sets a lower one.
+/// The maximum number of states that are explored for a counterexample, unless the caller sets a
+/// lower one.
 pub const STATES: usize = 200_000;
 
 /// The maximum number of transitions for each case of unknown inputs.
@@ -37,9 +38,14 @@ pub struct Found {
 }
 
 impl Found {
-    /// Returns the theorem that makes every instance confluent in which no rule fails with a runtime error.
+    /// Returns the theorem that makes every instance confluent in which no rule fails with a
+    /// runtime error.
     pub fn theorem(&self) -> Option<analysis::Theorem> {
-        if let Status::Holds(Reason::Theorem(theorem)) = self.own.known.outcome { Some(theorem) } else { None }
+        if let Status::Holds(Reason::Theorem(theorem)) = self.own.known.outcome {
+            Some(theorem)
+        } else {
+            None
+        }
     }
 
     /// Returns the other instance that refutes a goal, with its answer.
@@ -47,19 +53,22 @@ impl Found {
         self.others.refuting()
     }
 
-    /// Returns the answer with the counterexample if another instance has one, and otherwise [`Self::own`].
+    /// Returns the answer with the counterexample if another instance has one, and otherwise
+    /// [`Self::own`].
     pub fn answer(&self) -> &Answer {
         self.refuting().map_or(&self.own, |(_, answer)| answer)
     }
 }
 
-/// Tries to prove the goals of a problem [for all instances](Problem::for_any_inputs), and searches for a counterexample.
+/// Tries to prove the goals of a problem [for all instances](Problem::for_any_inputs), and searches
+/// for a counterexample.
 ///
-/// `on_interim` gets the result so far whenever more is known. If that is inconclusive, it gets one version for each limit
-/// that could end the process.
+/// `on_interim` gets the result so far whenever more is known. If that is inconclusive, it gets one
+/// version for each limit that could end the process.
 ///
 /// # Errors
-/// Returns an error if a rule fails with a runtime error in a reachable step of the program's own instance.
+/// Returns an error if a rule fails with a runtime error in a reachable step of the program's own
+/// instance.
 ///
 /// # Panics
 /// Panics if a run does not replay with the reference evaluator. This is an internal error.
@@ -71,7 +80,8 @@ pub fn prove(
     on_interim: &mut dyn FnMut(&Found),
 ) -> Result<Found, Box<RuntimeFailure>> {
     let pass_on = &mut |own: &Answer| {
-        let mut found = Found { own: own.clone(), others: OtherInstances::default(), cause: None, cut: None };
+        let mut found =
+            Found { own: own.clone(), others: OtherInstances::default(), cause: None, cut: None };
         if own.verdict != Verdict::Inconclusive {
             return on_interim(&found);
         }
@@ -92,31 +102,45 @@ pub fn prove(
     on_interim(&found);
 
     let fails = |goal| found.answer().goal_status(goal) == GoalStatus::Fails;
-    let properties = problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
+    let properties =
+        problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
     let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
     found.cause = prover::explain(problem.proof_task(&refuted), budget);
     Ok(found)
 }
 
-/// Gives unknown inputs values that satisfy the assumptions: if possible, values that refute a goal. Returns them as a text
-/// for `--valuation`, and the program with them. A proof for all instances covers all other values too.
+/// Gives unknown inputs values that satisfy the assumptions: if possible, values that refute a
+/// goal. Returns them as a text for `--valuation`, and the program with them. A proof for all
+/// instances covers all other values too.
 ///
 /// # Errors
 /// Returns an error if a fact of a derived relation is unknown, or if no such values were found.
-pub fn choose_values(open: &Open, goals: Goals, budget: &Budget) -> Result<(String, Read), Box<Diagnostic>> {
-    let refusal =
-        |message: &str| Diagnostic::new(codes::VALUES_NEEDED, message).help("choose values with `--valuation`");
+pub fn choose_values(
+    open: &Open,
+    goals: Goals,
+    budget: &Budget,
+) -> Result<(String, Read), Box<Diagnostic>> {
+    let refusal = |message: &str| {
+        Diagnostic::new(codes::VALUES_NEEDED, message).help("choose values with `--valuation`")
+    };
     if let Some(relation) = open.unknown_derived() {
-        let message = format!("`prove` needs values for the facts of `{relation}`, because rules derive it too");
-        return Err(Box::new(refusal(&message).help("or give the unknown facts to an input, and derive them from it")));
+        let message = format!(
+            "`prove` needs values for the facts of `{relation}`, because rules derive it too"
+        );
+        return Err(Box::new(
+            refusal(&message)
+                .help("or give the unknown facts to an input, and derive them from it"),
+        ));
     }
     let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..budget.half() };
     let plan = Plan::PROVE.without_theorems();
     let admits = |program: &_| !is_excluded(program);
-    // Only the values are used, never the verdict of this search, so skipping a case cannot lead to a false proof.
+    // Only the values are used, never the verdict of this search, so skipping a case cannot lead to
+    // a false proof.
     let text = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
         Ok(FamilyAnswer { searched, .. }) => {
-            let searched = searched.answered().or(searched.cases.first()).map(|case| case.valuation.clone());
+            let searched =
+                searched.answered().or(searched.cases.first()).map(|case| case.valuation.clone());
             // A limit may have ended the search before its first case.
             searched.or_else(|| valuations::sample(open, admits, &budget.with_grace_period()))
         }
@@ -124,7 +148,11 @@ pub fn choose_values(open: &Open, goals: Goals, budget: &Budget) -> Result<(Stri
         Err(NoAnswer::Contradictory) => None,
         Err(NoAnswer::Assumption(finding)) => return Err(finding),
     };
-    let read = text.as_ref().and_then(|text| open.valuation(text).ok()).map(|values| open.with(&values));
-    text.zip(read)
-        .ok_or_else(|| Box::new(refusal("no values for the unknown inputs were found that satisfy the assumptions")))
+    let read =
+        text.as_ref().and_then(|text| open.valuation(text).ok()).map(|values| open.with(&values));
+    text.zip(read).ok_or_else(|| {
+        Box::new(refusal(
+            "no values for the unknown inputs were found that satisfy the assumptions",
+        ))
+    })
 }

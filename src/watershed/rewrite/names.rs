@@ -1,4 +1,5 @@
-//! Finds unused names for generated relations and variables, and recognizes facts that declare nodes.
+//! Finds unused names for generated relations and variables, and recognizes facts that declare
+//! nodes.
 
 use dedalus::program::{Program, Spelling};
 use dedalus::syntax::ast::{Ast, Atom};
@@ -12,10 +13,11 @@ pub struct Names {
 }
 
 impl Names {
-    /// Collects all names of relations and variables in a program that was resolved from `trees`. The result may
-    /// contain other words of the text, too.
+    /// Collects all names of relations and variables in a program that was resolved from `trees`.
+    /// The result may contain other words of the text, too.
     pub fn of(program: &Program, trees: &[Ast]) -> Self {
-        let mut used: BTreeSet<String> = program.relations.iter().map(|relation| relation.name.clone()).collect();
+        let mut used: BTreeSet<String> =
+            program.relations.iter().map(|relation| relation.name.clone()).collect();
         for tree in trees {
             let text = print(tree);
             let words = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
@@ -24,8 +26,8 @@ impl Names {
         Names { used }
     }
 
-    /// Returns `name`, followed by underscores if the program uses this name. The same `name` always gives the same
-    /// result.
+    /// Returns `name`, followed by underscores if the program uses this name. The same `name`
+    /// always gives the same result.
     pub fn fresh(&self, name: &str) -> String {
         let mut fresh = name.to_string();
         while self.used.contains(&fresh) {

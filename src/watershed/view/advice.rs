@@ -19,9 +19,13 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Integer => "a rule computes an integer that overflows 64 bits",
         Bound::Value => "a rule makes a tuple, set or map that is too large",
         Bound::Law => "the join of a declared type breaks a law for the values of this program",
-        Bound::Copies => "some messages are sent forever, and tracking a bounded number of copies was not enough",
+        Bound::Copies => {
+            "some messages are sent forever, and tracking a bounded number of copies was not enough"
+        }
         Bound::Timely => "messages pile up, so no timer can fire as `timely` requires",
-        Bound::Models => "there are more outcomes than `--max-models` allows, and each has to be examined",
+        Bound::Models => {
+            "there are more outcomes than `--max-models` allows, and each has to be examined"
+        }
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
         Bound::Proof => "no proof was found",
         Bound::Process => "another process of the search was lost",
@@ -34,9 +38,12 @@ pub fn meaning_of(program: &Program, bound: Bound, search: &SearchStatistics) ->
     match (bound, search.fullest_buffer) {
         (Bound::Transitions, Some((node, messages))) => {
             let node = program.show_node(node);
-            format!("{messages} messages are in flight to `{node}` at once, giving too many deliveries to enumerate")
+            format!(
+                "{messages} messages are in flight to `{node}` at once, giving too many deliveries to enumerate"
+            )
         }
-        // Sums over several searches have no frontier. The limit also applies to the places in tables.
+        // Sums over several searches have no frontier. The limit also applies to the places in
+        // tables.
         (Bound::States, _) if search.frontier > 0 && search.tables.is_none() => {
             format!("the search reached its limit of {} states", search.states)
         }
@@ -64,17 +71,26 @@ pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
     answer.known.profile.as_deref().filter(|profile| is_cut && profile.states >= LARGE)
 }
 
-/// Returns the counters that may be the reason for a limit. The rules alone suggest many that do not grow.
-pub fn growing_counters(program: &Program, analysis: &Analysis, answer: &Answer, bound: Bound) -> Vec<Counter> {
+/// Returns the counters that may be the reason for a limit. The rules alone suggest many that do
+/// not grow.
+pub fn growing_counters(
+    program: &Program,
+    analysis: &Analysis,
+    answer: &Answer,
+    bound: Bound,
+) -> Vec<Counter> {
     let is_blamed = |counter: &&Counter| match (bound, counter.extent) {
-        (Bound::Facts | Bound::Integer | Bound::Value, _) | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
-        _ => answer
-            .known
-            .profile
-            .as_ref()
-            .is_some_and(|profile| counter.columns().any(|column| profile.growing.contains(&column))),
+        (Bound::Facts | Bound::Integer | Bound::Value, _)
+        | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
+        _ => answer.known.profile.as_ref().is_some_and(|profile| {
+            counter.columns().any(|column| profile.growing.contains(&column))
+        }),
     };
-    unlimited(program, &analysis.dependencies, &analysis.counters).iter().filter(is_blamed).cloned().collect()
+    unlimited(program, &analysis.dependencies, &analysis.counters)
+        .iter()
+        .filter(is_blamed)
+        .cloned()
+        .collect()
 }
 
 /// Returns how to shrink what has the most variants.
@@ -82,16 +98,27 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
     let most_states = profile.nodes.first().map_or(0, |&(_, count)| count);
     Some(match (profile.messages.first(), profile.relations.first()) {
         (Some(&(message, count)), _) if count >= most_states => {
-            format!("keep fewer `{}` messages in flight at the same time", program.relation(message).name)
+            format!(
+                "keep fewer `{}` messages in flight at the same time",
+                program.relation(message).name
+            )
         }
         (_, relation) => format!("allow fewer values in `{}`", program.relation(relation?.0).name),
     })
 }
 
-/// Returns what to try after a limit was reached, as imperative clauses with the most promising first.
-pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Answer) -> Vec<String> {
+/// Returns what to try after a limit was reached, as imperative clauses with the most promising
+/// first.
+pub fn advice(
+    program: &Program,
+    analysis: &Analysis,
+    bound: Bound,
+    answer: &Answer,
+) -> Vec<String> {
     let mut advice = Vec::new();
-    for Counter { column: (relation, column), extent, .. } in growing_counters(program, analysis, answer, bound) {
+    for Counter { column: (relation, column), extent, .. } in
+        growing_counters(program, analysis, answer, bound)
+    {
         let column = program.show_column(relation, column);
         let extent = match extent {
             Extent::OneStep => "so one step may derive infinitely many facts",
@@ -106,7 +133,8 @@ pub fn advice(program: &Program, analysis: &Analysis, bound: Bound, answer: &Ans
         advice.extend(large_search(answer).and_then(|profile| fewer_variants(program, profile)));
     }
     advice.push(remedy(program, bound, &answer.known.statistics));
-    if !matches!(bound, Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely) {
+    if !matches!(bound, Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely)
+    {
         advice.push("try a smaller instance, with fewer nodes or inputs".to_string());
     }
     advice
@@ -119,7 +147,9 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
         Bound::Transitions => &match search.fullest_buffer {
             Some((node, messages)) => {
                 let node = program.show_node(node);
-                format!("keep fewer than {messages} messages in flight to `{node}` at the same time")
+                format!(
+                    "keep fewer than {messages} messages in flight to `{node}` at the same time"
+                )
             }
             None => raise("--max-transitions", search.transitions),
         },
@@ -128,13 +158,19 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
         Bound::Time => "raise `--timeout`",
         Bound::Law => "correct the `join`, using the counterexample that `check` prints",
         Bound::Integer | Bound::Value => "bound the values in the rules that compute them",
-        Bound::Copies => "limit how often messages are resent, or sample runs with `watershed run --seed N`",
+        Bound::Copies => {
+            "limit how often messages are resent, or sample runs with `watershed run --seed N`"
+        }
         Bound::Timely => "send when a timer fires or a message arrives, instead of in every step",
         Bound::Models => "raise `--max-models`",
-        Bound::Solver => "restrict the unknown inputs with `assume`, or choose their values with `--valuation`",
+        Bound::Solver => {
+            "restrict the unknown inputs with `assume`, or choose their values with `--valuation`"
+        }
         Bound::Proof => "use `watershed check` to verify a single instance",
         Bound::Process => "start all processes again",
-        Bound::Interrupt => "run the same command again, which resumes the search if `--checkpoint` has saved it",
+        Bound::Interrupt => {
+            "run the same command again, which resumes the search if `--checkpoint` has saved it"
+        }
     };
     text.to_string()
 }

@@ -1,4 +1,5 @@
-//! The class of a program as text: the reasons, the points of order, and the temporal polarity of its relations.
+//! The class of a program as text: the reasons, the points of order, and the temporal polarity of
+//! its relations.
 
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
@@ -12,17 +13,25 @@ use std::collections::BTreeSet;
 use verify::read::LOCATION_MARKER;
 
 /// Returns the answer of `classify`.
-pub fn document<'a>(program: &'a Program, sources: &'a SourceMap, analysis: &'a Analysis) -> Document<'a> {
+pub fn document<'a>(
+    program: &'a Program,
+    sources: &'a SourceMap,
+    analysis: &'a Analysis,
+) -> Document<'a> {
     let mut rows = Vec::new();
     if let Some(theorem) = analysis.theorem {
         rows.push(Row::new(
             "confluent",
-            format!("for any number of nodes and any input ({}): {}", theorem.source, theorem.argument),
+            format!(
+                "for any number of nodes and any input ({}): {}",
+                theorem.source, theorem.argument
+            ),
         ));
     }
     rows.push(Row::new("inputs", inputs(program)));
     for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
-        let names: Vec<String> = relations.iter().map(|&id| program.relation(id).name.clone()).collect();
+        let names: Vec<String> =
+            relations.iter().map(|&id| program.relation(id).name.clone()).collect();
         rows.push(Row::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
     }
     let mut parts = vec![Part::new("relations", vec![Block::Rows(rows)])];
@@ -44,7 +53,9 @@ pub fn headline(class: Class) -> Headline {
         Class::DedalusS => {
             "there are no input events, every message is persisted, and negation and aggregation are stratified"
         }
-        Class::Dedalus => "the program needs the full language, so its class does not guarantee confluence",
+        Class::Dedalus => {
+            "the program needs the full language, so its class does not guarantee confluence"
+        }
     };
     Headline::new(class.name(), Tone::Strong, meaning)
 }
@@ -70,10 +81,9 @@ pub fn row(sources: &SourceMap, analysis: &Analysis) -> Row {
 
 /// Returns the input relations, each with the kind of its facts.
 pub fn inputs(program: &Program) -> String {
-    let relations = program
-        .relations
-        .iter()
-        .filter(|relation| relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER);
+    let relations = program.relations.iter().filter(|relation| {
+        relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER
+    });
     let named = relations.map(|relation| match relation.kind {
         Kind::Event => format!("{} (event)", relation.name),
         _ => format!("{} (constant)", relation.name),
@@ -82,20 +92,30 @@ pub fn inputs(program: &Program) -> String {
 }
 
 /// Returns all reasons with their remedies, the points of order, and the unguarded joins.
-pub fn details<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis, shown: Shown) -> Vec<Part<'a>> {
+pub fn details<'a>(
+    program: &Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+    shown: Shown,
+) -> Vec<Part<'a>> {
     let at = |span| Text::place(sources, span).and(": ");
     let mut parts = Vec::new();
     for (class, heading) in [
         (Class::DedalusPlus, "Why the program is not in dedalus+"),
         (Class::DedalusS, "Why the program is in neither dedalus-s nor dedalus+"),
     ] {
-        let reasons = analysis.classification.reasons.iter().filter(|reason| reason.keeps_out_of == class);
+        let reasons =
+            analysis.classification.reasons.iter().filter(|reason| reason.keeps_out_of == class);
         let items: Vec<Text> = reasons
-            .map(|reason| at(reason.span).and(format!("{}. To avoid this, {}.", reason.message, reason.remedy)))
+            .map(|reason| {
+                at(reason.span)
+                    .and(format!("{}. To avoid this, {}.", reason.message, reason.remedy))
+            })
             .collect();
         parts.extend(list("class", heading, items));
     }
-    let points = analysis.points_of_order.iter().map(|point| at(point.span).and(point.message.clone()));
+    let points =
+        analysis.points_of_order.iter().map(|point| at(point.span).and(point.message.clone()));
     parts.extend(list("points of order", "Points of order", points.collect()));
     // The rules that apply writes to a table are generated, and already listed as points of order.
     let written = analysis.meetings.iter().filter(|join| !program.maintains_table(join.rule));
@@ -114,21 +134,29 @@ fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<Part<
 /// Returns how the facts of each relation change over time, and what prevents a guarantee.
 pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Part<'a> {
     let mut rows = Vec::new();
-    let generated: BTreeSet<&String> = program.helpers.iter().map(|&id| &program.relation(id).name).collect();
+    let generated: BTreeSet<&String> =
+        program.helpers.iter().map(|&id| &program.relation(id).name).collect();
     let is_written = |name: &String| !generated.contains(name) && name != LOCATION_MARKER;
-    for relation in polarity(program, sources, analysis).into_iter().filter(|one| is_written(&one.relation)) {
+    for relation in
+        polarity(program, sources, analysis).into_iter().filter(|one| is_written(&one.relation))
+    {
         let changes = changes(&relation.flags, relation.standing);
         rows.push((Tone::Strong, vec![relation.relation, changes]));
         if let Some(spoiler) = relation.spoiler {
             let place = spoiler.place.short().unwrap_or_default();
-            rows.push((Tone::Faint, vec![String::new(), format!("  {place}: {}", spoiler.message)]));
+            rows.push((
+                Tone::Faint,
+                vec![String::new(), format!("  {place}: {}", spoiler.message)],
+            ));
         }
     }
     let header = vec![String::new(), String::new()];
-    Part::new("polarity", vec![Block::Table(header, rows)]).heading("How each relation changes over time")
+    Part::new("polarity", vec![Block::Table(header, rows)])
+        .heading("How each relation changes over time")
 }
 
-/// Returns in words how the facts of a relation change over time. `flags` and `standing` are those of its JSON object.
+/// Returns in words how the facts of a relation change over time. `flags` and `standing` are those
+/// of its JSON object.
 pub fn changes(flags: &[&str], standing: OutputStanding) -> String {
     let standing = match standing {
         OutputStanding::Flagged => None,

@@ -9,8 +9,8 @@ use semantics::violation::Violation;
 use verify::answer::{ReplayedViolation, Witness};
 use witness::trace::{Recorded, Subject};
 
-/// Returns all runs of an answer: one for each violation, or else for each `reachable` property that holds, and then the two
-/// runs with different outcomes.
+/// Returns all runs of an answer: one for each violation, or else for each `reachable` property
+/// that holds, and then the two runs with different outcomes.
 pub fn of_case<'a>(case: &Case<'a>) -> Vec<Subject<'a>> {
     let several = case.answer.property_runs().len() > 1;
     let titled = |found: &'a ReplayedViolation| {
@@ -22,7 +22,12 @@ pub fn of_case<'a>(case: &Case<'a>) -> Vec<Subject<'a>> {
         }]
     };
     let pair = case.answer.witness.as_ref().map(|witness| of_witness(case.program, witness).into());
-    let subject = |runs| Subject { program: case.program, sources: case.sources, runs, in_depth: case.in_depth };
+    let subject = |runs| Subject {
+        program: case.program,
+        sources: case.sources,
+        runs,
+        in_depth: case.in_depth,
+    };
     case.answer.property_runs().iter().map(titled).chain(pair).map(subject).collect()
 }
 
@@ -32,7 +37,12 @@ pub fn violation<'a>(program: &Program, found: &'a ReplayedViolation) -> Recorde
     let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
     let title = format!("Trace that {verb} `{}`", program.show_property(&found.property));
     let shows_idle_steps = !found.property.kind.is_eventual();
-    Recorded { title, property: Some((found.property, *at)), shows_idle_steps, ..Recorded::new(records, *stem) }
+    Recorded {
+        title,
+        property: Some((found.property, *at)),
+        shows_idle_steps,
+        ..Recorded::new(records, *stem)
+    }
 }
 
 /// Returns the two runs of a witness.
@@ -42,7 +52,10 @@ pub fn of_witness<'a>(program: &Program, witness: &'a Witness) -> [Recorded<'a>;
         let run = &witness.runs[number];
         Recorded { title, fact: Some(&witness.fact), ..Recorded::new(&run.records, run.stem) }
     };
-    [run(0, format!("Run A: {fact} becomes permanently true")), run(1, "Run B: it does not".to_string())]
+    [
+        run(0, format!("Run A: {fact} becomes permanently true")),
+        run(1, "Run B: it does not".to_string()),
+    ]
 }
 
 /// Returns the part of an answer that shows a trace.

@@ -1,4 +1,5 @@
-//! Puts the [restrictions](Restriction) of a positive answer into words, for its headline, its rows and its JSON object.
+//! Puts the [restrictions](Restriction) of a positive answer into words, for its headline, its rows
+//! and its JSON object.
 
 use crate::view::labeled;
 use dedalus::program::{Premise, Program, RelationId};
@@ -22,7 +23,8 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
     text
 }
 
-/// Returns short phrases for the restrictions that a headline names, because a reader would not expect them.
+/// Returns short phrases for the restrictions that a headline names, because a reader would not
+/// expect them.
 pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
     // Several rules can offer the same input, and one of them may have no limit.
     let inputs = &program.environment.inputs;
@@ -41,14 +43,20 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
     phrases
 }
 
-/// Returns the [`highlights`] for a range of sizes. They leave out the numbers of `may` rules, which can vary with the size.
+/// Returns the [`highlights`] for a range of sizes. They leave out the numbers of `may` rules,
+/// which can vary with the size.
 pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
-    let name = |index: usize| format!("`{}`", program.relation(program.environment.inputs[index].relation).name);
+    let name = |index: usize| {
+        format!("`{}`", program.relation(program.environment.inputs[index].relation).name)
+    };
     let names: BTreeSet<String> = limited_inputs(restrictions).map(name).collect();
 
     let mut phrases = about_unknowns(restrictions);
     if !names.is_empty() {
-        phrases.insert(0, format!("a limited number of {}", conjoined(&Vec::from_iter(names), usize::MAX)));
+        phrases.insert(
+            0,
+            format!("a limited number of {}", conjoined(&Vec::from_iter(names), usize::MAX)),
+        );
     }
     phrases
 }
@@ -76,7 +84,11 @@ pub fn rows<'r>(
     sources: &SourceMap,
     restrictions: impl IntoIterator<Item = &'r Restriction>,
 ) -> Vec<Row> {
-    labeled("assumes", restrictions.into_iter().map(|restriction| with_place(program, sources, restriction))).collect()
+    labeled(
+        "assumes",
+        restrictions.into_iter().map(|restriction| with_place(program, sources, restriction)),
+    )
+    .collect()
 }
 
 /// Describes a restriction, and links to its declaration if it has one.
@@ -93,7 +105,11 @@ pub fn with_place(program: &Program, sources: &SourceMap, restriction: &Restrict
 }
 
 /// Describes each restriction in plain text.
-pub fn sentences(program: &Program, sources: &SourceMap, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+pub fn sentences(
+    program: &Program,
+    sources: &SourceMap,
+    restrictions: &BTreeSet<Restriction>,
+) -> Vec<String> {
     restrictions.iter().map(|restriction| describe(program, sources, restriction)).collect()
 }
 
@@ -129,9 +145,10 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
     let name = |id: RelationId| program.relation(id).name.clone();
     match assumption {
         Assumption::Declared(index) => match program.premises.assumptions[*index] {
-            (Premise::Never(_), span) => {
-                on_one_line(sources, span).trim_start_matches("assume ").trim_end_matches(';').to_string()
-            }
+            (Premise::Never(_), span) => on_one_line(sources, span)
+                .trim_start_matches("assume ")
+                .trim_end_matches(';')
+                .to_string(),
             (Premise::Shared(relation), _) => format!("shared {}", name(relation)),
             (Premise::Once(relation), _) => format!("once {}", name(relation)),
             (Premise::Ring(relation), _) => format!("ring {}", name(relation)),
@@ -145,7 +162,11 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
         }
         Assumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
         Assumption::Serial(roles, nodes) => {
-            let names = roles.iter().copied().map(name).chain(nodes.iter().map(|&node| program.show_value(node)));
+            let names = roles
+                .iter()
+                .copied()
+                .map(name)
+                .chain(nodes.iter().map(|&node| program.show_value(node)));
             format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string()
         }
         Assumption::Fifo => "fifo, as in the program".to_string(),
@@ -159,7 +180,10 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
             )
         }
         Assumption::FiniteInputs(index) => {
-            format!("may {} applies finitely often", name(program.environment.inputs[*index].relation))
+            format!(
+                "may {} applies finitely often",
+                name(program.environment.inputs[*index].relation)
+            )
         }
     }
 }
@@ -182,5 +206,8 @@ pub fn audit_row(unexamined: &[String]) -> Option<Row> {
         return None;
     }
     let places = conjoined(unexamined, usize::MAX);
-    Some(Row::new("audit", format!("found no state in which to test the prover's translation of {places}")))
+    Some(Row::new(
+        "audit",
+        format!("found no state in which to test the prover's translation of {places}"),
+    ))
 }

@@ -74,9 +74,13 @@ struct RawStep<'a> {
 /// Reads a witness file for `program`. `name` is the name of the file in diagnostics.
 ///
 /// # Errors
-/// Returns all errors in the file, with the source map for their spans. If the JSON is malformed or a field is missing,
-/// only the first error is returned.
-pub fn read(program: &Program, name: &str, text: &str) -> Result<Claims, (SourceMap, Vec<Diagnostic>)> {
+/// Returns all errors in the file, with the source map for their spans. If the JSON is malformed or
+/// a field is missing, only the first error is returned.
+pub fn read(
+    program: &Program,
+    name: &str,
+    text: &str,
+) -> Result<Claims, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
     let raw: RawFile<'_> = match serde_json::from_str(text) {
@@ -99,22 +103,36 @@ pub fn read(program: &Program, name: &str, text: &str) -> Result<Claims, (Source
     let violations: Vec<_> = raw
         .invariants
         .iter()
-        .filter(|i| i.holds == Some(i.kind.is_some_and(|kind| kind.get() == "\"reachable\"")) && i.case.is_none())
+        .filter(|i| {
+            i.holds == Some(i.kind.is_some_and(|kind| kind.get() == "\"reachable\""))
+                && i.case.is_none()
+        })
         .filter(|i| i.holds == Some(false) || !i.schedule.is_empty())
         .filter_map(|invariant| reader.invariant(invariant))
         .collect();
     let mut diagnostics = parse::each_node_once(reader.diagnostics);
     if diagnostics.is_empty() && witness.is_none() && violations.is_empty() {
-        let message = "the file has no witness and no violated invariant, so there is nothing to replay";
-        diagnostics.push(Diagnostic::at(codes::WITNESS_NO_JSON, Span::new(file, 0, 0), message, ""));
+        let message =
+            "the file has no witness and no violated invariant, so there is nothing to replay";
+        diagnostics.push(Diagnostic::at(
+            codes::WITNESS_NO_JSON,
+            Span::new(file, 0, 0),
+            message,
+            "",
+        ));
     }
-    if diagnostics.is_empty() { Ok(Claims { witness, violations }) } else { Err((sources, diagnostics)) }
+    if diagnostics.is_empty() {
+        Ok(Claims { witness, violations })
+    } else {
+        Err((sources, diagnostics))
+    }
 }
 
 fn bad_json(file: FileId, text: &str, error: &serde_json::Error) -> Diagnostic {
-    // `serde_json` counts lines from 1. It counts columns in bytes from 1, and uses 0 for the position before the first
-    // byte.
-    let line_start: usize = text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
+    // `serde_json` counts lines from 1. It counts columns in bytes from 1, and uses 0 for the
+    // position before the first byte.
+    let line_start: usize =
+        text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
     let mut at = (line_start + error.column().saturating_sub(1)).min(text.len());
     while !text.is_char_boundary(at) {
         at -= 1;
@@ -156,7 +174,8 @@ impl<'a> Reader<'a> {
         let fact = self.fact(raw.fact, None);
         let schedules = (raw.schedules.iter())
             .map(|lasso| {
-                let schedule = Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
+                let schedule =
+                    Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
                 (lasso.holds, schedule)
             })
             .collect();
@@ -170,14 +189,15 @@ impl<'a> Reader<'a> {
         let kind = match raw.kind {
             None => PropertyKind::Never,
             Some(kind) => {
-                let words: String = self.value(kind, "`never`, `finally`, `finally never` or `reachable`")?;
+                let words: String =
+                    self.value(kind, "`never`, `finally`, `finally never` or `reachable`")?;
                 match PropertyKind::ALL.into_iter().find(|kind| kind.name() == words) {
                     Some(kind) => kind,
                     None if words == "converge" => {
                         let mut declared = self.program.convergences.iter();
-                        let Some(found) =
-                            declared.find(|one| Some(&one.relation) == name.as_ref() && one.role == raw.among)
-                        else {
+                        let Some(found) = declared.find(|one| {
+                            Some(&one.relation) == name.as_ref() && one.role == raw.among
+                        }) else {
                             return self.fail(
                                 codes::UNKNOWN_FACT_IN_SCHEDULE,
                                 raw.name,
@@ -187,7 +207,9 @@ impl<'a> Reader<'a> {
                         name = Some(found.differences.clone());
                         PropertyKind::FinallyNever
                     }
-                    None => return self.fail(codes::WITNESS_NO_JSON, kind, "unknown kind of property"),
+                    None => {
+                        return self.fail(codes::WITNESS_NO_JSON, kind, "unknown kind of property");
+                    }
                 }
             }
         };
@@ -195,12 +217,21 @@ impl<'a> Reader<'a> {
         match self.program.relation_named(&name) {
             Some(relation) => {
                 let span = self.program.relation(relation).span;
-                let declared = self.program.properties.iter().find(|one| (one.kind, one.relation) == (kind, relation));
-                Some((declared.copied().unwrap_or(Property { kind, relation, span, promise: None }), schedule))
+                let declared = self
+                    .program
+                    .properties
+                    .iter()
+                    .find(|one| (one.kind, one.relation) == (kind, relation));
+                Some((
+                    declared.copied().unwrap_or(Property { kind, relation, span, promise: None }),
+                    schedule,
+                ))
             }
-            None => {
-                self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, format!("the program has no relation `{name}`"))
-            }
+            None => self.fail(
+                codes::UNKNOWN_FACT_IN_SCHEDULE,
+                raw.name,
+                format!("the program has no relation `{name}`"),
+            ),
         }
     }
 
@@ -211,27 +242,46 @@ impl<'a> Reader<'a> {
     fn step(&mut self, raw: &RawStep<'a>) -> Option<ScheduledStep> {
         let name: String = self.value(raw.node, "the name of a node")?;
         let node = self.node(raw.node, &name)?;
-        let copies: Vec<Option<LocatedFact>> = raw.deliver.iter().map(|&fact| self.fact(fact, Some(node))).collect();
+        let copies: Vec<Option<LocatedFact>> =
+            raw.deliver.iter().map(|&fact| self.fact(fact, Some(node))).collect();
         let copies: Option<Vec<LocatedFact>> = copies.into_iter().collect();
         let senders = self.senders(raw)?;
         let copies = copies?.into_iter().zip(senders);
-        let copies = copies.map(|(message, from)| Delivered { fact: message.fact, from, copies: 1 });
-        let faults: Option<Vec<Vec<Fault>>> = raw.faults.iter().map(|&fault| self.faults(fault, &name)).collect();
+        let copies =
+            copies.map(|(message, from)| Delivered { fact: message.fact, from, copies: 1 });
+        let faults: Option<Vec<Vec<Fault>>> =
+            raw.faults.iter().map(|&fault| self.faults(fault, &name)).collect();
         let mut faults = faults?.concat();
         faults.sort_unstable();
         let input = match raw.input {
             Some(input) => self.input(input, &name)?,
             None => None,
         };
-        let loops = raw.waiting.iter().map(|&steps| self.waiting_loop(steps, &name)).collect::<Option<_>>()?;
-        Some(ScheduledStep::of(node, copies).with_input(input).with_faults(faults).with_waiting_loops(loops))
+        let loops = raw
+            .waiting
+            .iter()
+            .map(|&steps| self.waiting_loop(steps, &name))
+            .collect::<Option<_>>()?;
+        Some(
+            ScheduledStep::of(node, copies)
+                .with_input(input)
+                .with_faults(faults)
+                .with_waiting_loops(loops),
+        )
     }
 
     /// Reads a waiting loop of a step of the node `name`.
     fn waiting_loop(&mut self, raw: Raw<'a>, name: &str) -> Option<Vec<ScheduledStep>> {
         let text: String = self.value(raw, "a schedule in quotes")?;
         let read = parse::parse(self.program, "", &format!("{name} waiting ({text})"));
-        Some(self.as_read(raw, read)?.stem.into_iter().flat_map(|step| step.waiting_loops).flatten().collect())
+        Some(
+            self.as_read(raw, read)?
+                .stem
+                .into_iter()
+                .flat_map(|step| step.waiting_loops)
+                .flatten()
+                .collect(),
+        )
     }
 
     /// Reads the input of a step of the node `name`.
@@ -254,8 +304,11 @@ impl<'a> Reader<'a> {
             return Some(vec![None; raw.deliver.len()]);
         };
         if from.len() != raw.deliver.len() {
-            let message =
-                format!("`deliver` has {} messages, but `from` has {} senders", raw.deliver.len(), from.len());
+            let message = format!(
+                "`deliver` has {} messages, but `from` has {} senders",
+                raw.deliver.len(),
+                from.len()
+            );
             return self.fail(codes::WITNESS_NO_JSON, raw.node, message);
         }
         let senders: Vec<Option<Option<NodeId>>> = (from.iter())
@@ -275,7 +328,8 @@ impl<'a> Reader<'a> {
         let found = program.node_ids().find(|&node| program.show_node(node) == name);
         if found.is_none() {
             let message = format!("`{name}` is not a node of the network");
-            let diagnostic = Diagnostic::at(codes::UNKNOWN_NODE_IN_SCHEDULE, self.span(raw), message, "unknown");
+            let diagnostic =
+                Diagnostic::at(codes::UNKNOWN_NODE_IN_SCHEDULE, self.span(raw), message, "unknown");
             self.diagnostics.push(diagnostic.help(parse::network(program)));
         }
         found
@@ -288,14 +342,19 @@ impl<'a> Reader<'a> {
     }
 
     /// Moves diagnostics about an embedded text to the position of that text in the file.
-    fn as_read<T>(&mut self, raw: Raw<'a>, read: Result<T, (SourceMap, Vec<Diagnostic>)>) -> Option<T> {
+    fn as_read<T>(
+        &mut self,
+        raw: Raw<'a>,
+        read: Result<T, (SourceMap, Vec<Diagnostic>)>,
+    ) -> Option<T> {
         let diagnostics = match read {
             Ok(fact) => return Some(fact),
             Err((_, diagnostics)) => diagnostics,
         };
         for mut diagnostic in diagnostics.into_iter().filter(Diagnostic::is_error) {
             let label = diagnostic.primary.map(|label| label.text).unwrap_or_default();
-            diagnostic.primary = Some(dedalus::diagnostic::Label { span: self.span(raw), text: label });
+            diagnostic.primary =
+                Some(dedalus::diagnostic::Label { span: self.span(raw), text: label });
             diagnostic.secondary.clear();
             self.diagnostics.push(diagnostic);
         }

@@ -22,9 +22,17 @@ pub struct FaultLimitsObject {
 impl FaultLimitsObject {
     /// Describes the limits of a program. Returns `None` if its runs have no faults.
     pub fn new(program: &Program) -> Option<Self> {
-        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
-        let faulty = nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
-        program.faults.allow_any().then_some(FaultLimitsObject { omissions, crashes, restarts, duplications, faulty })
+        let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } =
+            program.faults;
+        let faulty =
+            nodes.as_ref().map(|nodes| nodes.iter().map(|&node| program.show_node(node)).collect());
+        program.faults.allow_any().then_some(FaultLimitsObject {
+            omissions,
+            crashes,
+            restarts,
+            duplications,
+            faulty,
+        })
     }
 }
 
@@ -49,13 +57,20 @@ impl Restrictions {
         Order::named(self.network.as_ref()?)
     }
 
-    /// Returns the declarations of `program` that the runs of the file need not respect, such as `serial`.
+    /// Returns the declarations of `program` that the runs of the file need not respect, such as
+    /// `serial`.
     pub fn ignored(&self, program: &Program) -> Vec<&'static str> {
-        let is_free = |node| program.is_serial(node) && !self.serial.contains(&program.show_node(node));
-        let is_faster = program.delivery.drift.is_some_and(|drift| self.drift.is_none_or(|own| own > drift));
+        let is_free =
+            |node| program.is_serial(node) && !self.serial.contains(&program.show_node(node));
+        let is_faster =
+            program.delivery.drift.is_some_and(|drift| self.drift.is_none_or(|own| own > drift));
         let is_unordered = program.order == Order::Fifo && self.order() == Some(Order::Any);
-        let declared =
-            [("serial", program.node_ids().any(is_free)), ("drift", is_faster), ("fifo", is_unordered)].into_iter();
+        let declared = [
+            ("serial", program.node_ids().any(is_free)),
+            ("drift", is_faster),
+            ("fifo", is_unordered),
+        ]
+        .into_iter();
         declared.filter(|(_, is_ignored)| *is_ignored).map(|(name, _)| name).collect()
     }
 
@@ -63,8 +78,9 @@ impl Restrictions {
     pub fn faults(&self, program: &Program) -> FaultLimits {
         let FaultLimitsObject { omissions, crashes, restarts, duplications, faulty } =
             self.faults.clone().unwrap_or_default();
-        let nodes =
-            faulty.map(|names| program.node_ids().filter(|&node| names.contains(&program.show_node(node))).collect());
+        let nodes = faulty.map(|names| {
+            program.node_ids().filter(|&node| names.contains(&program.show_node(node))).collect()
+        });
         FaultLimits { omissions, crashes, restarts, duplications, nodes }
     }
 

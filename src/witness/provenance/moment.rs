@@ -1,8 +1,8 @@
 //! The facts of one moment, and the order in which rules derive them.
 //!
-//! Each fact has a *rank*. It is 0 if the fact holds before any rule is applied. Otherwise, it is one more than the
-//! highest rank of the facts from which it is first derived. Strata are evaluated in order. A fact is explained only by
-//! facts of lower rank, so explanations have no cycles.
+//! Each fact has a *rank*. It is 0 if the fact holds before any rule is applied. Otherwise, it is
+//! one more than the highest rank of the facts from which it is first derived. Strata are evaluated
+//! in order. A fact is explained only by facts of lower rank, so explanations have no cycles.
 
 use super::rules::{Firing, firings};
 use dedalus::program::{Fact, Rule, RuleKind, Value};
@@ -21,9 +21,9 @@ pub struct Moment<'g> {
 }
 
 impl<'g> Moment<'g> {
-    /// Creates a moment in which `facts` hold at the location `at`. `first` contains those that hold before any rule is
-    /// applied. `strata` has the stratum of each relation. `at` is `None` if atoms have their location as first
-    /// argument.
+    /// Creates a moment in which `facts` hold at the location `at`. `first` contains those that
+    /// hold before any rule is applied. `strata` has the stratum of each relation. `at` is `None`
+    /// if atoms have their location as first argument.
     pub fn new(
         rules: &'g [Rule],
         strata: &'g [usize],
@@ -42,8 +42,8 @@ impl<'g> Moment<'g> {
         self.ranks.get(fact).copied()
     }
 
-    /// Iterates over the deductive rules, which derive facts of this moment, or over all other rules, whose facts hold
-    /// later.
+    /// Iterates over the deductive rules, which derive facts of this moment, or over all other
+    /// rules, whose facts hold later.
     pub fn deriving(&self, deductive: bool) -> impl Iterator<Item = &'g Rule> + use<'g> {
         self.rules.iter().filter(move |rule| (rule.kind == RuleKind::Deductive) == deductive)
     }
@@ -64,8 +64,8 @@ impl<'g> Moment<'g> {
         firings(rule, self.at, &self.facts, &self.facts)
     }
 
-    /// Returns the first inductive or async rule that derives a fact, with its derivation. In synchronous rounds, a
-    /// sent fact has its sender as additional first column.
+    /// Returns the first inductive or async rule that derives a fact, with its derivation. In
+    /// synchronous rounds, a sent fact has its sender as additional first column.
     pub fn consequence(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
         self.first(fact, self.deriving(false))
     }
@@ -75,9 +75,16 @@ impl<'g> Moment<'g> {
         self.first(fact, self.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive))
     }
 
-    fn first(&self, fact: &Fact, rules: impl Iterator<Item = &'g Rule>) -> Option<(&'g Rule, Firing)> {
+    fn first(
+        &self,
+        fact: &Fact,
+        rules: impl Iterator<Item = &'g Rule>,
+    ) -> Option<(&'g Rule, Firing)> {
         rules.filter(|rule| rule.head.relation == fact.relation).find_map(|rule| {
-            self.fired(rule).into_iter().find(|firing| firing.head == *fact).map(|firing| (rule, firing))
+            self.fired(rule)
+                .into_iter()
+                .find(|firing| firing.head == *fact)
+                .map(|firing| (rule, firing))
         })
     }
 
@@ -87,11 +94,19 @@ impl<'g> Moment<'g> {
             loop {
                 let known: BTreeSet<Fact> = self.ranks.keys().cloned().collect();
                 let mut new: BTreeMap<Fact, usize> = BTreeMap::new();
-                for rule in self.deriving(true).filter(|rule| strata[rule.head.relation.0 as usize] == stratum) {
+                for rule in self
+                    .deriving(true)
+                    .filter(|rule| strata[rule.head.relation.0 as usize] == stratum)
+                {
                     for firing in firings(rule, self.at, &known, &self.facts) {
                         if self.facts.contains(&firing.head) && !known.contains(&firing.head) {
-                            let rank =
-                                firing.holding.iter().filter_map(|part| self.rank_of(part)).max().unwrap_or(0) + 1;
+                            let rank = firing
+                                .holding
+                                .iter()
+                                .filter_map(|part| self.rank_of(part))
+                                .max()
+                                .unwrap_or(0)
+                                + 1;
                             let least = new.entry(firing.head).or_insert(rank);
                             *least = rank.min(*least);
                         }

@@ -1,4 +1,5 @@
-//! An explanation as a graph of claims. Each claim is explained once, even if several others depend on it.
+//! An explanation as a graph of claims. Each claim is explained once, even if several others depend
+//! on it.
 
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
@@ -24,7 +25,8 @@ pub struct Reasons<C, H> {
 }
 
 impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
-    /// Creates a graph with one claim. `open` is the explanation of claims that are not explained yet.
+    /// Creates a graph with one claim. `open` is the explanation of claims that are not explained
+    /// yet.
     pub fn of(claim: C, open: H) -> Self {
         let mut reasons = Reasons { list: Vec::new(), known: FxHashMap::default(), open };
         reasons.number(claim);
@@ -46,7 +48,8 @@ impl<C: Clone + Eq + Hash, H: Copy> Reasons<C, H> {
         &self.list[at].claim
     }
 
-    /// Sets the explanation of a claim, and the claims on which it depends. New claims are added to the graph.
+    /// Sets the explanation of a claim, and the claims on which it depends. New claims are added to
+    /// the graph.
     pub fn explain(&mut self, at: usize, how: H, parts: Vec<C>) {
         let mut numbers: Vec<usize> = parts.into_iter().map(|part| self.number(part)).collect();
         let mut seen = BTreeSet::new();

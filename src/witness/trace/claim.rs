@@ -25,12 +25,14 @@ pub struct Claim {
     is_lasting: bool,
     /// Whether a `finally` or `converge` property is violated.
     pub is_liveness: bool,
-    /// For such a property, the facts that should not hold and those that should, each with the index of its topic.
+    /// For such a property, the facts that should not hold and those that should, each with the
+    /// index of its topic.
     pub unwanted: Vec<(usize, Fact)>,
     pub wanted: Vec<(usize, Pattern)>,
     /// The values that the tests of the property compare.
     pub compared: Vec<Value>,
-    /// If the relation of a `finally` is false, the conditions of the rule that comes closest to deriving it.
+    /// If the relation of a `finally` is false, the conditions of the rule that comes closest to
+    /// deriving it.
     pub closest: Option<Box<Claim>>,
 }
 
@@ -48,11 +50,16 @@ impl Claim {
         let behind: Vec<RelationId> = views.flat_map(|&view| clauses.reads(view)).collect();
         let stored = behind.iter().filter(|read| clauses.stored.contains(read));
         claim.watched.extend(distinct(read.iter().chain(stored).copied()));
-        claim.watched.retain(|&id| !clauses.is_generated(id) && !clauses.program.relation(id).observer);
+        claim
+            .watched
+            .retain(|&id| !clauses.is_generated(id) && !clauses.program.relation(id).observer);
         claim.conditions = distinct(claim.conditions);
         let is_passing = behind.iter().any(|id| clauses.events.contains(id));
         let is_busy = runs[0].steps.iter().any(|step| step.in_loop && !step.is_idle());
-        if claim.is_lasting && runs.len() == 1 && (runs[0].loop_changes_state() || is_passing && is_busy) {
+        if claim.is_lasting
+            && runs.len() == 1
+            && (runs[0].loop_changes_state() || is_passing && is_busy)
+        {
             claim.conditions.push("this recurs in each repetition of the loop".to_string());
         }
         claim
@@ -66,7 +73,9 @@ impl Claim {
         self.faultless = (0..2).find(|&run| !runs[run].has_faults() && runs[1 - run].has_faults());
         if self.faultless != Some(lacking) {
             let any = clauses.any(fact.relation, Some(fact.values[0]));
-            if let Some(rival) = matching(&runs[lacking].last, &any).find(|other| !runs[holding].last.contains(other)) {
+            if let Some(rival) = matching(&runs[lacking].last, &any)
+                .find(|other| !runs[holding].last.contains(other))
+            {
                 self.present(explanation, lacking, runs[lacking].snapshot(), rival);
             }
             self.is_lasting = true;
@@ -78,13 +87,16 @@ impl Claim {
         }
         let node = clauses.program.show_node(contested.node);
         let [one, other] = [holding, lacking].map(|run| ["A", "B"][run]);
-        let comes_and_goes = runs[lacking]
-            .steps
-            .iter()
-            .any(|step| step.in_loop && step.node == fact.values[0] && step.record.derived.contains(&contested.fact));
+        let comes_and_goes = runs[lacking].steps.iter().any(|step| {
+            step.in_loop
+                && step.node == fact.values[0]
+                && step.record.derived.contains(&contested.fact)
+        });
         let contrast = if comes_and_goes { "it comes and goes forever" } else { "not" };
-        self.conditions =
-            vec![format!("{node} ends with {} in run {one}, but {contrast} in run {other}", clauses.fact(&fact))];
+        self.conditions = vec![format!(
+            "{node} ends with {} in run {one}, but {contrast} in run {other}",
+            clauses.fact(&fact)
+        )];
     }
 
     fn violation(&mut self, explanation: &mut Explanation<'_>, property: Property) {
@@ -101,7 +113,8 @@ impl Claim {
         };
         match self.derivation(explanation, fact) {
             Some((scope, derivation)) if !clauses.stored.contains(&fact.relation) => {
-                self.rule = matches!(property.promise, None | Some(Promise::Lemma)).then_some(derivation.0.span);
+                self.rule = matches!(property.promise, None | Some(Promise::Lemma))
+                    .then_some(derivation.0.span);
                 self.body(explanation, scope, derivation);
             }
             _ if clauses.is_generated(fact.relation) => self.rule = Some(property.span),
@@ -109,15 +122,19 @@ impl Claim {
         }
     }
 
-    /// Cites the rule that comes closest to deriving a missing fact from the snapshot, with the condition that fails.
+    /// Cites the rule that comes closest to deriving a missing fact from the snapshot, with the
+    /// condition that fails.
     fn closest_rule(&mut self, explanation: &mut Explanation<'_>, wanted: &Pattern) {
         let Explanation { clauses, runs, .. } = *explanation;
         let scope = runs[0].snapshot();
-        if clauses.is_generated(wanted.relation) || !clauses.of(wanted.relation).all(Clause::observes) {
+        if clauses.is_generated(wanted.relation)
+            || !clauses.of(wanted.relation).all(Clause::observes)
+        {
             return;
         }
         let failures = clauses.of(wanted.relation).filter_map(|clause| {
-            let (at, bindings) = clauses.solve(clause, clause.start(wanted, None)?, scope.facts).err()?;
+            let (at, bindings) =
+                clauses.solve(clause, clause.start(wanted, None)?, scope.facts).err()?;
             Some((clause, at, bindings.into_iter().next()?))
         });
         let progress = |(clause, at, binding): &(&Clause, usize, Binding)| {
@@ -141,14 +158,23 @@ impl Claim {
     }
 
     /// Adds the conditions that make a literal false in the last snapshot.
-    fn failure(&mut self, explanation: &mut Explanation<'_>, clause: &Clause, literal: &Literal, binding: &Binding) {
+    fn failure(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        clause: &Clause,
+        literal: &Literal,
+        binding: &Binding,
+    ) {
         let Explanation { clauses, runs, .. } = *explanation;
         let run = &runs[0];
         let Some(pattern) = literal.pattern(binding) else {
-            self.compared.extend(literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]));
+            self.compared.extend(
+                literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]),
+            );
             let operands = clauses.operands(clause, literal, binding);
             if !operands.is_empty() {
-                self.conditions.push(format!("{} fails with {operands}", clauses.quote(literal.span()).text));
+                self.conditions
+                    .push(format!("{} fails with {operands}", clauses.quote(literal.span()).text));
             }
             return;
         };
@@ -172,8 +198,13 @@ impl Claim {
         }
     }
 
-    /// Returns how a fact of the last snapshot is derived: in the latest step of its node that has it, or else from the snapshot.
-    fn derivation<'a>(&self, explanation: &Explanation<'a>, fact: &Fact) -> Option<(Scope<'a>, Derivation<'a>)> {
+    /// Returns how a fact of the last snapshot is derived: in the latest step of its node that has
+    /// it, or else from the snapshot.
+    fn derivation<'a>(
+        &self,
+        explanation: &Explanation<'a>,
+        fact: &Fact,
+    ) -> Option<(Scope<'a>, Derivation<'a>)> {
         let Explanation { clauses, runs, .. } = *explanation;
         let in_step = runs[0].latest_with(fact).map(|step| runs[0].scope(step));
         let mut scopes = in_step
@@ -181,14 +212,22 @@ impl Claim {
             .into_iter()
             .chain([runs[0].snapshot()])
             .chain(in_step);
-        scopes.find_map(|scope| Some((scope, clauses.derivations(scope, fact, &[Action::Derive]).next()?)))
+        scopes.find_map(|scope| {
+            Some((scope, clauses.derivations(scope, fact, &[Action::Derive]).next()?))
+        })
     }
 
-    fn body<'a>(&mut self, explanation: &mut Explanation<'a>, scope: Scope<'a>, (clause, bindings): Derivation<'a>) {
+    fn body<'a>(
+        &mut self,
+        explanation: &mut Explanation<'a>,
+        scope: Scope<'a>,
+        (clause, bindings): Derivation<'a>,
+    ) {
         self.literals(explanation, scope, clause, &clause.body, &bindings[0]);
     }
 
-    /// Lists some literals of a clause that hold, apart from those that only test a role or a constant.
+    /// Lists some literals of a clause that hold, apart from those that only test a role or a
+    /// constant.
     fn literals(
         &mut self,
         explanation: &mut Explanation<'_>,
@@ -206,24 +245,33 @@ impl Claim {
             let text = clauses.quote(literal.span()).text;
             let is_written = literal.span().start > clause.span.start;
             let Some(pattern) = literal.pattern(binding) else {
-                self.compared.extend(literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]));
+                self.compared.extend(
+                    literal.variables().iter().filter_map(|variable| binding[variable.0 as usize]),
+                );
                 let operands = clauses.operands(clause, literal, binding);
                 // A test that `converge` generates has the position of a name.
-                let is_shown = is_written && !operands.is_empty() && text.contains(char::is_uppercase);
+                let is_shown =
+                    is_written && !operands.is_empty() && text.contains(char::is_uppercase);
                 self.conditions.extend(is_shown.then(|| format!("{text} with {operands}")));
                 continue;
             };
             // Lemmas and the conditions on one moment read copies of the user's relations.
-            let remembered = program.premises.seen.iter().find(|(helper, _)| *helper == pattern.relation);
+            let remembered =
+                program.premises.seen.iter().find(|(helper, _)| *helper == pattern.relation);
             let relation = remembered.map_or(program.original(pattern.relation), |pair| pair.1);
             let found = matching(scope.facts, &pattern).next().filter(|_| literal.is_positive());
-            let is_constant = is_static[relation.0 as usize] && !program.relation(relation).observer;
-            let is_role = pattern.values[1..].iter().flatten().all(|&value| program.node_of(value).is_some());
-            let is_open = pattern.values.len() > 1 && pattern.values[1..].iter().all(Option::is_none);
+            let is_constant =
+                is_static[relation.0 as usize] && !program.relation(relation).observer;
+            let is_role =
+                pattern.values[1..].iter().flatten().all(|&value| program.node_of(value).is_some());
+            let is_open =
+                pattern.values.len() > 1 && pattern.values[1..].iter().all(Option::is_none);
             match (found, clauses.is_generated(relation)) {
-                (Some(fact), false) if is_constant && !is_role => {
-                    self.conditions.push(format!("{} has {}", program.show_value(fact.values[0]), clauses.fact(fact)))
-                }
+                (Some(fact), false) if is_constant && !is_role => self.conditions.push(format!(
+                    "{} has {}",
+                    program.show_value(fact.values[0]),
+                    clauses.fact(fact)
+                )),
                 _ if is_constant => {}
                 (Some(fact), true) => self
                     .derivation(explanation, fact)
@@ -233,7 +281,9 @@ impl Claim {
                 (Some(fact), false) if self.is_lasting && !self.nodes.is_empty() && is_open => {
                     self.add(explanation, 0, &Pattern { relation, ..Pattern::of(fact) }, "has");
                 }
-                (Some(fact), false) => self.present(explanation, 0, scope, &Fact { relation, ..fact.clone() }),
+                (Some(fact), false) => {
+                    self.present(explanation, 0, scope, &Fact { relation, ..fact.clone() })
+                }
                 (None, true) => {
                     if is_written {
                         if self.is_liveness {
@@ -244,13 +294,21 @@ impl Claim {
                     }
                     self.patterns.push(pattern.clone());
                 }
-                (None, false) => self.absent(explanation, 0, Pattern { relation, ..pattern.clone() }),
+                (None, false) => {
+                    self.absent(explanation, 0, Pattern { relation, ..pattern.clone() })
+                }
             }
         }
     }
 
     /// Adds a condition, to which the next questions belong.
-    fn add(&mut self, explanation: &mut Explanation<'_>, run: usize, pattern: &Pattern, verb: &str) {
+    fn add(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        run: usize,
+        pattern: &Pattern,
+        verb: &str,
+    ) {
         let clauses = explanation.clauses;
         let environment = &clauses.program.environment;
         let holds = !verb.ends_with(" no");
@@ -259,7 +317,11 @@ impl Claim {
             _ if environment.unlocated.contains(&pattern.relation) => format!("{what} is {holds}"),
             Some(node) => {
                 self.nodes.push(node);
-                let verb = if !holds && environment.crashed == Some(pattern.relation) { "has not" } else { verb };
+                let verb = if !holds && environment.crashed == Some(pattern.relation) {
+                    "has not"
+                } else {
+                    verb
+                };
                 format!("{} {verb} {what}", clauses.program.show_value(node))
             }
             None => format!("no node has {what}"),
@@ -271,34 +333,49 @@ impl Claim {
 
     fn absent(&mut self, explanation: &mut Explanation<'_>, run: usize, pattern: Pattern) {
         // If another node has this row, the one that stands in its place here says more.
-        let elsewhere = self
-            .patterns
-            .last()
-            .filter(|last| last.relation == pattern.relation && last.values[1..] == pattern.values[1..]);
+        let elsewhere = self.patterns.last().filter(|last| {
+            last.relation == pattern.relation && last.values[1..] == pattern.values[1..]
+        });
         let peer = elsewhere.and_then(|last| last.values[0]);
-        // A condition beside an event is read in the step of that event, which may itself store the fact.
+        // A condition beside an event is read in the step of that event, which may itself store the
+        // fact.
         let is_past = matching(&explanation.runs[run].last, &pattern).next().is_some();
         self.add(explanation, run, &pattern, if is_past { "had no" } else { "has no" });
         if let Some(values) = pattern.values.iter().copied().collect() {
             let fact = Fact { relation: pattern.relation, values };
             let group = explanation.clauses.group(&fact);
             let slot = group.unwrap_or_else(|| explanation.clauses.slot(&fact));
-            let rival = matching(&explanation.runs[run].last, &slot).find(|other| !pattern.matches(other));
-            if let (Some(rival), Some(_), Some(condition)) = (rival, peer, self.conditions.last_mut()) {
+            let rival =
+                matching(&explanation.runs[run].last, &slot).find(|other| !pattern.matches(other));
+            if let (Some(rival), Some(_), Some(condition)) =
+                (rival, peer, self.conditions.last_mut())
+            {
                 let node = explanation.clauses.program.show_value(rival.values[0]);
                 *condition = format!("{node} has {} instead", explanation.clauses.fact(rival));
             }
         }
         if self.is_liveness {
             self.wanted.push((explanation.topics.len() - 1, pattern));
-        } else if self.is_lasting || !explanation.clauses.program.relation(pattern.relation).observer {
-            let search = Search { begin: 0, end: explanation.runs[run].steps.len(), is_deep: self.is_lasting };
+        } else if self.is_lasting
+            || !explanation.clauses.program.relation(pattern.relation).observer
+        {
+            let search = Search {
+                begin: 0,
+                end: explanation.runs[run].steps.len(),
+                is_deep: self.is_lasting,
+            };
             explanation.ask(Question::Lacks(pattern, search));
         }
     }
 
     /// Adds the condition that a fact holds. A view is opened until stored facts are reached.
-    fn present(&mut self, explanation: &mut Explanation<'_>, number: usize, scope: Scope<'_>, fact: &Fact) {
+    fn present(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        number: usize,
+        scope: Scope<'_>,
+        fact: &Fact,
+    ) {
         let Explanation { clauses, runs, .. } = *explanation;
         let run = &runs[number];
         let end = run.steps.len();
@@ -309,8 +386,10 @@ impl Claim {
         }
 
         let support = clauses.behind(scope, fact);
-        let is_passing = clauses.events.contains(&fact.relation) && (!self.is_lasting || support.facts.is_empty());
-        let is_gone = !clauses.stored.contains(&fact.relation) && (!is_current || !support.reads_state());
+        let is_passing = clauses.events.contains(&fact.relation)
+            && (!self.is_lasting || support.facts.is_empty());
+        let is_gone =
+            !clauses.stored.contains(&fact.relation) && (!is_current || !support.reads_state());
         if (is_passing || is_gone)
             && let Some(step) = run.latest_with(fact)
         {
@@ -319,7 +398,11 @@ impl Claim {
         if !support.absent.is_empty() && (!self.is_lasting || support.facts.is_empty()) {
             explanation.ask(Question::View(fact.clone(), self.is_lasting));
         }
-        let mut stored = if clauses.stored.contains(&fact.relation) { vec![fact.clone()] } else { support.facts };
+        let mut stored = if clauses.stored.contains(&fact.relation) {
+            vec![fact.clone()]
+        } else {
+            support.facts
+        };
         stored.sort_by_key(|one| run.writer(one, end).is_none());
         for one in stored.into_iter().take(if self.is_lasting { 1 } else { 2 }) {
             self.nodes.push(one.values[0]);
@@ -329,8 +412,10 @@ impl Claim {
             }
         }
         // A tombstone that was refused or removed keeps a view true.
-        for missing in
-            support.absent.into_iter().filter(|one| self.is_lasting && clauses.stored.contains(&one.relation))
+        for missing in support
+            .absent
+            .into_iter()
+            .filter(|one| self.is_lasting && clauses.stored.contains(&one.relation))
         {
             explanation.ask(Question::Lacks(missing, Search { begin: 0, end, is_deep: false }));
         }

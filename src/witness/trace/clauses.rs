@@ -1,15 +1,18 @@
-//! The rules as the user wrote them. A rule for a table writes its row, and a `once` rule sends its message, whereas in the
-//! checked program both derive a helper. All atoms get their location as first term, so that steps and snapshots are read alike.
+//! The rules as the user wrote them. A rule for a table writes its row, and a `once` rule sends its
+//! message, whereas in the checked program both derive a helper. All atoms get their location as
+//! first term, so that steps and snapshots are read alike.
 
 use crate::provenance::Pattern;
 use crate::provenance::rules::{equal, of_negated};
 use dedalus::program::columns::Change;
 use dedalus::program::{
-    Atom, Condition, Destination, Expr, Fact, HeadTerm, Kind, NegatedAtom, NegatedTerm, Program, RelationId, Rule,
-    RuleKind, Term, Value, VariableId,
+    Atom, Condition, Destination, Expr, Fact, HeadTerm, Kind, NegatedAtom, NegatedTerm, Program,
+    RelationId, Rule, RuleKind, Term, Value, VariableId,
 };
 use dedalus::source::{SourceMap, Span};
-use semantics::eval::naive::{Binding, add_member, match_atom, matches_term, of_relation, row, satisfying};
+use semantics::eval::naive::{
+    Binding, add_member, match_atom, matches_term, of_relation, row, satisfying,
+};
 use semantics::eval::scalar;
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -43,7 +46,8 @@ pub struct Clause {
     head: Vec<Option<Expr>>,
     /// The node that evaluates it, unless it reads a snapshot.
     place: Option<Term>,
-    /// The trigger comes first, and then the guards in the order of the text, as far as their variables allow.
+    /// The trigger comes first, and then the guards in the order of the text, as far as their
+    /// variables allow.
     pub body: Vec<Literal>,
     pub variables: Vec<String>,
     /// Whether one fact results from many matches, through an aggregate or a merge.
@@ -53,7 +57,8 @@ pub struct Clause {
     pub span: Span,
 }
 
-/// The matches of a body, or else the index of the furthest literal that fails and the bindings with which it does.
+/// The matches of a body, or else the index of the furthest literal that fails and the bindings
+/// with which it does.
 pub type Matches = Result<Vec<Binding>, (usize, Vec<Binding>)>;
 
 pub struct Clauses<'a> {
@@ -97,9 +102,8 @@ pub fn matching<'f>(facts: &'f Facts, pattern: &Pattern) -> impl Iterator<Item =
 impl Literal {
     pub fn relation(&self) -> Option<RelationId> {
         match self {
-            Literal::Positive(Atom { relation, .. }) | Literal::Negative(NegatedAtom { relation, .. }) => {
-                Some(*relation)
-            }
+            Literal::Positive(Atom { relation, .. })
+            | Literal::Negative(NegatedAtom { relation, .. }) => Some(*relation),
             Literal::Test(_) => None,
         }
     }
@@ -115,20 +119,28 @@ impl Literal {
 
     pub fn span(&self) -> Span {
         match self {
-            Literal::Positive(Atom { span, .. }) | Literal::Negative(NegatedAtom { span, .. }) => *span,
+            Literal::Positive(Atom { span, .. }) | Literal::Negative(NegatedAtom { span, .. }) => {
+                *span
+            }
             Literal::Test(rule) => rule.span,
         }
     }
 
     /// Returns the columns of an atom, or the operands of a test.
     fn operands(&self) -> Vec<Option<Expr>> {
-        let negated = |term: &NegatedTerm| if let NegatedTerm::Expr(expr) = term { Some(expr.clone()) } else { None };
+        let negated = |term: &NegatedTerm| {
+            if let NegatedTerm::Expr(expr) = term { Some(expr.clone()) } else { None }
+        };
         match self {
             Literal::Positive(atom) => atom.terms.iter().copied().map(expression).collect(),
             Literal::Negative(atom) => atom.terms.iter().map(negated).collect(),
             Literal::Test(rule) => match &rule.conditions[0] {
-                Condition::Compare { left, right, .. } => vec![Some(left.clone()), Some(right.clone())],
-                Condition::Bind { variable, value, .. } => vec![Some(Expr::Variable(*variable)), Some(value.clone())],
+                Condition::Compare { left, right, .. } => {
+                    vec![Some(left.clone()), Some(right.clone())]
+                }
+                Condition::Bind { variable, value, .. } => {
+                    vec![Some(Expr::Variable(*variable)), Some(value.clone())]
+                }
                 Condition::Member { pattern, value, .. } => {
                     pattern.exprs().into_iter().chain([value]).cloned().map(Some).collect()
                 }
@@ -138,12 +150,19 @@ impl Literal {
 
     /// Returns the variables that it reads, apart from a location.
     pub fn variables(&self) -> Vec<VariableId> {
-        self.operands().iter().skip(self.relation().is_some().into()).flatten().flat_map(Expr::variables).collect()
+        self.operands()
+            .iter()
+            .skip(self.relation().is_some().into())
+            .flatten()
+            .flat_map(Expr::variables)
+            .collect()
     }
 
     pub fn binds(&self) -> Vec<VariableId> {
         match self {
-            Literal::Positive(_) => self.operands().iter().flatten().flat_map(Expr::variables).collect(),
+            Literal::Positive(_) => {
+                self.operands().iter().flatten().flat_map(Expr::variables).collect()
+            }
             Literal::Negative(_) => Vec::new(),
             Literal::Test(rule) => match &rule.conditions[0] {
                 Condition::Compare { .. } => Vec::new(),
@@ -155,7 +174,8 @@ impl Literal {
 
     /// Returns the facts that an atom stands for, as far as its variables are bound.
     pub fn pattern(&self, binding: &Binding) -> Option<Pattern> {
-        let values: Vec<_> = self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
+        let values: Vec<_> =
+            self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
         let open = |at: usize| match self {
             Literal::Positive(atom) => match atom.terms[at] {
                 Term::Variable(own) => Some(own.0),
@@ -174,19 +194,26 @@ impl Literal {
     /// Returns the extensions of a binding with which it holds.
     pub fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
         match self {
-            Literal::Positive(atom) => {
-                of_relation(facts, atom.relation).filter_map(|fact| match_atom(atom, fact, binding)).collect()
-            }
+            Literal::Positive(atom) => of_relation(facts, atom.relation)
+                .filter_map(|fact| match_atom(atom, fact, binding))
+                .collect(),
             Literal::Negative(atom) => {
                 let denied = of_negated(atom, binding);
                 Vec::from_iter(
-                    denied.filter(|denied| matching(facts, denied).next().is_none()).map(|_| binding.clone()),
+                    denied
+                        .filter(|denied| matching(facts, denied).next().is_none())
+                        .map(|_| binding.clone()),
                 )
             }
             Literal::Test(rule) => {
                 // The head may have fixed a variable that this condition binds.
-                let agrees = |new: &Binding| binding.iter().zip(new).all(|(old, new)| old.is_none() || old == new);
-                satisfying(rule, vec![binding.clone()], &mut |_| {}).into_iter().filter(agrees).collect()
+                let agrees = |new: &Binding| {
+                    binding.iter().zip(new).all(|(old, new)| old.is_none() || old == new)
+                };
+                satisfying(rule, vec![binding.clone()], &mut |_| {})
+                    .into_iter()
+                    .filter(agrees)
+                    .collect()
             }
         }
     }
@@ -195,7 +222,9 @@ impl Literal {
 impl Clause {
     fn new(program: &Program, rule: &Rule, observes: bool) -> Clause {
         let mut rule = rule.clone();
-        let column = |term: &HeadTerm| if let HeadTerm::Expr(expr) = term { Some(expr.clone()) } else { None };
+        let column = |term: &HeadTerm| {
+            if let HeadTerm::Expr(expr) = term { Some(expr.clone()) } else { None }
+        };
         let mut head: Vec<Option<Expr>> = rule.head.terms.iter().map(column).collect();
         if !observes {
             let fresh = Term::Variable(VariableId(rule.variables.len() as u32));
@@ -203,9 +232,9 @@ impl Clause {
             rule.variables.push("_".to_string());
             rule.location = Some(place);
             rule.positive.iter_mut().for_each(|atom| atom.terms.insert(0, place));
-            rule.negative
-                .iter_mut()
-                .for_each(|atom| drop(atom.terms.splice(..0, expression(place).map(NegatedTerm::Expr))));
+            rule.negative.iter_mut().for_each(|atom| {
+                drop(atom.terms.splice(..0, expression(place).map(NegatedTerm::Expr)))
+            });
             let destination = match &rule.head.destination {
                 Destination::Here => expression(place),
                 Destination::At(expr) => Some(expr.clone()),
@@ -214,8 +243,9 @@ impl Clause {
             head.insert(0, destination);
         }
         let test = |condition: &Condition| {
-            let (Condition::Compare { span, .. } | Condition::Bind { span, .. } | Condition::Member { span, .. }) =
-                *condition;
+            let (Condition::Compare { span, .. }
+            | Condition::Bind { span, .. }
+            | Condition::Member { span, .. }) = *condition;
             // An expression inside an atom has become a condition of its own.
             let atom = rule
                 .positive
@@ -264,14 +294,16 @@ impl Clause {
             self.target = table;
             self.action = if change == Change::Deletion { Action::Delete } else { Action::Write };
         }
-        if let Some(rule) =
-            program.rules.iter().find(|rule| is_once(program, rule) && rule.positive[0].relation == helper)
+        if let Some(rule) = program
+            .rules
+            .iter()
+            .find(|rule| is_once(program, rule) && rule.positive[0].relation == helper)
         {
             let sending = Clause::new(program, rule, false);
             let own = |expr: Option<Expr>| match (&expr, &sending.body[0]) {
-                (Some(Expr::Variable(variable)), Literal::Positive(due)) => {
-                    self.head[due.terms.iter().position(|term| *term == Term::Variable(*variable))?].clone()
-                }
+                (Some(Expr::Variable(variable)), Literal::Positive(due)) => self.head
+                    [due.terms.iter().position(|term| *term == Term::Variable(*variable))?]
+                .clone(),
                 _ => expr,
             };
             self.head = sending.head.into_iter().map(own).collect();
@@ -283,10 +315,12 @@ impl Clause {
     fn sort_body(&mut self, events: &Relations) {
         let mut left = std::mem::take(&mut self.body);
         left.sort_by_key(|literal| (!literal.needs(events), literal.span().start));
-        let mut bound: Vec<VariableId> = self.place.and_then(expression).iter().flat_map(Expr::variables).collect();
+        let mut bound: Vec<VariableId> =
+            self.place.and_then(expression).iter().flat_map(Expr::variables).collect();
         while !left.is_empty() {
             let is_ready = |literal: &Literal| {
-                let is_bound = |variable| bound.contains(&variable) || literal.binds().contains(&variable);
+                let is_bound =
+                    |variable| bound.contains(&variable) || literal.binds().contains(&variable);
                 literal.operands().iter().flatten().flat_map(Expr::variables).all(is_bound)
             };
             let next = left.remove(left.iter().position(is_ready).unwrap_or(0));
@@ -295,7 +329,8 @@ impl Clause {
         }
     }
 
-    /// Returns the binding with which a node evaluates it for a head that matches a pattern, if its head can do so.
+    /// Returns the binding with which a node evaluates it for a head that matches a pattern, if its
+    /// head can do so.
     pub fn start(&self, wanted: &Pattern, node: Option<Value>) -> Option<Binding> {
         let mut binding = vec![None; self.variables.len()];
         let pairs = self.head.iter().zip(&wanted.values).filter_map(|(expr, value)| match expr {
@@ -321,7 +356,8 @@ impl Clause {
         let mut members = Vec::new();
         group.iter().for_each(|binding| add_member(rule, binding, &mut members));
         let open = || self.head.iter().zip(&fact.values).filter(|(expr, _)| expr.is_none());
-        row(rule, &[], &members).is_ok_and(|values| values.iter().all(|value| open().any(|(_, own)| own == value)))
+        row(rule, &[], &members)
+            .is_ok_and(|values| values.iter().all(|value| open().any(|(_, own)| own == value)))
     }
 
     /// Whether it reads a snapshot of all nodes, instead of the facts of one step.
@@ -337,7 +373,9 @@ impl Clause {
             _ => false,
         };
         let is_head = |literal: &Literal| match literal {
-            Literal::Positive(atom) => atom.relation == self.target && atom.terms.iter().zip(&self.head).all(is_copied),
+            Literal::Positive(atom) => {
+                atom.relation == self.target && atom.terms.iter().zip(&self.head).all(is_copied)
+            }
             _ => false,
         };
         self.action == Action::Write && self.body.iter().any(is_head)
@@ -355,22 +393,38 @@ impl Clause {
 
 /// Whether this is the generated rule that sends the message of a `once` rule.
 fn is_once(program: &Program, rule: &Rule) -> bool {
-    rule.kind == RuleKind::Async && rule.positive.len() == 1 && rule.reads().all(|read| program.helpers.contains(&read))
+    rule.kind == RuleKind::Async
+        && rule.positive.len() == 1
+        && rule.reads().all(|read| program.helpers.contains(&read))
 }
 
 impl<'a> Clauses<'a> {
     pub fn new(program: &'a Program, sources: &'a SourceMap) -> Self {
-        // The helpers of ready-made properties are hidden from the program, but they have rules that can be quoted.
+        // The helpers of ready-made properties are hidden from the program, but they have rules
+        // that can be quoted.
         let is_written = |id: &RelationId| {
-            sources.file(program.relation(*id).span.file).name.starts_with("<watershed/") && !program.is_hidden(*id)
+            sources.file(program.relation(*id).span.file).name.starts_with("<watershed/")
+                && !program.is_hidden(*id)
         };
-        let generated: Relations = program.helpers.iter().copied().filter(|id| !is_written(id)).collect();
+        let generated: Relations =
+            program.helpers.iter().copied().filter(|id| !is_written(id)).collect();
         let is_own = |id: &RelationId| !generated.contains(id);
         let rules = || program.rules.iter().chain(&program.observers);
-        let heads = |kind| rules().filter(move |rule| rule.kind == kind).map(|rule| rule.head.relation).filter(is_own);
-        let given =
-            (0..program.relations.len() as u32).map(RelationId).filter(|&id| program.relation(id).kind == Kind::Event);
-        let inputs = program.environment.inputs.iter().map(|rule| rule.relation).chain(program.environment.restarted);
+        let heads = |kind| {
+            rules()
+                .filter(move |rule| rule.kind == kind)
+                .map(|rule| rule.head.relation)
+                .filter(is_own)
+        };
+        let given = (0..program.relations.len() as u32)
+            .map(RelationId)
+            .filter(|&id| program.relation(id).kind == Kind::Event);
+        let inputs = program
+            .environment
+            .inputs
+            .iter()
+            .map(|rule| rule.relation)
+            .chain(program.environment.restarted);
         let mut clauses = Clauses {
             program,
             sources,
@@ -386,7 +440,8 @@ impl<'a> Clauses<'a> {
         };
         for (at, rule) in rules().enumerate() {
             let head = rule.head.relation;
-            let is_generated = rule.kind != RuleKind::Deductive && (!is_own(&head) || clauses.keys(head).is_some())
+            let is_generated = rule.kind != RuleKind::Deductive
+                && (!is_own(&head) || clauses.keys(head).is_some())
                 || is_once(program, rule)
                 || rule.reads().any(|read| program.input_rule(read).is_some());
             if let Some(input) = program.input_rule(head) {
@@ -414,12 +469,16 @@ impl<'a> Clauses<'a> {
             }
         }
         let is_triggered = |view: &Clause, events: &Relations| {
-            !clauses.stored.contains(&view.target) && view.body.iter().any(|literal| literal.needs(events))
+            !clauses.stored.contains(&view.target)
+                && view.body.iter().any(|literal| literal.needs(events))
         };
         clauses.events = clauses.closure(&clauses.arriving - &clauses.stored, &is_triggered);
-        clauses.varying = &clauses.with_views(&clauses.stored | &clauses.arriving) - &clauses.events;
+        clauses.varying =
+            &clauses.with_views(&clauses.stored | &clauses.arriving) - &clauses.events;
         clauses.all.sort_by_key(|clause| clause.target);
-        for clause in clauses.all.iter_mut().chain(&mut clauses.offers).chain(&mut clauses.cancellations) {
+        for clause in
+            clauses.all.iter_mut().chain(&mut clauses.offers).chain(&mut clauses.cancellations)
+        {
             clause.sort_body(&clauses.events);
         }
         clauses
@@ -427,7 +486,9 @@ impl<'a> Clauses<'a> {
 
     /// Adds the relations that are derived from some others within a step.
     pub fn with_views(&self, relations: Relations) -> Relations {
-        self.closure(relations, &|view, relations| view.reads().any(|read| relations.contains(&read)))
+        self.closure(relations, &|view, relations| {
+            view.reads().any(|read| relations.contains(&read))
+        })
     }
 
     /// Adds the relations from which some others are derived within a step.
@@ -441,10 +502,16 @@ impl<'a> Clauses<'a> {
         relations
     }
 
-    fn closure(&self, mut relations: Relations, follows: &dyn Fn(&Clause, &Relations) -> bool) -> Relations {
+    fn closure(
+        &self,
+        mut relations: Relations,
+        follows: &dyn Fn(&Clause, &Relations) -> bool,
+    ) -> Relations {
         loop {
             let known = relations.len();
-            for view in self.all.iter().filter(|clause| clause.action == Action::Derive && self.spend(1)) {
+            for view in
+                self.all.iter().filter(|clause| clause.action == Action::Derive && self.spend(1))
+            {
                 relations.extend(follows(view, &relations).then_some(view.target));
             }
             if relations.len() == known {
@@ -466,7 +533,8 @@ impl<'a> Clauses<'a> {
 
     /// Returns a clause that can copy a fact to the next step.
     pub fn carrying(&self, fact: &Fact) -> Option<&Clause> {
-        self.of(fact.relation).find(|clause| clause.is_carrying() && clause.start(&Pattern::of(fact), None).is_some())
+        self.of(fact.relation)
+            .find(|clause| clause.is_carrying() && clause.start(&Pattern::of(fact), None).is_some())
     }
 
     /// Returns a relation and what its clauses read through helpers, the nearest first.
@@ -474,8 +542,9 @@ impl<'a> Clauses<'a> {
         let mut all = vec![relation];
         for at in 0.. {
             let Some(&next) = all.get(at) else { break };
-            let is_followed =
-                |clause: &&Clause| at == 0 || clause.action == Action::Derive && !self.stored.contains(&next);
+            let is_followed = |clause: &&Clause| {
+                at == 0 || clause.action == Action::Derive && !self.stored.contains(&next)
+            };
             for read in self.of(next).filter(is_followed).flat_map(Clause::reads) {
                 all.extend((!all.contains(&read)).then_some(read));
             }
@@ -488,29 +557,42 @@ impl<'a> Clauses<'a> {
         self.program.columns.get(&relation)?.keys
     }
 
-    /// Returns the pattern of a fact and of those that would replace it: rows with its key, or other values of its cell.
+    /// Returns the pattern of a fact and of those that would replace it: rows with its key, or
+    /// other values of its cell.
     pub fn slot(&self, fact: &Fact) -> Pattern {
         let relation = self.program.relation(fact.relation);
-        let keys = self.keys(fact.relation).unwrap_or(relation.arity - usize::from(relation.lattice.is_some()));
+        let keys = self
+            .keys(fact.relation)
+            .unwrap_or(relation.arity - usize::from(relation.lattice.is_some()));
         let mut pattern = Pattern::of(fact);
         pattern.values[1 + keys..].fill(None);
         pattern
     }
 
-    /// Returns the pattern of a fact with any values for its aggregates, if its relation is a view with a single, aggregating rule.
+    /// Returns the pattern of a fact with any values for its aggregates, if its relation is a view
+    /// with a single, aggregating rule.
     pub fn group(&self, fact: &Fact) -> Option<Pattern> {
         let [clause] = Vec::from_iter(self.of(fact.relation))[..] else { return None };
-        if clause.aggregating.is_none() || clause.action != Action::Derive || self.stored.contains(&fact.relation) {
+        if clause.aggregating.is_none()
+            || clause.action != Action::Derive
+            || self.stored.contains(&fact.relation)
+        {
             return None;
         }
         let values = fact.values.iter().zip(&clause.head).enumerate();
-        let values = values.map(|(at, (&value, column))| (at == 0 || column.is_some()).then_some(value));
+        let values =
+            values.map(|(at, (&value, column))| (at == 0 || column.is_some()).then_some(value));
         Some(Pattern { values: values.collect(), ..Pattern::of(fact) })
     }
 
     /// Returns the pattern of all facts of a relation, at one node or at any.
     pub fn any(&self, relation: RelationId, node: Option<Value>) -> Pattern {
-        Pattern { relation, values: vec![None; self.program.relation(relation).arity], equal: Vec::new() }.located(node)
+        Pattern {
+            relation,
+            values: vec![None; self.program.relation(relation).arity],
+            equal: Vec::new(),
+        }
+        .located(node)
     }
 
     pub fn is_constant(&self, relation: RelationId) -> bool {
@@ -524,7 +606,13 @@ impl<'a> Clauses<'a> {
 
     /// Whether only `may` rules offer a relation, so that a fair run can do without it.
     pub fn is_optional(&self, relation: RelationId) -> bool {
-        let mut rules = self.program.environment.inputs.iter().filter(|rule| rule.relation == relation).peekable();
+        let mut rules = self
+            .program
+            .environment
+            .inputs
+            .iter()
+            .filter(|rule| rule.relation == relation)
+            .peekable();
         rules.peek().is_some() && rules.all(|rule| !rule.is_fair)
     }
 
@@ -547,15 +635,18 @@ impl<'a> Clauses<'a> {
         self.program.is_timer(relation) || self.of(relation).any(repeats)
     }
 
-    /// Matches the body of a clause. Once the work is used up, there are neither matches nor failures.
+    /// Matches the body of a clause. Once the work is used up, there are neither matches nor
+    /// failures.
     pub fn solve(&self, clause: &Clause, start: Binding, facts: &Facts) -> Matches {
         let mut bindings = vec![start];
         for (at, literal) in clause.body.iter().enumerate() {
-            let rows = literal.relation().map_or(0, |relation| of_relation(facts, relation).count());
+            let rows =
+                literal.relation().map_or(0, |relation| of_relation(facts, relation).count());
             if !self.spend(bindings.len() * (1 + rows)) {
                 return Ok(Vec::new());
             }
-            let longer: Vec<Binding> = bindings.iter().flat_map(|binding| literal.extend(binding, facts)).collect();
+            let longer: Vec<Binding> =
+                bindings.iter().flat_map(|binding| literal.extend(binding, facts)).collect();
             if longer.is_empty() {
                 return Err((at, bindings));
             }

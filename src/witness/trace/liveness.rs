@@ -1,12 +1,14 @@
-//! Explains a violation of `finally` or `converge`, whose cause is usually something that did not happen.
+//! Explains a violation of `finally` or `converge`, whose cause is usually something that did not
+//! happen.
 //!
-//! This is negative provenance, as in Wu et al., [Diagnosing Missing Events in Distributed Systems with Negative
-//! Provenance](https://doi.org/10.1145/2619239.2626335). For example, a client waits because it gets no grant, the server
-//! sends none because it still has a holder, and it has one because a guard turned the release away.
+//! This is negative provenance, as in Wu et al., [Diagnosing Missing Events in Distributed Systems
+//! with Negative Provenance](https://doi.org/10.1145/2619239.2626335). For example, a client waits
+//! because it gets no grant, the server sends none because it still has a holder, and it has one
+//! because a guard turned the release away.
 //!
-//! Following all such questions gives a tree of *findings*, which are all true but too many to read. So each question has
-//! a *distance* from the property, each finding adds a penalty for how ordinary it is, and the findings with the lowest
-//! sums become the reasons.
+//! Following all such questions gives a tree of *findings*, which are all true but too many to
+//! read. So each question has a *distance* from the property, each finding adds a penalty for how
+//! ordinary it is, and the findings with the lowest sums become the reasons.
 //!
 //! | File | Question |
 //! |---|---|
@@ -45,7 +47,8 @@ const REPETITION: usize = 10;
 /// The bonus for the write or the message that directly explains a reason.
 const CONTINUATION: usize = 2;
 
-/// A finding whose penalty exceeds that of the nearest obstacle by more than this is left out, except with `--why`.
+/// A finding whose penalty exceeds that of the nearest obstacle by more than this is left out,
+/// except with `--why`.
 const MAX_EXCESS: usize = 11;
 
 /// Limits on the search.
@@ -143,7 +146,9 @@ impl Finding<'_> {
 
         if !has_same_rule || shown.citation.is_fault {
             Some(penalty)
-        } else if self.refusal.is_some() == shown.refusal.is_some() && self.path.topic == shown.path.topic {
+        } else if self.refusal.is_some() == shown.refusal.is_some()
+            && self.path.topic == shown.path.topic
+        {
             Some(penalty + REPETITION)
         } else {
             Some(penalty + REPETITION / 2)
@@ -158,9 +163,11 @@ struct Search<'a> {
     end: usize,
     /// Whether the claim is that two nodes disagree.
     is_convergence: bool,
-    /// The steps in which a replica, without a message, has written or deleted a row on which it differs from another.
+    /// The steps in which a replica, without a message, has written or deleted a row on which it
+    /// differs from another.
     updates: Vec<&'a Step<'a>>,
-    /// The keys of the rows whose final value is being explained. A rule that waits for another value there leads in a circle.
+    /// The keys of the rows whose final value is being explained. A rule that waits for another
+    /// value there leads in a circle.
     stuck: Vec<Pattern>,
     /// The open questions, by their distance.
     open: BTreeMap<(usize, Question), Path>,
@@ -172,7 +179,10 @@ struct Search<'a> {
 pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
     let clauses = explanation.clauses;
     let run = &explanation.runs[0];
-    let convergence = run.recorded.property.and_then(|(property, _)| clauses.program.convergence(property.relation));
+    let convergence = run
+        .recorded
+        .property
+        .and_then(|(property, _)| clauses.program.convergence(property.relation));
     let mut search = Search {
         clauses,
         run,
@@ -231,17 +241,24 @@ impl<'a> Search<'a> {
             }
         }
         for (topic, pattern) in &claim.wanted {
-            self.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment: self.end });
+            self.ask(
+                Path::root(*topic),
+                Question::Lacks { pattern: pattern.clone(), moment: self.end },
+            );
         }
     }
 
     fn has_near_obstacle(&self) -> bool {
-        self.findings.iter().any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY)
+        self.findings
+            .iter()
+            .any(|finding| finding.kind == Kind::Obstacle && finding.path.distance <= UNLIKELY)
     }
 
     fn answer_questions(&mut self) {
         while let Some(((distance, question), path)) = self.open.pop_first() {
-            let has_room = distance <= MAX_DISTANCE && self.answered.len() < MAX_QUESTIONS && !self.clauses.is_spent();
+            let has_room = distance <= MAX_DISTANCE
+                && self.answered.len() < MAX_QUESTIONS
+                && !self.clauses.is_spent();
             if !has_room || !self.answered.insert(question.clone()) {
                 continue;
             }
@@ -251,7 +268,9 @@ impl<'a> Search<'a> {
                 Question::Stays { fact, moment } => self.stays(path, &fact, moment),
                 Question::Lacks { pattern, moment } => self.lacks(path, &pattern, moment),
                 Question::Misses { event, window } => self.misses(path, &event, window),
-                Question::Receives { message, step } => self.receives(path, &message, &self.run.steps[step]),
+                Question::Receives { message, step } => {
+                    self.receives(path, &message, &self.run.steps[step])
+                }
             }
         }
     }
@@ -265,13 +284,19 @@ impl<'a> Search<'a> {
         text: String,
         clauses: Vec<&'a Clause>,
     ) -> Path {
-        let citation =
-            Citation { topic: path.topic, step: step.map(|step| step.index), text, clauses, is_fault: false };
+        let citation = Citation {
+            topic: path.topic,
+            step: step.map(|step| step.index),
+            text,
+            clauses,
+            is_fault: false,
+        };
         self.findings.push(Finding { path, kind, citation, refusal: None });
         Path { parent: Some(self.findings.len() - 1), ..path }
     }
 
-    /// Puts the helpers that test something right after the rule with the effect, and leaves out `may` rules.
+    /// Puts the helpers that test something right after the rule with the effect, and leaves out
+    /// `may` rules.
     fn rules_to_cite(&self, mut chain: Vec<&'a Clause>) -> Vec<&'a Clause> {
         if let Some(may) = chain.iter().position(|clause| self.clauses.is_optional(clause.target)) {
             chain.truncate(may);
@@ -285,10 +310,17 @@ impl<'a> Search<'a> {
     /// Whether a question follows from an obstacle, apart from mere links.
     fn follows_obstacle(&self, path: Path) -> bool {
         let ancestors = std::iter::successors(path.parent, |&at| self.findings[at].path.parent);
-        ancestors.map(|at| self.findings[at].kind).find(|&kind| kind != Kind::Link) == Some(Kind::Obstacle)
+        ancestors.map(|at| self.findings[at].kind).find(|&kind| kind != Kind::Link)
+            == Some(Kind::Obstacle)
     }
 
-    fn note_fault(&mut self, path: Path, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) -> Path {
+    fn note_fault(
+        &mut self,
+        path: Path,
+        step: &Step<'_>,
+        text: String,
+        clauses: Vec<&'a Clause>,
+    ) -> Path {
         let index = self.findings.len();
         let path = self.note(path, Kind::Obstacle, Some(step), text, clauses);
         self.findings[index].citation.is_fault = true;
@@ -300,14 +332,24 @@ impl<'a> Search<'a> {
     }
 
     fn note_loss(&mut self, path: Path, step: &Step<'_>, message: &Fact) -> Path {
-        let support = self.clauses.support_of_effect(self.run, step, message, &[Action::Send]).unwrap_or_default();
-        self.note_fault(path, step, self.clauses.loss(step, message), self.rules_to_cite(support.chain))
+        let support = self
+            .clauses
+            .support_of_effect(self.run, step, message, &[Action::Send])
+            .unwrap_or_default();
+        self.note_fault(
+            path,
+            step,
+            self.clauses.loss(step, message),
+            self.rules_to_cite(support.chain),
+        )
     }
 
-    /// Adds what is rarely beside the point, even if no question leads to it: faults, and messages without a handler.
+    /// Adds what is rarely beside the point, even if no question leads to it: faults, and messages
+    /// without a handler.
     fn note_anomalies(&mut self) {
         let clauses = self.clauses;
-        let path = Path::root(self.findings.first().map_or(0, |finding| finding.path.topic)).plus(UNLIKELY);
+        let path = Path::root(self.findings.first().map_or(0, |finding| finding.path.topic))
+            .plus(UNLIKELY);
         let rules = clauses.program.rules.iter().chain(&clauses.program.observers);
         let mut handled: BTreeSet<_> = rules.flat_map(|rule| rule.reads()).collect();
         handled.extend(clauses.program.properties.iter().map(|property| property.relation));
@@ -327,7 +369,12 @@ impl<'a> Search<'a> {
                 self.note_fault(path, step, "crashes".to_string(), Vec::new());
             }
             for (message, _) in step.sent.iter().filter(|(_, copies)| *copies > 1) {
-                self.note_fault(path, step, format!("{}, and it is duplicated", clauses.sending(message)), Vec::new());
+                self.note_fault(
+                    path,
+                    step,
+                    format!("{}, and it is duplicated", clauses.sending(message)),
+                    Vec::new(),
+                );
             }
             if step.restarts() {
                 let parent = self.note_restart(path.plus(MAX_DISTANCE), step).parent;
@@ -336,18 +383,26 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Asks about what a node tells others after a restart, which shows what it has failed to record.
+    /// Asks about what a node tells others after a restart, which shows what it has failed to
+    /// record.
     fn ask_about_recovery(&mut self, path: Path, restart: &Step<'_>) {
         let clauses = self.clauses;
-        let Some(step) = self.run.steps[restart.index + 1..].iter().find(|step| step.node == restart.node) else {
+        let Some(step) =
+            self.run.steps[restart.index + 1..].iter().find(|step| step.node == restart.node)
+        else {
             return;
         };
         for (message, _) in &step.sent {
-            if let Some(support) = clauses.support_of_effect(self.run, step, message, &[Action::Send])
-                && support.triggers.iter().any(|one| Some(one.relation) == clauses.program.environment.restarted)
+            if let Some(support) =
+                clauses.support_of_effect(self.run, step, message, &[Action::Send])
+                && support
+                    .triggers
+                    .iter()
+                    .any(|one| Some(one.relation) == clauses.program.environment.restarted)
             {
                 let read = support.facts.clone();
-                let path = self.note_effect(path, Kind::Effect, step, &clauses.sending(message), support);
+                let path =
+                    self.note_effect(path, Kind::Effect, step, &clauses.sending(message), support);
                 for fact in read {
                     self.ask(path.plus(POSSIBLE), Question::Stays { fact, moment: step.index });
                 }
@@ -358,12 +413,15 @@ impl<'a> Search<'a> {
     /// Returns the indices of the findings to show, each followed by those that explain it.
     fn select(&self, in_depth: bool) -> Vec<usize> {
         let mut chosen: Vec<usize> = Vec::new();
-        let mut left: BTreeMap<usize, usize> = self.findings.iter().map(Finding::penalty).enumerate().collect();
+        let mut left: BTreeMap<usize, usize> =
+            self.findings.iter().map(Finding::penalty).enumerate().collect();
         let obstacles = self.findings.iter().filter(|finding| finding.kind == Kind::Obstacle);
         let max_penalty = obstacles.map(Finding::penalty).min().unwrap_or(UNLIKELY) + MAX_EXCESS;
         let is_fault = |index: usize| self.findings[index].citation.is_fault;
 
-        while let Some((&best, &penalty)) = left.iter().min_by_key(|&(&index, &penalty)| (!is_fault(index), penalty)) {
+        while let Some((&best, &penalty)) =
+            left.iter().min_by_key(|&(&index, &penalty)| (!is_fault(index), penalty))
+        {
             let is_wanted = is_fault(best) || penalty <= max_penalty;
             if !in_depth && (chosen.len() == MAX_REASONS || !is_wanted) {
                 break;
@@ -381,7 +439,9 @@ impl<'a> Search<'a> {
         }
 
         chosen.sort_by_cached_key(|&index| {
-            let mut ancestors = Vec::from_iter(std::iter::successors(Some(index), |&at| self.findings[at].path.parent));
+            let mut ancestors = Vec::from_iter(std::iter::successors(Some(index), |&at| {
+                self.findings[at].path.parent
+            }));
             ancestors.reverse();
             ancestors
         });

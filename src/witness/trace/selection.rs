@@ -1,5 +1,5 @@
-//! Decides which steps get a row. In a short run, all do unless they are idle. A long run keeps the cited steps, the faults,
-//! the steps that touch what the claim reads, and the causes of all these.
+//! Decides which steps get a row. In a short run, all do unless they are idle. A long run keeps the
+//! cited steps, the faults, the steps that touch what the claim reads, and the causes of all these.
 
 use super::claim::Claim;
 use super::clauses::{Action, Clauses, Relations};
@@ -38,7 +38,8 @@ impl Selection {
             [one, other] if claim.faultless.is_some() => (compare([one, other], false).0, None),
             [one, other] => {
                 let busy = compare([one, other], false);
-                // The runs may differ only in whether a node takes an idle step before a message arrives.
+                // The runs may differ only in whether a node takes an idle step before a message
+                // arrives.
                 if busy.1.is_some() { busy } else { compare([one, other], true) }
             }
             _ => Default::default(),
@@ -47,9 +48,9 @@ impl Selection {
             if let Some(race) = race {
                 // Each run also shows when it takes what the other one takes first.
                 let rival = &runs[1 - run].steps[race[1 - run]].triggers;
-                let moved = runs[run].steps[race[run]..]
-                    .iter()
-                    .find(|step| !step.in_loop && step.triggers.iter().any(|one| rival.contains(one)));
+                let moved = runs[run].steps[race[run]..].iter().find(|step| {
+                    !step.in_loop && step.triggers.iter().any(|one| rival.contains(one))
+                });
                 for step in moved.map(|step| step.index).into_iter().chain([race[run]]) {
                     status[step] = status[step].max(Status::Shown);
                 }
@@ -80,17 +81,27 @@ impl Selection {
 }
 
 /// Returns the steps that matter in themselves, and notes why those without an effect have none.
-fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all_steps: bool) -> Vec<Status> {
+fn relevant(
+    explanation: &mut Explanation<'_>,
+    number: usize,
+    claim: &Claim,
+    all_steps: bool,
+) -> Vec<Status> {
     let Explanation { clauses, runs, .. } = *explanation;
     let run = &runs[number];
-    let citations = explanation.citations.iter().filter(|citation| explanation.topics[citation.topic].run == number);
+    let citations = explanation
+        .citations
+        .iter()
+        .filter(|citation| explanation.topics[citation.topic].run == number);
     let cited: BTreeSet<usize> = citations.filter_map(|citation| citation.step).collect();
     let mut handlers: Vec<_> = clauses
         .all
         .iter()
         .filter(|clause| clause.action != Action::Derive || clauses.stored.contains(&clause.target))
         .collect();
-    handlers.retain(|clause| !clauses.is_tick(clause.target) && !clauses.program.is_history(clause.target));
+    handlers.retain(|clause| {
+        !clauses.is_tick(clause.target) && !clauses.program.is_history(clause.target)
+    });
     handlers.sort_by_key(|clause| !claim.watched.contains(&clause.target));
 
     let is_short = run.steps.iter().filter(|step| !step.is_idle()).count() <= MAX_SHORT_RUN;
@@ -115,7 +126,11 @@ fn relevant(explanation: &mut Explanation<'_>, number: usize, claim: &Claim, all
             || step.triggers.iter().any(|fact| triggers.contains(&fact.relation));
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
         let starts_timer = claim.is_liveness && step.sets_timer();
-        let matters = if can_fold { touches_claim || step.has_fault() } else { !step.is_idle() || starts_timer };
+        let matters = if can_fold {
+            touches_claim || step.has_fault()
+        } else {
+            !step.is_idle() || starts_timer
+        };
         status.push(if cited.contains(&step.index) {
             Status::Cited
         } else if matters || is_last || all_steps || run.recorded.shows_idle_steps {
@@ -133,7 +148,8 @@ fn read_by_claim(clauses: &Clauses<'_>, claim: &Claim, run: &Run<'_>) -> Relatio
     clauses.with_sources(claim.watched.iter().copied().chain(property).collect())
 }
 
-/// Adds the senders of the messages that shown steps receive, and all earlier writes of their nodes.
+/// Adds the senders of the messages that shown steps receive, and all earlier writes of their
+/// nodes.
 fn add_causes(run: &Run<'_>, status: &mut [Status]) {
     let mut nodes = BTreeSet::new();
     let mut senders = BTreeSet::new();
@@ -149,7 +165,8 @@ fn add_causes(run: &Run<'_>, status: &mut [Status]) {
         nodes.insert(step.node);
         for (message, sender) in &step.received {
             let sender = &run.steps[*sender];
-            let is_periodic = sender.timers.contains(message) && (!sender.sets_timer() || sender.triggers.is_empty());
+            let is_periodic = sender.timers.contains(message)
+                && (!sender.sets_timer() || sender.triggers.is_empty());
             if !is_periodic {
                 senders.insert(sender.index);
             }
@@ -157,8 +174,9 @@ fn add_causes(run: &Run<'_>, status: &mut [Status]) {
     }
 }
 
-/// Pairs the steps that both runs take, whatever their order across nodes. Also returns the steps at which they part: those
-/// of a node that differ although as many of their causes as possible are shared.
+/// Pairs the steps that both runs take, whatever their order across nodes. Also returns the steps
+/// at which they part: those of a node that differ although as many of their causes as possible are
+/// shared.
 fn compare(runs: [&Run<'_>; 2], with_idle: bool) -> (BTreeMap<usize, usize>, Option<[usize; 2]>) {
     let mut waiting = BTreeMap::<_, VecDeque<&Step<'_>>>::new();
     for step in runs[1].steps.iter().filter(|step| with_idle || !step.is_idle()) {
@@ -167,12 +185,16 @@ fn compare(runs: [&Run<'_>; 2], with_idle: bool) -> (BTreeMap<usize, usize>, Opt
     let mut shared = BTreeMap::new();
     let mut partings = Vec::new();
     for one in runs[0].steps.iter().filter(|step| with_idle || !step.is_idle()) {
-        let Some(other) = waiting.get_mut(&one.node).and_then(VecDeque::pop_front) else { continue };
+        let Some(other) = waiting.get_mut(&one.node).and_then(VecDeque::pop_front) else {
+            continue;
+        };
         let is_alike = (&one.triggers, &one.record.faults, &one.written, &one.sent)
             == (&other.triggers, &other.record.faults, &other.written, &other.sent);
-        let mut senders = one.received.iter().zip(&other.received).map(|(one, other)| (one.1, other.1));
-        let has_shared_causes =
-            senders.all(|(own, its)| runs[0].steps[own].node == one.node || shared.get(&own) == Some(&its));
+        let mut senders =
+            one.received.iter().zip(&other.received).map(|(one, other)| (one.1, other.1));
+        let has_shared_causes = senders.all(|(own, its)| {
+            runs[0].steps[own].node == one.node || shared.get(&own) == Some(&its)
+        });
         if is_alike && has_shared_causes && !one.in_loop && !other.in_loop {
             shared.insert(one.index, other.index);
         } else {
@@ -180,11 +202,18 @@ fn compare(runs: [&Run<'_>; 2], with_idle: bool) -> (BTreeMap<usize, usize>, Opt
             partings.extend((one.triggers != other.triggers).then_some([one, other]));
         }
     }
-    let is_shared = |run: usize, index: usize| shared.iter().any(|(&one, &other)| [one, other][run] == index);
+    let is_shared =
+        |run: usize, index: usize| shared.iter().any(|(&one, &other)| [one, other][run] == index);
     let unshared_causes = |pair: &[&Step<'_>; 2]| {
-        let causes = (0..2).flat_map(|run| pair[run].received.iter().map(move |&(_, sender)| (run, sender)));
-        causes.filter(|&(run, sender)| runs[run].steps[sender].node != pair[0].node && !is_shared(run, sender)).count()
+        let causes =
+            (0..2).flat_map(|run| pair[run].received.iter().map(move |&(_, sender)| (run, sender)));
+        causes
+            .filter(|&(run, sender)| {
+                runs[run].steps[sender].node != pair[0].node && !is_shared(run, sender)
+            })
+            .count()
     };
-    let race = partings.into_iter().min_by_key(unshared_causes).map(|pair| pair.map(|step| step.index));
+    let race =
+        partings.into_iter().min_by_key(unshared_causes).map(|pair| pair.map(|step| step.index));
     (shared, race)
 }

@@ -1,4 +1,5 @@
-//! What each step of a run receives, writes and sends. A write belongs to the step that makes it, and not to the next one.
+//! What each step of a run receives, writes and sends. A write belongs to the step that makes it,
+//! and not to the next one.
 
 use super::Recorded;
 use super::clauses::{Clauses, Facts};
@@ -19,8 +20,8 @@ pub struct Step<'a> {
     pub received: Vec<(Fact, usize)>,
     /// These, followed by the inputs.
     pub triggers: Vec<Fact>,
-    /// The stored facts of the node before the step, after its writes, and after a restart if there is one. New facts of history
-    /// are only in `written`.
+    /// The stored facts of the node before the step, after its writes, and after a restart if there
+    /// is one. New facts of history are only in `written`.
     pub before: Facts,
     pub written: Facts,
     pub after: Facts,
@@ -101,9 +102,12 @@ impl<'a> Run<'a> {
         let initial = initial_states(clauses, &mut simulation);
         let mut states = initial.clone();
         let mut steps = Vec::new();
-        for (index, (record, senders)) in recorded.records.iter().zip(senders(recorded.records)).enumerate() {
+        for (index, (record, senders)) in
+            recorded.records.iter().zip(senders(recorded.records)).enumerate()
+        {
             let here = |fact: &Fact| located(program, record.node, fact);
-            let received: Vec<(Fact, usize)> = senders.into_iter().map(|(fact, sender)| (here(fact), sender)).collect();
+            let received: Vec<(Fact, usize)> =
+                senders.into_iter().map(|(fact, sender)| (here(fact), sender)).collect();
             let is_given = |fact: &&Fact| {
                 let is_start = record.step == 1 && fact.values.is_empty();
                 program.relation(fact.relation).kind == Kind::Event && !is_start
@@ -112,23 +116,31 @@ impl<'a> Run<'a> {
             let mut triggers: Vec<Fact> = received.iter().map(|(fact, _)| fact.clone()).collect();
             triggers.extend(record.input.iter().map(|offer| here(&program.input_of(offer))));
             triggers.extend(record.derived.iter().filter(is_given).map(here));
-            let (posted, timers): (Vec<_>, Vec<_>) = record
-                .sent
-                .iter()
-                .partition(|message| message.node != record.node || !clauses.is_tick(message.fact.relation));
+            let (posted, timers): (Vec<_>, Vec<_>) = record.sent.iter().partition(|message| {
+                message.node != record.node || !clauses.is_tick(message.fact.relation)
+            });
             let mut timers: Vec<Fact> = timers.iter().map(|timer| here(&timer.fact)).collect();
             timers.extend(record.cancelled.difference(&record.waiting).map(here));
-            let (erased, cancelled) =
-                record.cancelled.iter().map(here).partition(|timer| is_erased(clauses, record, timer));
+            let (erased, cancelled) = record
+                .cancelled
+                .iter()
+                .map(here)
+                .partition(|timer| is_erased(clauses, record, timer));
 
             let [mut written, mut after] = stored_after(clauses, record);
             // A fact that no rule carries is not gone if the program gives it or derives it again.
             let dropped = &states[record.node.0 as usize] - &after;
             if simulation.deliver(&record.scheduled()).is_ok() && !dropped.is_empty() {
-                let again =
-                    &dropped & &stored(clauses, record.node, &simulation.idle_facts(record.node).unwrap_or_default());
-                // After a restart, the initial state comes back too, although the step may have replaced it.
-                let is_constant = |read| !clauses.varying.contains(&read) && !clauses.events.contains(&read);
+                let again = &dropped
+                    & &stored(
+                        clauses,
+                        record.node,
+                        &simulation.idle_facts(record.node).unwrap_or_default(),
+                    );
+                // After a restart, the initial state comes back too, although the step may have
+                // replaced it.
+                let is_constant =
+                    |read| !clauses.varying.contains(&read) && !clauses.events.contains(&read);
                 let stays = |fact: &&Fact| {
                     !record.faults.contains(&Fault::Restart)
                         || clauses.of(fact.relation).any(|clause| clause.reads().all(is_constant))
@@ -151,7 +163,9 @@ impl<'a> Run<'a> {
                 erased,
                 sent: posted
                     .into_iter()
-                    .map(|message| (located(program, message.node, &message.fact), record.copies(message)))
+                    .map(|message| {
+                        (located(program, message.node, &message.fact), record.copies(message))
+                    })
                     .collect(),
                 facts: OnceCell::new(),
             });
@@ -162,9 +176,15 @@ impl<'a> Run<'a> {
     /// Returns what the rules see in a step.
     pub fn scope(&self, index: usize) -> Scope<'_> {
         let Step { record, facts, triggers, node, before, .. } = &self.steps[index];
-        let history = self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded).cloned();
+        let history =
+            self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded).cloned();
         let own = record.derived.iter().map(|fact| located(self.program, record.node, fact));
-        Scope { facts: facts.get_or_init(|| own.chain(history).collect()), triggers, node: Some(*node), old: before }
+        Scope {
+            facts: facts.get_or_init(|| own.chain(history).collect()),
+            triggers,
+            node: Some(*node),
+            old: before,
+        }
     }
 
     pub fn snapshot(&self) -> Scope<'_> {
@@ -179,7 +199,9 @@ impl<'a> Run<'a> {
     /// Returns the index of the last step in which a node has a fact.
     pub fn latest_with(&self, fact: &Fact) -> Option<usize> {
         let local = Fact { relation: fact.relation, values: fact.values[1..].into() };
-        self.steps.iter().rposition(|step| step.node == fact.values[0] && step.record.derived.contains(&local))
+        self.steps
+            .iter()
+            .rposition(|step| step.node == fact.values[0] && step.record.derived.contains(&local))
     }
 
     pub fn loop_changes_state(&self) -> bool {
@@ -197,7 +219,11 @@ impl<'a> Run<'a> {
     /// Returns the last step before `end` that stores a fact, by a rule or by a restart.
     pub fn writer(&self, fact: &Fact, end: usize) -> Option<&Step<'a>> {
         let writes = |step: &&Step<'_>| {
-            if step.written.contains(fact) { !step.before.contains(fact) } else { step.after.contains(fact) }
+            if step.written.contains(fact) {
+                !step.before.contains(fact)
+            } else {
+                step.after.contains(fact)
+            }
         };
         self.steps[..end].iter().rfind(writes)
     }
@@ -208,12 +234,17 @@ fn is_erased(clauses: &Clauses<'_>, record: &StepRecord, timer: &Fact) -> bool {
     if !record.faults.contains(&Fault::Restart) {
         return false;
     }
-    let facts = &record.derived.iter().map(|fact| located(clauses.program, record.node, fact)).collect();
+    let facts =
+        &record.derived.iter().map(|fact| located(clauses.program, record.node, fact)).collect();
     let scope = Scope { facts, triggers: &[], node: Some(timer.values[0]), old: facts };
     clauses.cancelling(scope, timer).is_none()
 }
 
-fn stored<'f>(clauses: &Clauses<'_>, node: NodeId, facts: impl IntoIterator<Item = &'f Fact>) -> Facts {
+fn stored<'f>(
+    clauses: &Clauses<'_>,
+    node: NodeId,
+    facts: impl IntoIterator<Item = &'f Fact>,
+) -> Facts {
     let facts = facts.into_iter().filter(|fact| clauses.stored.contains(&fact.relation));
     facts.map(|fact| located(clauses.program, node, fact)).collect()
 }
@@ -223,14 +254,14 @@ fn initial_states(clauses: &Clauses<'_>, simulation: &mut Simulation<'_>) -> Vec
     let program = clauses.program;
     // An event such as `start()@1` only sets a node up.
     let mut arriving = clauses.arriving.clone();
-    arriving.retain(|&id| program.relation(id).kind != Kind::Event || program.relation(id).arity > 0);
+    arriving
+        .retain(|&id| program.relation(id).kind != Kind::Event || program.relation(id).arity > 0);
     let reacting = clauses.with_views(arriving);
     let state = |node| {
         let idle = simulation.idle_facts(node).unwrap_or_default();
-        let given = program
-            .facts
-            .iter()
-            .filter(|given| given.node == node && matches!(given.when, When::Always | When::Step(1)));
+        let given = program.facts.iter().filter(|given| {
+            given.node == node && matches!(given.when, When::Always | When::Step(1))
+        });
         let fixed = idle.iter().filter(|fact| !reacting.contains(&fact.relation));
         stored(clauses, node, &program.joined(fixed.chain(given.map(|given| &given.fact))))
     };
@@ -245,15 +276,18 @@ fn stored_after(clauses: &Clauses<'_>, record: &StepRecord) -> [Facts; 2] {
         return [carried.clone(), carried];
     }
     let inductive = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
-    let fired = inductive
-        .flat_map(|rule| firings(rule, Some(program.node_value(record.node)), &record.derived, &record.derived));
-    let written: Vec<Fact> = fired.map(|firing| firing.head).chain(program.static_facts(record.node)).collect();
+    let fired = inductive.flat_map(|rule| {
+        firings(rule, Some(program.node_value(record.node)), &record.derived, &record.derived)
+    });
+    let written: Vec<Fact> =
+        fired.map(|firing| firing.head).chain(program.static_facts(record.node)).collect();
     let booted = record.carried.iter().cloned().chain(program.boot_facts(record.node)).collect();
     [&written, if record.crashes() { &written } else { &booted }]
         .map(|facts| stored(clauses, record.node, &program.joined(facts)))
 }
 
-/// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts of that step.
+/// Returns the snapshot that shows the claim. If the claim is about a step, its node has the facts
+/// of that step.
 fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
     let Recorded { records, stem, fact, property, .. } = *recorded;
     let taken = &records[..property.map_or(records.len(), |(_, at)| records.len().min(at + 1))];
@@ -265,7 +299,9 @@ fn last_facts(program: &Program, recorded: &Recorded<'_>) -> Facts {
         let own = records[stem..].iter().rev().filter(|record| record.node == fact.node);
         own.min_by_key(|record| record.derived.contains(&fact.fact))
     });
-    let violating = taken.last().filter(|_| property.is_some_and(|(property, _)| !program.is_global(&property)));
+    let violating = taken
+        .last()
+        .filter(|_| property.is_some_and(|(property, _)| !program.is_global(&property)));
     if let Some(record) = contested.or(violating) {
         facts.retain(|fact| fact.values[0] != program.node_value(record.node));
         facts.extend(record.derived.iter().map(|fact| located(program, record.node, fact)));

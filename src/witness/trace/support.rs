@@ -1,4 +1,5 @@
-//! Follows a derivation through helpers down to stored facts, and a message through helpers to the guard that stops it.
+//! Follows a derivation through helpers down to stored facts, and a message through helpers to the
+//! guard that stops it.
 
 use super::clauses::{Action, Clause, Clauses, Facts, Literal, matching};
 use super::steps::{Run, Step};
@@ -30,8 +31,8 @@ pub struct Support<'c> {
     pub facts: Vec<Fact>,
     pub absent: Vec<Pattern>,
     pub triggers: Vec<Fact>,
-    /// The clauses on the way from the effect back to the trigger. Without a trigger, they lead to the first
-    /// stored or absent fact.
+    /// The clauses on the way from the effect back to the trigger. Without a trigger, they lead to
+    /// the first stored or absent fact.
     pub chain: Vec<&'c Clause>,
     visited: Facts,
 }
@@ -68,7 +69,8 @@ impl<'c> Refusal<'c> {
 }
 
 impl Clauses<'_> {
-    /// Iterates over the clauses with one of these actions that derive a fact, or contribute to it if it merges.
+    /// Iterates over the clauses with one of these actions that derive a fact, or contribute to it
+    /// if it merges.
     pub fn derivations<'c>(
         &'c self,
         scope: Scope<'_>,
@@ -77,29 +79,41 @@ impl Clauses<'_> {
     ) -> impl Iterator<Item = Derivation<'c>> {
         let merges = self.program.relation(fact.relation).lattice.is_some();
         let wanted = if merges { self.slot(fact) } else { Pattern::of(fact) };
-        self.of(fact.relation).filter(|clause| actions.contains(&clause.action)).filter_map(move |clause| {
-            let mut bindings = self.solve(clause, clause.start(&wanted, scope.node)?, scope.facts).ok()?;
-            bindings.retain(|binding| clause.head(binding).overlaps(&wanted));
-            if !clause.gathers {
-                bindings.truncate(1);
-            }
-            (!bindings.is_empty() && (merges || clause.aggregates_to(&bindings, fact))).then_some((clause, bindings))
-        })
+        self.of(fact.relation).filter(|clause| actions.contains(&clause.action)).filter_map(
+            move |clause| {
+                let mut bindings =
+                    self.solve(clause, clause.start(&wanted, scope.node)?, scope.facts).ok()?;
+                bindings.retain(|binding| clause.head(binding).overlaps(&wanted));
+                if !clause.gathers {
+                    bindings.truncate(1);
+                }
+                (!bindings.is_empty() && (merges || clause.aggregates_to(&bindings, fact)))
+                    .then_some((clause, bindings))
+            },
+        )
     }
 
     /// Returns the heads with which a clause fires.
     pub fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<Pattern> {
-        let Some(start) = clause.start(&self.any(clause.target, None), scope.node) else { return Vec::new() };
+        let Some(start) = clause.start(&self.any(clause.target, None), scope.node) else {
+            return Vec::new();
+        };
         let bindings = self.solve(clause, start, scope.facts).unwrap_or_default();
         bindings.iter().map(|binding| clause.head(binding)).collect()
     }
 
     /// Returns a `delete` rule that fires for a timer.
     pub fn cancelling(&self, scope: Scope<'_>, timer: &Fact) -> Option<&Clause> {
-        self.cancellations.iter().find(|clause| self.heads(scope, clause).iter().any(|head| head.matches(timer)))
+        self.cancellations
+            .iter()
+            .find(|clause| self.heads(scope, clause).iter().any(|head| head.matches(timer)))
     }
 
-    pub fn support<'c>(&'c self, scope: Scope<'_>, (clause, bindings): &Derivation<'c>) -> Support<'c> {
+    pub fn support<'c>(
+        &'c self,
+        scope: Scope<'_>,
+        (clause, bindings): &Derivation<'c>,
+    ) -> Support<'c> {
         let mut support = Support::default();
         for binding in bindings {
             self.follow(scope, &clause.body, binding, &mut vec![clause], &mut support);
@@ -108,8 +122,8 @@ impl Clauses<'_> {
         support
     }
 
-    /// Returns the support of an effect. Of several derivations, it prefers one that brings something new, then one
-    /// that brings the whole value of a lattice, and then a triggered one.
+    /// Returns the support of an effect. Of several derivations, it prefers one that brings
+    /// something new, then one that brings the whole value of a lattice, and then a triggered one.
     pub fn support_of_effect(
         &self,
         run: &Run<'_>,
@@ -119,14 +133,18 @@ impl Clauses<'_> {
     ) -> Option<Support<'_>> {
         let scope = run.scope(step.index);
         let is_old = |(clause, bindings): &Derivation<'_>| {
-            bindings.iter().all(|binding| matching(&step.before, &clause.head(binding)).next().is_some())
+            bindings
+                .iter()
+                .all(|binding| matching(&step.before, &clause.head(binding)).next().is_some())
         };
-        let is_part =
-            |(clause, bindings): &Derivation<'_>| !bindings.iter().any(|binding| clause.head(binding).matches(fact));
+        let is_part = |(clause, bindings): &Derivation<'_>| {
+            !bindings.iter().any(|binding| clause.head(binding).matches(fact))
+        };
         let all = self
             .derivations(scope, fact, actions)
             .map(|one| ([is_old(&one), is_part(&one)], self.support(scope, &one)));
-        all.min_by_key(|(rank, support)| (*rank, support.triggers.is_empty())).map(|(_, support)| support)
+        all.min_by_key(|(rank, support)| (*rank, support.triggers.is_empty()))
+            .map(|(_, support)| support)
     }
 
     /// Returns the support of a fact that holds.
@@ -158,7 +176,13 @@ impl Clauses<'_> {
         }
     }
 
-    fn visit<'c>(&'c self, scope: Scope<'_>, fact: &Fact, path: &mut Vec<&'c Clause>, support: &mut Support<'c>) {
+    fn visit<'c>(
+        &'c self,
+        scope: Scope<'_>,
+        fact: &Fact,
+        path: &mut Vec<&'c Clause>,
+        support: &mut Support<'c>,
+    ) {
         if path.len() > MAX_DEPTH || !support.visited.insert(fact.clone()) {
             return;
         }
@@ -178,10 +202,13 @@ impl Clauses<'_> {
         support.facts.extend(is_stored.then(|| fact.clone()));
 
         if !(is_stored && scope.old.contains(fact))
-            && let Some((clause, bindings)) = self.derivations(scope, fact, &[Action::Derive]).next()
+            && let Some((clause, bindings)) =
+                self.derivations(scope, fact, &[Action::Derive]).next()
         {
             path.push(clause);
-            bindings.iter().for_each(|binding| self.follow(scope, &clause.body, binding, path, support));
+            bindings
+                .iter()
+                .for_each(|binding| self.follow(scope, &clause.body, binding, path, support));
             path.pop();
         }
     }
@@ -189,8 +216,11 @@ impl Clauses<'_> {
     /// Returns what enables an input from a `may` or `must` rule.
     pub fn guard_of(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
         self.offers.iter().filter(|clause| clause.target == input.relation).find_map(|clause| {
-            let bindings = self.solve(clause, clause.start(&Pattern::of(input), scope.node)?, scope.facts).ok()?;
-            let binding = bindings.into_iter().find(|binding| clause.head(binding).matches(input))?;
+            let bindings = self
+                .solve(clause, clause.start(&Pattern::of(input), scope.node)?, scope.facts)
+                .ok()?;
+            let binding =
+                bindings.into_iter().find(|binding| clause.head(binding).matches(input))?;
             Some(self.support(Scope { triggers: &[], ..scope }, &(clause, vec![binding])))
         })
     }
@@ -206,17 +236,27 @@ impl Clauses<'_> {
             let mut open = vec![effect.clone()];
             let mut seen = Vec::new();
             while let Some((clause, wanted)) = open.pop() {
-                let Some(start) = clause.start(&wanted, scope.node).filter(|start| self.is_meant(scope, clause, start))
+                let Some(start) = clause
+                    .start(&wanted, scope.node)
+                    .filter(|start| self.is_meant(scope, clause, start))
                 else {
                     continue;
                 };
-                let Err((at, bindings)) = self.solve(clause, start.clone(), scope.facts) else { continue };
-                for binding in bindings.into_iter().take(3).filter(|binding| clause.head(binding).overlaps(&wanted)) {
+                let Err((at, bindings)) = self.solve(clause, start.clone(), scope.facts) else {
+                    continue;
+                };
+                for binding in bindings
+                    .into_iter()
+                    .take(3)
+                    .filter(|binding| clause.head(binding).overlaps(&wanted))
+                {
                     let guard = &clause.body[at];
                     match guard.pattern(&binding).filter(|_| guard.needs(&self.events)) {
                         Some(event) if seen.contains(&event) => {}
                         Some(event) => {
-                            let helpers = self.of(event.relation).filter(|helper| helper.action == Action::Derive);
+                            let helpers = self
+                                .of(event.relation)
+                                .filter(|helper| helper.action == Action::Derive);
                             open.splice(..0, helpers.map(|helper| (helper, event.clone())));
                             seen.push(event);
                         }
@@ -235,26 +275,41 @@ impl Clauses<'_> {
                 }
             }
         }
-        found
-            .into_iter()
-            .min_by_key(|one| (one.clause.body.len() - one.at, one.guard().is_positive(), std::cmp::Reverse(one.at)))
+        found.into_iter().min_by_key(|one| {
+            (one.clause.body.len() - one.at, one.guard().is_positive(), std::cmp::Reverse(one.at))
+        })
     }
 
-    /// Whether the constant atoms of a clause, such as roles, let this node use it for this head at all.
+    /// Whether the constant atoms of a clause, such as roles, let this node use it for this head at
+    /// all.
     fn is_meant(&self, scope: Scope<'_>, clause: &Clause, start: &Binding) -> bool {
-        let constant =
-            clause.body.iter().filter(|one| one.is_positive() && !one.needs(&self.varying) && !one.needs(&self.events));
-        constant.filter_map(|one| one.pattern(start)).all(|pattern| matching(scope.facts, &pattern).next().is_some())
+        let constant = clause.body.iter().filter(|one| {
+            one.is_positive() && !one.needs(&self.varying) && !one.needs(&self.events)
+        });
+        constant
+            .filter_map(|one| one.pattern(start))
+            .all(|pattern| matching(scope.facts, &pattern).next().is_some())
     }
 
-    /// Completes a refusal. It is none if the trigger has not reached its clause, or if the guard reads no state and so only
-    /// selects a handler.
-    fn with_blockers<'c>(&'c self, scope: Scope<'_>, mut refusal: Refusal<'c>, start: &Binding) -> Option<Refusal<'c>> {
+    /// Completes a refusal. It is none if the trigger has not reached its clause, or if the guard
+    /// reads no state and so only selects a handler.
+    fn with_blockers<'c>(
+        &'c self,
+        scope: Scope<'_>,
+        mut refusal: Refusal<'c>,
+        start: &Binding,
+    ) -> Option<Refusal<'c>> {
         let guard = refusal.guard();
         let passed = &refusal.clause.body[..refusal.at];
         let support_of = |literals: &[&'c Literal]| {
             let mut support = Support::default();
-            self.follow(scope, literals.iter().copied(), &refusal.binding, &mut Vec::new(), &mut support);
+            self.follow(
+                scope,
+                literals.iter().copied(),
+                &refusal.binding,
+                &mut Vec::new(),
+                &mut support,
+            );
             support
         };
         support_of(&Vec::from_iter(passed))
@@ -262,17 +317,26 @@ impl Clauses<'_> {
             .first()
             .filter(|_| guard.is_positive() || guard.binds().is_empty())?;
         if let Literal::Negative(atom) = guard {
-            let support = self.behind(scope, matching(scope.facts, &of_negated(atom, &refusal.binding)?).next()?);
+            let support = self
+                .behind(scope, matching(scope.facts, &of_negated(atom, &refusal.binding)?).next()?);
             refusal.blockers = support.facts;
             // A second message in the same step can be the obstacle too.
-            refusal.blockers.extend(support.triggers.into_iter().filter(|_| scope.triggers.len() > 1));
+            refusal
+                .blockers
+                .extend(support.triggers.into_iter().filter(|_| scope.triggers.len() > 1));
         } else {
-            let given: Vec<_> =
-                passed.iter().filter(|one| one.needs(&self.arriving)).flat_map(Literal::variables).collect();
+            let given: Vec<_> = passed
+                .iter()
+                .filter(|one| one.needs(&self.arriving))
+                .flat_map(Literal::variables)
+                .collect();
             let mut used = guard.variables();
-            used.retain(|variable| start[variable.0 as usize].is_none() && !given.contains(variable));
-            let supplies =
-                |one: &&Literal| one.is_positive() && one.variables().iter().any(|variable| used.contains(variable));
+            used.retain(|variable| {
+                start[variable.0 as usize].is_none() && !given.contains(variable)
+            });
+            let supplies = |one: &&Literal| {
+                one.is_positive() && one.variables().iter().any(|variable| used.contains(variable))
+            };
             let suppliers: Vec<&Literal> = passed.iter().filter(supplies).collect();
             refusal.blockers = support_of(&suppliers).facts;
             let gathers = |&read: &RelationId| {
@@ -280,12 +344,14 @@ impl Clauses<'_> {
                     && !self.events.contains(&read)
                     && self.of(read).any(|clause| clause.gathers)
             };
-            refusal.counts = suppliers.iter().filter_map(|one| one.relation()).filter(gathers).collect();
+            refusal.counts =
+                suppliers.iter().filter_map(|one| one.relation()).filter(gathers).collect();
         }
         let reads_state = guard.relation().is_some_and(|read| self.varying.contains(&read));
         // A merge of whole states tests a stored row against what it has unpacked from the message.
-        let is_unpacked =
-            guard.relation().is_some_and(|read| self.events.contains(&read) && !self.arriving.contains(&read));
+        let is_unpacked = guard
+            .relation()
+            .is_some_and(|read| self.events.contains(&read) && !self.arriving.contains(&read));
         let tests_row = is_unpacked && refusal.clause.action == Action::Delete;
         (reads_state || tests_row || !refusal.blockers.is_empty()).then_some(refusal)
     }

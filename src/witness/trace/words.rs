@@ -1,4 +1,5 @@
-//! Facts, changes and rules as text. Facts lose their location, and gain the names of their columns.
+//! Facts, changes and rules as text. Facts lose their location, and gain the names of their
+//! columns.
 
 use super::Quote;
 use super::clauses::{Action, Clause, Clauses, Facts, Literal, matching};
@@ -22,14 +23,23 @@ impl Clauses<'_> {
     }
 
     pub fn values(&self, values: &[Option<Value>]) -> String {
-        let texts = values.iter().map(|value| value.map_or("_".to_string(), |value| self.program.show_value(value)));
+        let texts = values
+            .iter()
+            .map(|value| value.map_or("_".to_string(), |value| self.program.show_value(value)));
         texts.collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns `term: 2, vote: a` for the known columns of a pattern, from the one with the index `first` on.
+    /// Returns `term: 2, vote: a` for the known columns of a pattern, from the one with the index
+    /// `first` on.
     fn named(&self, pattern: &Pattern, first: usize) -> String {
-        let columns = self.program.columns[&pattern.relation].names.iter().zip(&pattern.values[1..]).skip(first);
-        let texts = columns.filter_map(|(name, value)| Some(format!("{name}: {}", self.program.show_value((*value)?))));
+        let columns = self.program.columns[&pattern.relation]
+            .names
+            .iter()
+            .zip(&pattern.values[1..])
+            .skip(first);
+        let texts = columns.filter_map(|(name, value)| {
+            Some(format!("{name}: {}", self.program.show_value((*value)?)))
+        });
         texts.collect::<Vec<_>>().join(", ")
     }
 
@@ -39,7 +49,11 @@ impl Clauses<'_> {
         let values = &pattern.values[1..];
         match self.program.columns.get(&pattern.relation).map(|columns| columns.keys) {
             _ if !pattern.equal.is_empty() => {
-                let column = |at: usize| match pattern.equal.iter().find(|pair| [pair.0, pair.1].contains(&at)) {
+                let column = |at: usize| match pattern
+                    .equal
+                    .iter()
+                    .find(|pair| [pair.0, pair.1].contains(&at))
+                {
                     Some((0, _)) => "itself".to_string(),
                     Some((first, _)) => format!("X{first}"),
                     None => self.values(&pattern.values[at..=at]),
@@ -50,8 +64,11 @@ impl Clauses<'_> {
             None => format!("{name}({})", self.values(values)),
             Some(None) => format!("{name}({})", self.named(pattern, 0)),
             Some(Some(keys)) => {
-                let row =
-                    if keys == 0 { name.to_string() } else { format!("{name}[{}]", self.values(&values[..keys])) };
+                let row = if keys == 0 {
+                    name.to_string()
+                } else {
+                    format!("{name}[{}]", self.values(&values[..keys]))
+                };
                 match &values[keys..] {
                     rest if rest.iter().all(Option::is_none) => row,
                     only @ [_] => format!("{row} = {}", self.values(only)),
@@ -78,20 +95,32 @@ impl Clauses<'_> {
     pub fn changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
         let mut gone = before - after;
         let mut texts = Vec::new();
-        for fact in after.difference(before).filter(|fact| !self.program.helpers.contains(&fact.relation)) {
+        for fact in
+            after.difference(before).filter(|fact| !self.program.helpers.contains(&fact.relation))
+        {
             let is_alone = |facts: &Facts| of_relation(facts, fact.relation).nth(1).is_none();
             let is_scalar = fact.values.len() == 2 && is_alone(before) && is_alone(after);
-            let slot = if is_scalar { self.any(fact.relation, Some(fact.values[0])) } else { self.slot(fact) };
+            let slot = if is_scalar {
+                self.any(fact.relation, Some(fact.values[0]))
+            } else {
+                self.slot(fact)
+            };
             let keys = slot.values.iter().flatten().count();
             let old = matching(&gone, &slot).next().cloned();
             texts.push(match old.and_then(|old| gone.take(&old)) {
                 Some(old) if keys + 1 == fact.values.len() => {
-                    let [old, new] = [&old, fact].map(|fact| self.program.show_value(fact.values[keys]));
-                    let key =
-                        if keys > 1 { format!("[{}]", self.values(&slot.values[1..keys])) } else { String::new() };
+                    let [old, new] =
+                        [&old, fact].map(|fact| self.program.show_value(fact.values[keys]));
+                    let key = if keys > 1 {
+                        format!("[{}]", self.values(&slot.values[1..keys]))
+                    } else {
+                        String::new()
+                    };
                     format!("{}{key} {old}→{new}", self.name(fact.relation))
                 }
-                _ if self.keys(fact.relation).is_some_and(|keys| keys + 1 < fact.values.len()) => self.fact(fact),
+                _ if self.keys(fact.relation).is_some_and(|keys| keys + 1 < fact.values.len()) => {
+                    self.fact(fact)
+                }
                 _ => format!("+{}", self.fact(fact)),
             });
         }
@@ -133,8 +162,9 @@ impl Clauses<'_> {
     pub fn operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
         let variables = distinct(test.variables()).into_iter().map(|variable| variable.0 as usize);
         let written = variables.filter(|&at| !clause.variables[at].starts_with('_'));
-        let texts = written
-            .filter_map(|at| Some(format!("{} = {}", clause.variables[at], self.program.show_value(binding[at]?))));
+        let texts = written.filter_map(|at| {
+            Some(format!("{} = {}", clause.variables[at], self.program.show_value(binding[at]?)))
+        });
         texts.collect::<Vec<_>>().join(", ")
     }
 
@@ -143,7 +173,11 @@ impl Clauses<'_> {
         if self.program.is_timer(message.relation) {
             format!("sets the timer {}", self.fact(message))
         } else {
-            format!("sends {} to {}", self.fact(message), self.program.show_value(message.values[0]))
+            format!(
+                "sends {} to {}",
+                self.fact(message),
+                self.program.show_value(message.values[0])
+            )
         }
     }
 
@@ -155,7 +189,8 @@ impl Clauses<'_> {
 
     /// Returns the reason for a restart, with the relations and the timers that it erases.
     pub fn restart(&self, step: &Step<'_>) -> String {
-        let mut erased = distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
+        let mut erased =
+            distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
         erased.extend(step.erased.iter().map(|timer| format!("the timer {}", self.fact(timer))));
         if erased.is_empty() {
             return "restarts".to_string();
@@ -164,20 +199,32 @@ impl Clauses<'_> {
     }
 
     /// Returns what a step fails to do, such as `sends no put`.
-    pub fn omission(&self, step: &Step<'_>, Refusal { effect: (clause, wanted), .. }: &Refusal<'_>) -> String {
+    pub fn omission(
+        &self,
+        step: &Step<'_>,
+        Refusal { effect: (clause, wanted), .. }: &Refusal<'_>,
+    ) -> String {
         let derived = step.record.derived.iter().filter(|_| clause.action == Action::Derive);
         let sent = step.record.sent.iter().map(|message| &message.fact);
-        let is_partial = step.changes().chain(derived).chain(sent).any(|fact| fact.relation == clause.target);
-        let what = if is_partial { self.pattern(wanted) } else { self.name(clause.target).to_string() };
-        let is_any =
-            is_partial && wanted.values.iter().skip(usize::from(clause.action != Action::Send)).all(Option::is_none);
+        let is_partial =
+            step.changes().chain(derived).chain(sent).any(|fact| fact.relation == clause.target);
+        let what =
+            if is_partial { self.pattern(wanted) } else { self.name(clause.target).to_string() };
+        let is_any = is_partial
+            && wanted
+                .values
+                .iter()
+                .skip(usize::from(clause.action != Action::Send))
+                .all(Option::is_none);
         let what = if is_any { format!("other {what}") } else { what };
         match (clause.action, wanted.values[0]) {
             (Action::Derive, _) => format!("derives no {what}"),
             (Action::Write, _) => format!("writes no {what}"),
             (Action::Delete, _) => format!("does not delete {what}"),
             (Action::Send, _) if self.program.is_timer(clause.target) => format!("sets no {what}"),
-            (Action::Send, Some(to)) if is_partial => format!("sends no {what} to {}", self.program.show_value(to)),
+            (Action::Send, Some(to)) if is_partial => {
+                format!("sends no {what} to {}", self.program.show_value(to))
+            }
             (Action::Send, _) => format!("sends no {what}"),
         }
     }
@@ -190,36 +237,47 @@ impl Clauses<'_> {
             (Action::Derive, _) => format!("derives no {what}"),
             (Action::Write, _) => format!("writes no {what}"),
             (Action::Delete, _) => format!("does not delete {what}"),
-            (Action::Send, _) if self.program.is_timer(clause.target) => format!("sets no timer {what}"),
-            (Action::Send, Some(to)) => format!("sends no {what} to {}", self.program.show_value(to)),
+            (Action::Send, _) if self.program.is_timer(clause.target) => {
+                format!("sets no timer {what}")
+            }
+            (Action::Send, Some(to)) => {
+                format!("sends no {what} to {}", self.program.show_value(to))
+            }
             (Action::Send, None) => format!("sends no {what}"),
         }
     }
 
-    /// Returns `line 33 needs T > U, but has T = 1, U = 1`, for a refusal in a step or else in the final state.
+    /// Returns `line 33 needs T > U, but has T = 1, U = 1`, for a refusal in a step or else in the
+    /// final state.
     pub fn unmet(&self, refusal: &Refusal<'_>, step: Option<&Step<'_>>) -> String {
         let Refusal { clause, binding, blockers, .. } = refusal;
         let guard = refusal.guard();
         let place = self.quote(clause.span).place;
         let has = match guard.pattern(binding) {
             Some(missing) if guard.is_positive() && !self.is_generated(missing.relation) => {
-                let is_written =
-                    step.is_some_and(|step| matching(&step.written, &missing).any(|row| step.after.contains(row)));
+                let is_written = step.is_some_and(|step| {
+                    matching(&step.written, &missing).any(|row| step.after.contains(row))
+                });
                 let is_specific = !missing.values.contains(&None);
-                let too_late = if is_written && is_specific && refusal.effect.0.action != Action::Derive {
-                    ", but cannot see this step's own write"
-                } else {
-                    ""
-                };
+                let too_late =
+                    if is_written && is_specific && refusal.effect.0.action != Action::Derive {
+                        ", but cannot see this step's own write"
+                    } else {
+                        ""
+                    };
                 return format!("{place} needs {}{too_late}", self.pattern(&missing));
             }
             Some(_) => self.facts(blockers.iter().take(2)),
             None => self.operands(clause, guard, binding),
         };
-        // The position of a negated atom leaves out its `notin`, whereas that of a generated one is a whole `forall`.
+        // The position of a negated atom leaves out its `notin`, whereas that of a generated one is
+        // a whole `forall`.
         let is_negated = guard.relation().is_some_and(|read| !self.is_generated(read));
-        let needs =
-            format!("{place} needs {}{}", if is_negated { "notin " } else { "" }, self.quote(guard.span()).text);
+        let needs = format!(
+            "{place} needs {}{}",
+            if is_negated { "notin " } else { "" },
+            self.quote(guard.span()).text
+        );
         if has.is_empty() { needs } else { format!("{needs}, but has {has}") }
     }
 }

@@ -4,7 +4,8 @@ use crate::provenance::Pattern;
 use dedalus::program::Fact;
 use dedalus::source::Span;
 
-/// A claim that can be explained. Facts and patterns have their location as first value, and are followed by the index of a step.
+/// A claim that can be explained. Facts and patterns have their location as first value, and are
+/// followed by the index of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Claim {
     /// The fact holds.
@@ -20,7 +21,8 @@ pub enum Claim {
 pub enum How {
     /// The program text gives the fact, or the fact is built in.
     Given,
-    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that fails.
+    /// The rule at this position derives the fact. For a [`Claim::Fails`], this is the rule that
+    /// fails.
     Rule(Span),
     /// The fact was delivered. The step with this index sent it, by the rule at this position.
     Sent(usize, Span),

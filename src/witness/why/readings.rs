@@ -1,10 +1,11 @@
-//! Finds the rules that determine whether a fact holds in a run, and the deliveries on which the facts that they read
-//! depend.
+//! Finds the rules that determine whether a fact holds in a run, and the deliveries on which the
+//! facts that they read depend.
 //!
-//! A *reading* is part of an explanation: a rule that fires in a step, or that negated literals prevent from firing. A
-//! fact *depends directly* on a delivery if its derivations lead to that delivery at the same node. They are followed
-//! through facts that hold, from step to step, until each ends in the program text or in a delivery. The reasons for
-//! which a message was sent do not count.
+//! A *reading* is part of an explanation: a rule that fires in a step, or that negated literals
+//! prevent from firing. A fact *depends directly* on a delivery if its derivations lead to that
+//! delivery at the same node. They are followed through facts that hold, from step to step, until
+//! each ends in the program text or in a delivery. The reasons for which a message was sent do not
+//! count.
 
 use super::{Claim, Explainer, How, MAX_REASONS, Pattern, located, without_location};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RuleId};
@@ -31,7 +32,8 @@ pub enum Does {
     Fires {
         /// The derived fact.
         head: Fact,
-        /// The facts that match its positive atoms. For an aggregate, these are the facts of all members of the group.
+        /// The facts that match its positive atoms. For an aggregate, these are the facts of all
+        /// members of the group.
         holding: BTreeSet<Fact>,
     },
     /// The rule derives no fact that matches this pattern.
@@ -59,12 +61,13 @@ pub struct Reader<'p> {
 impl<'p> Reader<'p> {
     /// Creates a reader for the run with these steps.
     pub fn new(program: &'p Program, records: &'p [StepRecord], budget: &'p Budget) -> Self {
-        let rules = (0..).map(RuleId).zip(&program.rules).map(|(id, rule)| (rule.span, id)).collect();
+        let rules =
+            (0..).map(RuleId).zip(&program.rules).map(|(id, rule)| (rule.span, id)).collect();
         Reader { explainer: Explainer::new(program, records), rules, budget }
     }
 
-    /// Returns the readings that explain why a fact holds in a step of its node, or why it does not. The order is that
-    /// of the explanation, so the most direct reasons come first.
+    /// Returns the readings that explain why a fact holds in a step of its node, or why it does
+    /// not. The order is that of the explanation, so the most direct reasons come first.
     pub fn readings(&mut self, fact: &LocatedFact, step: usize) -> Vec<Reading> {
         let reasons = self.explainer.explain(fact, step, self.budget);
         let reading = |reason: &super::Reason| match (&reason.claim, reason.how) {

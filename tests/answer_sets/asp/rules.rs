@@ -1,32 +1,42 @@
-//! Translates one rule to answer set rules: first its body, literal by literal in the order of evaluation, and then its
-//! head.
+//! Translates one rule to answer set rules: first its body, literal by literal in the order of
+//! evaluation, and then its head.
 //!
-//! Each operation in an expression gets its own variable. So the literals before an operation determine the bindings
-//! for which it is evaluated. If the operation fails for one of them, `fault(T)` holds. If its value exceeds the
-//! allowed range, `beyond(T)` holds, and the binding is dropped.
+//! Each operation in an expression gets its own variable. So the literals before an operation
+//! determine the bindings for which it is evaluated. If the operation fails for one of them,
+//! `fault(T)` holds. If its value exceeds the allowed range, `beyond(T)` holds, and the binding is
+//! dropped.
 //!
-//! Variables of the rule that start with a capital letter keep their names. All others, and the generated ones, start
-//! with `_`.
+//! Variables of the rule that start with a capital letter keep their names. All others, and the
+//! generated ones, start with `_`.
 
 use crate::answer_sets::asp::{MAX_TERM, MOST, Unsupported, fact_of, value_term};
 use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
 use dedalus::program::{
-    Aggregate, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Rule, RuleKind, Term,
-    VariableId,
+    Aggregate, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Rule,
+    RuleKind, Term, VariableId,
 };
 use std::cmp::Ordering;
 use std::fmt::Write as _;
 use std::ops::Range;
 
 /// Appends rule `number` of `program` to `text`.
-pub(super) fn write(program: &Program, number: usize, text: &mut String) -> Result<(), Unsupported> {
+pub(super) fn write(
+    program: &Program,
+    number: usize,
+    text: &mut String,
+) -> Result<(), Unsupported> {
     let rule = &program.rules[number];
     let kind = match rule.kind {
         RuleKind::Deductive => "",
         RuleKind::Inductive => "@next",
         RuleKind::Async => "@async",
     };
-    let _ = writeln!(text, "\n% rule {}: {}{kind}", number + 1, program.relation(rule.head.relation).name);
+    let _ = writeln!(
+        text,
+        "\n% rule {}: {}{kind}",
+        number + 1,
+        program.relation(rule.head.relation).name
+    );
     let location = match rule.location {
         Some(Term::Constant(value)) => value_term(program, value)?,
         Some(Term::Variable(variable)) => variable_name(rule, variable),
@@ -63,8 +73,10 @@ impl Writer<'_> {
     fn body(&mut self) -> Result<(), Unsupported> {
         let rule = self.rule;
         for atom in &rule.positive {
-            let columns: Result<Vec<String>, _> = atom.terms.iter().map(|&term| self.column(term)).collect();
-            self.body.push(format!("holds(_T,{})", fact_of(self.program, atom.relation, &columns?)));
+            let columns: Result<Vec<String>, _> =
+                atom.terms.iter().map(|&term| self.column(term)).collect();
+            self.body
+                .push(format!("holds(_T,{})", fact_of(self.program, atom.relation, &columns?)));
         }
         for condition in &rule.conditions {
             self.condition(condition)?;
@@ -105,7 +117,10 @@ impl Writer<'_> {
                 if *checked && orders {
                     for (integer, symbol) in [(&left, &right), (&right, &left)] {
                         if !symbol.integer {
-                            self.when("fault", &[is_integer(&integer.term), is_symbol(&symbol.term)]);
+                            self.when(
+                                "fault",
+                                &[is_integer(&integer.term), is_symbol(&symbol.term)],
+                            );
                         }
                     }
                 }
@@ -115,7 +130,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Adds a negated atom. If it has existential columns, a helper predicate contains the values of the other columns.
+    /// Adds a negated atom. If it has existential columns, a helper predicate contains the values
+    /// of the other columns.
     fn negated(&mut self, place: usize, atom: &NegatedAtom) -> Result<(), Unsupported> {
         let mut values = Vec::new();
         let mut bound = Vec::new();
@@ -131,7 +147,8 @@ impl Writer<'_> {
             }
         }
         if values.len() == atom.terms.len() {
-            self.body.push(format!("not holds(_T,{})", fact_of(self.program, atom.relation, &values)));
+            self.body
+                .push(format!("not holds(_T,{})", fact_of(self.program, atom.relation, &values)));
             return Ok(());
         }
         let some = format!("some_{}_{}", self.number + 1, place + 1);
@@ -148,7 +165,9 @@ impl Writer<'_> {
                 let term = value_term(self.program, *value)?;
                 Ok(Operand { integer: !term.starts_with('"'), term })
             }
-            Expr::Variable(variable) => Ok(Operand { term: variable_name(self.rule, *variable), integer: false }),
+            Expr::Variable(variable) => {
+                Ok(Operand { term: variable_name(self.rule, *variable), integer: false })
+            }
             Expr::Apply(..) => dedalus::program::rule::refused_before(),
             Expr::Negate(operand) => {
                 let operand = self.operand(operand)?;
@@ -165,7 +184,8 @@ impl Writer<'_> {
                     BinaryOperator::Add => "+",
                     BinaryOperator::Subtract => "-",
                     BinaryOperator::Multiply => {
-                        // This bound is stricter than necessary. But computing it can neither wrap nor divide by zero.
+                        // This bound is stricter than necessary. But computing it can neither wrap
+                        // nor divide by zero.
                         let room = format!("{MOST}/(|{right}|+1)");
                         self.when("beyond", &[format!("|{left}| > {room}")]);
                         self.body.push(format!("|{left}| <= {room}"));
@@ -190,7 +210,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Returns a new variable for the result of an operation, and restricts it to the allowed range.
+    /// Returns a new variable for the result of an operation, and restricts it to the allowed
+    /// range.
     fn result(&mut self, operation: &str) -> Operand {
         let term = format!("_A{}", self.operations);
         self.operations += 1;
@@ -228,7 +249,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Returns the atom that the rule derives. If the fact is sent to every node, the body gets another literal.
+    /// Returns the atom that the rule derives. If the fact is sent to every node, the body gets
+    /// another literal.
     fn derived(&mut self, destination: Option<String>, columns: &[String]) -> String {
         let fact = fact_of(self.program, self.rule.head.relation, columns);
         match self.rule.kind {
@@ -244,16 +266,17 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes a head with aggregates. The first rule collects the relevant values of all bindings in
-    /// `group(T, group, tuples of each aggregate)`. The second rule derives the head once for each group, with
-    /// aggregates over these values. A group without bindings has no row.
+    /// Writes a head with aggregates. The first rule collects the relevant values of all bindings
+    /// in `group(T, group, tuples of each aggregate)`. The second rule derives the head once for
+    /// each group, with aggregates over these values. A group without bindings has no row.
     fn aggregated(&mut self, destination: Option<String>, plain: Vec<String>) {
         let rule = self.rule;
         let predicate = format!("group_{}", self.number + 1);
         let own = destination.is_some();
         let keys: Vec<String> = destination.into_iter().chain(plain).collect();
         let mut arguments = keys.clone();
-        // For each column of the head: the arguments of `group` that it aggregates. Empty if it is no aggregate.
+        // For each column of the head: the arguments of `group` that it aggregates. Empty if it is
+        // no aggregate.
         let mut ranges = Vec::new();
         for term in &rule.head.terms {
             let from = arguments.len();
@@ -263,7 +286,8 @@ impl Writer<'_> {
             }
             ranges.push(from..arguments.len());
         }
-        let _ = writeln!(self.text, "{} :- {}.", timed(&predicate, &arguments), self.body.join(", "));
+        let _ =
+            writeln!(self.text, "{} :- {}.", timed(&predicate, &arguments), self.body.join(", "));
 
         let group: Vec<String> = (0..keys.len()).map(|key| format!("_K{key}")).collect();
         let atom = |shown: &Range<usize>| {
@@ -308,7 +332,8 @@ fn timed(predicate: &str, arguments: &[String]) -> String {
     format!("{predicate}(_T{arguments})")
 }
 
-/// Returns a condition for integers. They come before all strings, and the empty string is the first string.
+/// Returns a condition for integers. They come before all strings, and the empty string is the
+/// first string.
 fn is_integer(term: &str) -> String {
     format!("{term} < \"\"")
 }

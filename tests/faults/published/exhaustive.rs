@@ -1,8 +1,10 @@
-//! Checks the search for counterexamples against all fault sets of the published table, 64 at a time.
+//! Checks the search for counterexamples against all fault sets of the published table, 64 at a
+//! time.
 //!
-//! The circuit of a row is evaluated on words. Each bit of a word stands for one fault set. So this test reaches many
-//! more fault sets than it could simulate. It does not use the search. For a sample of the fault sets, it compares the
-//! circuit with simulated runs. If a row has too many fault sets, messages can be lost in fewer of its rounds.
+//! The circuit of a row is evaluated on words. Each bit of a word stands for one fault set. So this
+//! test reaches many more fault sets than it could simulate. It does not use the search. For a
+//! sample of the fault sets, it compares the circuit with simulated runs. If a row has too many
+//! fault sets, messages can be lost in fewer of its rounds.
 
 use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{fault_sets, number_of_fault_sets};
@@ -10,15 +12,18 @@ use crate::seeds;
 use dedalus::program::{Program, Value};
 use ldfi::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
 use ldfi::unroll::unroll;
-use ldfi::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Omission, Question, Specification, VerdictRule, investigate, run};
+use ldfi::{
+    FaultSet, Judgement, MAX_LINEAGE_RUNS, Omission, Question, Specification, VerdictRule,
+    investigate, run,
+};
 use semantics::budget::Budget;
 use semantics::eval::scalar;
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::collections::BTreeSet;
 
-/// The maximum number of fault sets for each row and crash mode. In a long `make test-all`, the second number applies,
-/// and the test takes one or two minutes.
+/// The maximum number of fault sets for each row and crash mode. In a long `make test-all`, the
+/// second number applies, and the test takes one or two minutes.
 const MOST: u64 = 1 << 20;
 const MAX_AT_LEISURE: u64 = 1 << 27;
 
@@ -34,8 +39,9 @@ const PATTERNS: [u64; LANES] = [
     0xFFFF_FFFF_0000_0000,
 ];
 
-/// The 64 fault sets of a word. All of them contain `crashes`, and those omissions after the first [`LANES`] whose bits
-/// are set in `chosen`. Each combination of the first [`LANES`] omissions occurs once.
+/// The 64 fault sets of a word. All of them contain `crashes`, and those omissions after the first
+/// [`LANES`] whose bits are set in `chosen`. Each combination of the first [`LANES`] omissions
+/// occurs once.
 struct Lanes<'a> {
     omissions: &'a [Omission],
     chosen: u64,
@@ -47,17 +53,21 @@ impl Lanes<'_> {
     fn with(&self, fault: Fault) -> u64 {
         match fault {
             Fault::Crash(_) => all(self.crashes.iter().any(|crash| crash == fault)),
-            Fault::Omission(omission) => match self.omissions.iter().position(|&other| other == omission) {
-                Some(at) if at < LANES => PATTERNS[at],
-                Some(at) => all(self.chosen >> (at - LANES) & 1 == 1),
-                None => 0,
-            },
+            Fault::Omission(omission) => {
+                match self.omissions.iter().position(|&other| other == omission) {
+                    Some(at) if at < LANES => PATTERNS[at],
+                    Some(at) => all(self.chosen >> (at - LANES) & 1 == 1),
+                    None => 0,
+                }
+            }
         }
     }
 
     fn switch(&self, switch: Switch) -> u64 {
         match switch {
-            Switch::Lost(lost) => all(self.crashes.crashed(lost.from, lost.time)) | self.with(Fault::Omission(lost)),
+            Switch::Lost(lost) => {
+                all(self.crashes.crashed(lost.from, lost.time)) | self.with(Fault::Omission(lost))
+            }
             Switch::Crashed(crash) => all(self.crashes.crashed(crash.node, crash.time)),
             Switch::Crashes(crash) => all(self.crashes.crashes().any(|other| other == crash)),
         }
@@ -65,8 +75,12 @@ impl Lanes<'_> {
 
     /// Returns the fault set at a bit of the word.
     fn set(&self, lane: usize) -> FaultSet {
-        let has = |at: usize| if at < LANES { lane >> at & 1 == 1 } else { self.chosen >> (at - LANES) & 1 == 1 };
-        let lost = (0..self.omissions.len()).filter(|&at| has(at)).map(|at| Fault::Omission(self.omissions[at]));
+        let has = |at: usize| {
+            if at < LANES { lane >> at & 1 == 1 } else { self.chosen >> (at - LANES) & 1 == 1 }
+        };
+        let lost = (0..self.omissions.len())
+            .filter(|&at| has(at))
+            .map(|at| Fault::Omission(self.omissions[at]));
         FaultSet::new(lost.chain(self.crashes.iter()))
     }
 }
@@ -84,8 +98,12 @@ fn evaluate(circuit: &Circuit, lanes: &Lanes<'_>, words: &mut Vec<u64>) {
             for gate in part.clone() {
                 let word = match circuit.gate(gate) {
                     Gate::Switch(switch) => lanes.switch(*switch),
-                    Gate::Rules(rules) => rules.iter().fold(0, |any, rule| any | conjunction(rule, words)),
-                    Gate::Row(row) => row.iter().fold(u64::MAX, |all, part| all & aggregated(part, words)),
+                    Gate::Rules(rules) => {
+                        rules.iter().fold(0, |any, rule| any | conjunction(rule, words))
+                    }
+                    Gate::Row(row) => {
+                        row.iter().fold(u64::MAX, |all, part| all & aggregated(part, words))
+                    }
                 };
                 changed |= words[gate as usize] != word;
                 words[gate as usize] = word;
@@ -117,7 +135,8 @@ fn aggregated(part: &Aggregated, words: &[u64]) -> u64 {
     (0..64).filter(|&lane| of_set(lane)).fold(0, |word, lane| word | 1 << lane)
 }
 
-/// The tuples that may be in `pre`, each with its gate. If the same tuple may be in `post`, its gate follows.
+/// The tuples that may be in `pre`, each with its gate. If the same tuple may be in `post`, its
+/// gate follows.
 type Promises = Vec<(Box<[Value]>, GateId, Option<GateId>)>;
 
 /// The part of a row's circuit that decides whether runs are bad.
@@ -129,7 +148,8 @@ struct Posed {
 
 fn pose(program: &Program, specification: &Specification) -> Posed {
     let global = Global::new(program);
-    let unrolled = unroll(program, &global, specification, &Budget::default()).expect("small enough");
+    let unrolled =
+        unroll(program, &global, specification, &Budget::default()).expect("small enough");
     let [pre, post] = ["pre", "post"].map(|name| program.relation_named(name).expect("a relation"));
     let of = |relation| unrolled.outcome.iter().filter(move |(fact, _)| fact.relation == relation);
     let mut promises: Promises = Vec::new();
@@ -137,8 +157,12 @@ fn pose(program: &Program, specification: &Specification) -> Posed {
         let kept = of(post).find(|(other, _)| other.values == fact.values).map(|&(_, gate)| gate);
         promises.push((fact.values.clone(), *gate, kept));
     }
-    let roots: Vec<GateId> =
-        promises.iter().flat_map(|&(_, pre, post)| [Some(pre), post]).flatten().chain(unrolled.errs.clone()).collect();
+    let roots: Vec<GateId> = promises
+        .iter()
+        .flat_map(|&(_, pre, post)| [Some(pre), post])
+        .flatten()
+        .chain(unrolled.errs.clone())
+        .collect();
     let (circuit, number) = unrolled.circuit.cone(&roots);
     let renumbered = |gate: GateId| number[gate as usize].expect("a root is in its cone");
     Posed {
@@ -158,13 +182,15 @@ struct Tried {
     bad: u64,
 }
 
-/// Checks all fault sets that a specification allows, for both verdict rules. Each bad fault set must contain a
-/// counterexample that the search found. Each counterexample must be bad, and must not contain another one.
+/// Checks all fault sets that a specification allows, for both verdict rules. Each bad fault set
+/// must contain a counterexample that the search found. Each counterexample must be bad, and must
+/// not contain another one.
 fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried; 2] {
     let posed = pose(program, &specification);
     let budget = Budget::default();
     let global = Global::new(program);
-    let free = run(program, &global, &specification, &FaultSet::none(), &budget).expect("no rule errs");
+    let free =
+        run(program, &global, &specification, &FaultSet::none(), &budget).expect("no rule errs");
     let rules = [VerdictRule::Invariant, VerdictRule::Baseline];
     let judgements = rules.map(|rule| Judgement::new(program, rule, &free));
     let found = rules.map(|rule| {
@@ -198,10 +224,15 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
         for chosen in 0..1u64 << (omissions.len() - in_word) {
             let lanes = Lanes { omissions: &omissions, chosen, crashes };
             evaluate(&posed.circuit, &lanes, &mut words);
-            assert!(posed.errs.iter().all(|&gate| words[gate as usize] == 0), "{}: a rule errs", row.name);
+            assert!(
+                posed.errs.iter().all(|&gate| words[gate as usize] == 0),
+                "{}: a rule errs",
+                row.name
+            );
             let sample = chosen.wrapping_mul(0x9E37_79B9_7F4A_7C15).is_multiple_of(1 << 12);
             for (at, judgement) in judgements.iter().enumerate() {
-                let concerned = posed.promises.iter().filter(|(tuple, ..)| judgement.concerns(tuple));
+                let concerned =
+                    posed.promises.iter().filter(|(tuple, ..)| judgement.concerns(tuple));
                 let bad = concerned.fold(0, |bad, &(_, pre, post)| {
                     bad | words[pre as usize] & !post.map_or(0, |post| words[post as usize])
                 }) & counted;
@@ -209,7 +240,8 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
                 for (number, set) in found[at].iter().enumerate() {
                     let with = set.iter().fold(counted, |with, fault| with & lanes.with(fault));
                     explained |= with;
-                    let itself = (0..64).find(|lane| with >> lane & 1 == 1 && lanes.set(*lane) == *set);
+                    let itself =
+                        (0..64).find(|lane| with >> lane & 1 == 1 && lanes.set(*lane) == *set);
                     if let Some(lane) = itself {
                         met[at][number] = true;
                         assert!(bad >> lane & 1 == 1, "{}: {set:?} is not bad", row.name);
@@ -226,15 +258,25 @@ fn exhaust(program: &Program, specification: Specification, row: &Row) -> [Tried
                 if sample {
                     let lane = (chosen >> 12) as usize % (1 << in_word);
                     let by_definition =
-                        run(program, &global, &specification, &lanes.set(lane), &budget).expect("no rule errs");
-                    assert_eq!(!judgement.lost(&by_definition).is_empty(), bad >> lane & 1 == 1, "{}", row.name);
+                        run(program, &global, &specification, &lanes.set(lane), &budget)
+                            .expect("no rule errs");
+                    assert_eq!(
+                        !judgement.lost(&by_definition).is_empty(),
+                        bad >> lane & 1 == 1,
+                        "{}",
+                        row.name
+                    );
                 }
                 tried[at].sets += u64::from(counted.count_ones());
                 tried[at].bad += u64::from(bad.count_ones());
             }
         }
     }
-    assert!(met.iter().flatten().all(|&met| met), "{}: a counterexample is not within the specification", row.name);
+    assert!(
+        met.iter().flatten().all(|&met| met),
+        "{}: a counterexample is not within the specification",
+        row.name
+    );
     tried
 }
 
@@ -245,11 +287,14 @@ fn every_fault_set_of_the_rows_is_judged() {
     for (row, crash_modes) in enumerated() {
         let program = checked(row.program);
         let nodes = program.nodes.len();
-        let fits = |less: &Specification| number_of_fault_sets(less, nodes).is_some_and(|sets| sets <= most);
+        let fits = |less: &Specification| {
+            number_of_fault_sets(less, nodes).is_some_and(|sets| sets <= most)
+        };
         let all_less = (0..=row.eff).rev().map(|eff| Specification { eff, ..row.specification() });
         let specification = all_less.into_iter().find(fits).expect("without losses it is small");
         for crash_mode in crash_modes {
-            let [one, other] = exhaust(&program, Specification { crash_mode, ..specification }, row);
+            let [one, other] =
+                exhaust(&program, Specification { crash_mode, ..specification }, row);
             println!(
                 "{:24} {}/{}/{} of EFF {}, crash {}: {} fault sets, {} and {} bad",
                 row.name,
@@ -268,5 +313,8 @@ fn every_fault_set_of_the_rows_is_judged() {
         lossy += usize::from(specification.eff > 1 || row.eff <= 1);
     }
     println!("{whole} rows in full, {lossy} with a lossy round, {all} fault sets");
-    assert!(whole >= 7 && lossy >= seeds::size(11, 14), "{whole} rows in full, {lossy} with a lossy round");
+    assert!(
+        whole >= 7 && lossy >= seeds::size(11, 14),
+        "{whole} rows in full, {lossy} with a lossy round"
+    );
 }

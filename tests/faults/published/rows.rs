@@ -1,22 +1,25 @@
-//! Simulates all fault sets for the rows of the published table, and compares the minimal counterexamples with those of
-//! the search.
+//! Simulates all fault sets for the rows of the published table, and compares the minimal
+//! counterexamples with those of the search.
 //!
-//! The test covers both verdict rules and both crash modes. If a row has too many fault sets, messages can be lost in
-//! fewer of its rounds.
+//! The test covers both verdict rules and both crash modes. If a row has too many fault sets,
+//! messages can be lost in fewer of its rounds.
 
 use super::table::{Row, checked, enumerated};
 use crate::faults::brute::{minimal_counterexamples, number_of_fault_sets};
 use crate::seeds;
-use ldfi::{FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run};
+use ldfi::{
+    FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run,
+};
 use semantics::budget::Budget;
 use semantics::rounds::global::Global;
 
-/// The maximum number of fault sets for each row. In a long `make test-all`, the second number applies.
+/// The maximum number of fault sets for each row. In a long `make test-all`, the second number
+/// applies.
 const MOST: u64 = 1_300;
 const MAX_AT_LEISURE: u64 = 70_000;
 
-/// Returns the specification of a row with as many lossy rounds as possible, such that it allows at most `most` fault
-/// sets. Returns `None` if there are too many even without losses.
+/// Returns the specification of a row with as many lossy rounds as possible, such that it allows at
+/// most `most` fault sets. Returns `None` if there are too many even without losses.
 fn within(row: &Row, nodes: usize, most: u64) -> Option<Specification> {
     (0..=row.eff)
         .rev()
@@ -37,12 +40,15 @@ fn rows_have_the_counterexamples_that_all_fault_sets_have() {
             for rule in [VerdictRule::Invariant, VerdictRule::Baseline] {
                 let budget = Budget::default();
                 let global = Global::new(&program);
-                let free = run(&program, &global, &specification, &FaultSet::none(), &budget).expect("no rule errs");
+                let free = run(&program, &global, &specification, &FaultSet::none(), &budget)
+                    .expect("no rule errs");
                 let judgement = Judgement::new(&program, rule, &free);
-                let all = minimal_counterexamples(&program, &global, &specification, &judgement, &budget);
+                let all =
+                    minimal_counterexamples(&program, &global, &specification, &judgement, &budget);
                 let all = all.expect("no rule errs");
                 for max_lineage_runs in [MAX_LINEAGE_RUNS, 0] {
-                    let question = Question { specification, rule, most: usize::MAX, max_lineage_runs };
+                    let question =
+                        Question { specification, rule, most: usize::MAX, max_lineage_runs };
                     let answer = investigate(&program, &question, &budget).expect("no rule errs");
                     let found: Vec<FaultSet> =
                         answer.counterexamples.iter().map(|found| found.faults.clone()).collect();
@@ -53,5 +59,8 @@ fn rows_have_the_counterexamples_that_all_fault_sets_have() {
             }
         }
     }
-    assert!(whole >= 6 && bad >= seeds::size(6, 12), "{whole} rows in full, {bad} with counterexamples");
+    assert!(
+        whole >= 6 && bad >= seeds::size(6, 12),
+        "{whole} rows in full, {bad} with counterexamples"
+    );
 }

@@ -1,10 +1,12 @@
 //! Compares the published table of lineage-driven fault injection with the results of [`rounds`].
 //!
-//! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates it. To print it with
-//! the times on your machine, run `WATERSHED_FULL=1 cargo test faults::published::table -- --nocapture`. Without that
-//! variable, the test leaves out the slowest row and the column of random runs.
+//! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates
+//! it. To print it with the times on your machine, run
+//! `WATERSHED_FULL=1 cargo test faults::published::table -- --nocapture`. Without that variable,
+//! the test leaves out the slowest row and the column of random runs.
 //!
-//! The programs are written from the descriptions in the paper. So only verdicts can be compared, not runs and sizes.
+//! The programs are written from the descriptions in the paper. So only verdicts can be compared,
+//! not runs and sizes.
 
 use crate::seeds;
 use dedalus::program::resolve::{Options, resolve};
@@ -12,8 +14,8 @@ use dedalus::program::{Program, RelationId, Value};
 use dedalus::syntax::load::{Input, load};
 use ldfi::unroll::{Unrolled, unroll};
 use ldfi::{
-    Answer, Counterexample, CrashMode, FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule,
-    investigate,
+    Answer, Counterexample, CrashMode, FaultSet, Judgement, MAX_LINEAGE_RUNS, Question,
+    Specification, VerdictRule, investigate,
 };
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -75,7 +77,10 @@ const ROWS: &[Row] = &[
     row("paxos-synod (repaired)", "paxos-repaired", (7, 6, 1), [GOOD, GOOD], (500, 1_000)),
     row("bully-le", "bully", (10, 9, 1), [GOOD, GOOD], (500, 1_000)),
     row("flux", "flux", (22, 21, 1), [GOOD, GOOD], (500, 4_000)),
-    Row { crash_mode: CrashMode::Stops, ..row("3pc (fail-stop)", "3pc", (8, 0, 2), [GOOD, GOOD], (600, 1_000)) },
+    Row {
+        crash_mode: CrashMode::Stops,
+        ..row("3pc (fail-stop)", "3pc", (8, 0, 2), [GOOD, GOOD], (600, 1_000))
+    },
     row("3pc (crashed nodes continue)", "3pc", (8, 0, 2), [BAD, BAD], (100, 1_000)),
 ];
 
@@ -85,12 +90,19 @@ const SLOW: &str = "flux";
 /// The rows whose fault sets take longest to enumerate.
 const SLOW_TO_ENUMERATE: [&str; 3] = [SLOW, "bully-le", "paxos-synod (repaired)"];
 
-/// Returns the rows whose fault sets the tests enumerate, each with its crash modes. The full campaign has all rows in both
-/// modes. The sample lacks the slow rows, and alternates between the modes.
+/// Returns the rows whose fault sets the tests enumerate, each with its crash modes. The full
+/// campaign has all rows in both modes. The sample lacks the slow rows, and alternates between the
+/// modes.
 pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
-    assert!(SLOW_TO_ENUMERATE.iter().all(|&name| ROWS.iter().any(|row| row.name == name)), "a slow row is gone");
+    assert!(
+        SLOW_TO_ENUMERATE.iter().all(|&name| ROWS.iter().any(|row| row.name == name)),
+        "a slow row is gone"
+    );
     let modes = [CrashMode::Stops, CrashMode::LosesSends];
-    let rows = ROWS.iter().enumerate().filter(|(_, row)| seeds::is_full() || !SLOW_TO_ENUMERATE.contains(&row.name));
+    let rows = ROWS
+        .iter()
+        .enumerate()
+        .filter(|(_, row)| seeds::is_full() || !SLOW_TO_ENUMERATE.contains(&row.name));
     rows.map(|(at, row)| (row, seeds::size(vec![modes[at % 2]], modes.to_vec()))).collect()
 }
 
@@ -117,32 +129,42 @@ fn published() -> Vec<Vec<String>> {
 const MAX_RANDOM: usize = 1_000;
 const SEEDS: u64 = 25;
 
-/// Tries random fault sets until one is bad, with several seeds. Returns the mean number of tries, and the number of
-/// seeds without a bad fault set.
-fn at_random(program: &Program, specification: &Specification, judgement: &Judgement) -> (f64, u64) {
-    let unrolled = unroll(program, &Global::new(program), specification, &Budget::default()).expect("small enough");
+/// Tries random fault sets until one is bad, with several seeds. Returns the mean number of tries,
+/// and the number of seeds without a bad fault set.
+fn at_random(
+    program: &Program,
+    specification: &Specification,
+    judgement: &Judgement,
+) -> (f64, u64) {
+    let unrolled = unroll(program, &Global::new(program), specification, &Budget::default())
+        .expect("small enough");
     let (mut runs, mut without) = (0, 0);
     for seed in 0..SEEDS {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let bad = (1..=MAX_RANDOM).find(|_| is_bad(&unrolled, judgement, &injected(program, specification, &mut rng)));
+        let bad = (1..=MAX_RANDOM)
+            .find(|_| is_bad(&unrolled, judgement, &injected(program, specification, &mut rng)));
         runs += bad.unwrap_or(MAX_RANDOM);
         without += u64::from(bad.is_none());
     }
     (runs as f64 / SEEDS as f64, without)
 }
 
-/// Returns a random fault set. It draws a probability first, and then includes each omission with this probability. The
-/// crashes are random, too, and there are at most as many as the specification allows.
+/// Returns a random fault set. It draws a probability first, and then includes each omission with
+/// this probability. The crashes are random, too, and there are at most as many as the
+/// specification allows.
 fn injected(program: &Program, specification: &Specification, rng: &mut ChaCha8Rng) -> FaultSet {
     let nodes = program.nodes.len();
     let chance: f64 = rng.random();
     let mut faults: Vec<Fault> = Vec::new();
-    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) =
-        specification.faults(nodes).into_iter().partition(|fault| matches!(fault, Fault::Omission(_)));
+    let (omissions, crashes): (Vec<Fault>, Vec<Fault>) = specification
+        .faults(nodes)
+        .into_iter()
+        .partition(|fault| matches!(fault, Fault::Omission(_)));
     faults.extend(omissions.into_iter().filter(|_| rng.random_bool(chance)));
     for _ in 0..specification.crashes {
         let crash = crashes[rng.random_range(0..crashes.len())];
-        let node = |fault: &Fault| if let Fault::Crash(crash) = fault { Some(crash.node) } else { None };
+        let node =
+            |fault: &Fault| if let Fault::Crash(crash) = fault { Some(crash.node) } else { None };
         if faults.iter().all(|other| node(other) != node(&crash)) {
             faults.push(crash);
         }
@@ -153,17 +175,22 @@ fn injected(program: &Program, specification: &Specification, rng: &mut ChaCha8R
 fn is_bad(unrolled: &Unrolled, judgement: &Judgement, faults: &FaultSet) -> bool {
     let holds = unrolled.circuit.evaluate(faults);
     let of = |relation: Option<RelationId>| -> Vec<&[Value]> {
-        let of =
-            unrolled.outcome.iter().filter(|(fact, gate)| Some(fact.relation) == relation && holds[*gate as usize]);
+        let of = unrolled
+            .outcome
+            .iter()
+            .filter(|(fact, gate)| Some(fact.relation) == relation && holds[*gate as usize]);
         of.map(|(fact, _)| &*fact.values).collect()
     };
     let post = of(judgement.post);
-    of(judgement.pre).into_iter().any(|tuple| judgement.concerns(&tuple.into()) && !post.contains(&tuple))
+    of(judgement.pre)
+        .into_iter()
+        .any(|tuple| judgement.concerns(&tuple.into()) && !post.contains(&tuple))
 }
 
 fn shown(program: &Program, found: &Counterexample) -> String {
     let node = |node| program.show_node(node);
-    let omissions = found.faults.omissions().map(|o| format!("{}→{} in {}", node(o.from), node(o.to), o.time));
+    let omissions =
+        found.faults.omissions().map(|o| format!("{}→{} in {}", node(o.from), node(o.to), o.time));
     let crashes = found.faults.crashes().map(|c| format!("{} crashes in {}", node(c.node), c.time));
     omissions.chain(crashes).collect::<Vec<_>>().join(", ")
 }
@@ -182,11 +209,19 @@ fn the_published_table() {
     for row in ROWS.iter().filter(|row| seeds::is_full() || row.name != SLOW) {
         let program = checked(row.program);
         let cells = published.iter().find(|cells| cells[0] == row.name);
-        let cell = |column: usize| cells.and_then(|cells| cells.get(column)).map_or("", |cell| cell.as_str());
-        for (rule, expected) in [VerdictRule::Invariant, VerdictRule::Baseline].into_iter().zip(row.expected) {
+        let cell = |column: usize| {
+            cells.and_then(|cells| cells.get(column)).map_or("", |cell| cell.as_str())
+        };
+        for (rule, expected) in
+            [VerdictRule::Invariant, VerdictRule::Baseline].into_iter().zip(row.expected)
+        {
             let start = Instant::now();
-            let question =
-                Question { specification: row.specification(), rule, most: 1, max_lineage_runs: MAX_LINEAGE_RUNS };
+            let question = Question {
+                specification: row.specification(),
+                rule,
+                most: 1,
+                max_lineage_runs: MAX_LINEAGE_RUNS,
+            };
             let Answer { verdict, judgement, counterexamples, effort, .. } =
                 investigate(&program, &question, &Budget::default()).expect("no rule errs");
             let seconds = start.elapsed().as_secs_f64();
@@ -225,28 +260,41 @@ fn the_published_table() {
             }
         }
     }
-    println!("{table}\n{searching:.3} s of search, {:.3} s in all", started.elapsed().as_secs_f64());
+    println!(
+        "{table}\n{searching:.3} s of search, {:.3} s in all",
+        started.elapsed().as_secs_f64()
+    );
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     compare_with(&root().join("paper-artifacts/lineage-2015/table.md"), &table);
 }
 
-/// Returns the lines of the table without the last column, which contains times, and without what the sample leaves out.
+/// Returns the lines of the table without the last column, which contains times, and without what
+/// the sample leaves out.
 fn lasting(table: &str) -> Vec<&str> {
-    let lines = table.lines().filter(|line| seeds::is_full() || !line.starts_with(&format!("| {SLOW} |")));
+    let lines =
+        table.lines().filter(|line| seeds::is_full() || !line.starts_with(&format!("| {SLOW} |")));
     let columns = seeds::size(2, 1);
-    lines.map(|line| line.rmatch_indices('|').nth(columns).map_or(line, |(end, _)| &line[..end])).collect()
+    lines
+        .map(|line| line.rmatch_indices('|').nth(columns).map_or(line, |(end, _)| &line[..end]))
+        .collect()
 }
 
 /// Compares the table with the file. With `WATERSHED_BLESS=1`, writes the file instead.
 fn compare_with(file: &PathBuf, table: &str) {
     let kept = std::fs::read_to_string(file).unwrap_or_default();
     let (before, rest) = kept.split_once(TITLE).unwrap_or((&kept, ""));
-    let (old, after) =
-        rest.split_once("\n\n").map_or((rest, String::new()), |(old, after)| (old, format!("\n{after}")));
+    let (old, after) = rest
+        .split_once("\n\n")
+        .map_or((rest, String::new()), |(old, after)| (old, format!("\n{after}")));
     if std::env::var_os("WATERSHED_BLESS").is_some() {
-        std::fs::write(file, format!("{before}{table}{after}")).expect("a file that can be written");
+        std::fs::write(file, format!("{before}{table}{after}"))
+            .expect("a file that can be written");
         return;
     }
     let old = format!("{TITLE}{old}");
-    assert_eq!(lasting(old.trim_end()), lasting(table.trim_end()), "`WATERSHED_BLESS=1` writes the table anew");
+    assert_eq!(
+        lasting(old.trim_end()),
+        lasting(table.trim_end()),
+        "`WATERSHED_BLESS=1` writes the table anew"
+    );
 }

@@ -1,4 +1,5 @@
-//! The meaning of `forall`, `maybe` with a body, and `converge`, by their definitions (semantics §1).
+//! The meaning of `forall`, `maybe` with a body, and `converge`, by their definitions (semantics
+//! §1).
 
 use super::{Binding, Facts, apply, instantiate, of, satisfy};
 use crate::mixed::program::{Atom, CRASHED, Fact, Literal, Program, RelationId};
@@ -13,7 +14,9 @@ impl Literal {
     /// Returns the atoms that are written without `notin`.
     pub fn unnegated(&self) -> Vec<&Atom> {
         match self {
-            Literal::Forall(left, right) => left.iter().chain(right).flat_map(Literal::unnegated).collect(),
+            Literal::Forall(left, right) => {
+                left.iter().chain(right).flat_map(Literal::unnegated).collect()
+            }
             Literal::Negated(_) => Vec::new(),
             other => other.atoms(),
         }
@@ -21,7 +24,9 @@ impl Literal {
 
     pub fn atoms_mut(&mut self) -> Vec<&mut Atom> {
         match self {
-            Literal::Forall(left, right) => left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect(),
+            Literal::Forall(left, right) => {
+                left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect()
+            }
             other => Vec::from_iter(other.atom_mut()),
         }
     }
@@ -31,13 +36,15 @@ impl Literal {
 pub fn extensions(literals: &[Literal], binding: Binding, facts: &Facts) -> Vec<Binding> {
     let mut bindings = vec![binding];
     for literal in literals {
-        bindings = bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
+        bindings =
+            bindings.into_iter().flat_map(|binding| satisfy(literal, binding, facts)).collect();
     }
     bindings
 }
 
 impl Program {
-    /// Returns the facts that the body of the `maybe` rule derives, each with its step if it is an event.
+    /// Returns the facts that the body of the `maybe` rule derives, each with its step if it is an
+    /// event.
     pub fn possible_facts(&self) -> Vec<(Fact, Option<u8>)> {
         let Some((rule, step)) = &self.maybe_rule else { return Vec::new() };
         let given = self.facts.iter().filter(|given| given.step.is_none());
@@ -48,9 +55,13 @@ impl Program {
     /// Returns whether all running replicas have the same facts of a relation in a snapshot.
     pub fn replicas_agree(&self, snapshot: &Facts, relation: RelationId) -> bool {
         let replicas = 0..if self.has_role { 2 } else { self.nodes };
-        let running = replicas.filter(|&node| of(snapshot, CRASHED).all(|crash| crash.node != node));
-        let rows =
-            |node| Vec::from_iter(of(snapshot, relation).filter(|fact| fact.node == node).map(|fact| &fact.values));
+        let running =
+            replicas.filter(|&node| of(snapshot, CRASHED).all(|crash| crash.node != node));
+        let rows = |node| {
+            Vec::from_iter(
+                of(snapshot, relation).filter(|fact| fact.node == node).map(|fact| &fact.values),
+            )
+        };
         Vec::from_iter(running.map(rows)).windows(2).all(|pair| pair[0] == pair[1])
     }
 }

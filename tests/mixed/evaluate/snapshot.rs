@@ -1,11 +1,14 @@
-//! What a snapshot shows of a node, and how observer rules read it, by the definition (semantics §3).
+//! What a snapshot shows of a node, and how observer rules read it, by the definition (semantics
+//! §3).
 //!
-//! Besides ordinary facts, a node shows the matches of each body that is at one node, and the facts *during* its latest
-//! step that rules read beside an event. Both are stored as facts, with relation numbers beyond those of the program.
+//! Besides ordinary facts, a node shows the matches of each body that is at one node, and the facts
+//! *during* its latest step that rules read beside an event. Both are stored as facts, with
+//! relation numbers beyond those of the program.
 
 use super::{Facts, Instance, Local, apply};
 use crate::mixed::program::{
-    Atom, CRASHED, Fact, Literal, NODE, Program, Property, RelationId, Rule, RuleKind, Storage, Term,
+    Atom, CRASHED, Fact, Literal, NODE, Program, Property, RelationId, Rule, RuleKind, Storage,
+    Term,
 };
 
 /// `DURING + r` has the facts of the relation `r` during the latest step.
@@ -16,12 +19,16 @@ const BODY: RelationId = 2_000;
 
 impl Literal {
     pub fn atom(&self) -> Option<&Atom> {
-        let (Literal::Positive(atom) | Literal::Exact(atom) | Literal::Negated(atom)) = self else { return None };
+        let (Literal::Positive(atom) | Literal::Exact(atom) | Literal::Negated(atom)) = self else {
+            return None;
+        };
         Some(atom)
     }
 
     pub fn atom_mut(&mut self) -> Option<&mut Atom> {
-        let (Literal::Positive(atom) | Literal::Exact(atom) | Literal::Negated(atom)) = self else { return None };
+        let (Literal::Positive(atom) | Literal::Exact(atom) | Literal::Negated(atom)) = self else {
+            return None;
+        };
         Some(atom)
     }
 }
@@ -46,9 +53,15 @@ impl Program {
             || self.relations[relation].kept
             || self.relations[relation].storage == Storage::Table
             || self.has_rule(RuleKind::Next, relation)
-            || self.facts.iter().any(|given| given.atom.relation == relation && given.step.is_none());
-        let deduces = |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.head.relation == relation;
-        !lasts && !self.is_global(relation) && self.rules.iter().filter(deduces).all(|rule| self.needs_event(rule))
+            || self
+                .facts
+                .iter()
+                .any(|given| given.atom.relation == relation && given.step.is_none());
+        let deduces =
+            |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.head.relation == relation;
+        !lasts
+            && !self.is_global(relation)
+            && self.rules.iter().filter(deduces).all(|rule| self.needs_event(rule))
     }
 
     fn needs_event(&self, rule: &Rule) -> bool {
@@ -76,23 +89,28 @@ pub struct Observers {
 impl Observers {
     pub fn new(program: &Program) -> Self {
         let mut observers = Observers::default();
-        for (index, rule) in program.rules.iter().enumerate().filter(|(_, rule)| rule.kind == RuleKind::Observer) {
+        for (index, rule) in
+            program.rules.iter().enumerate().filter(|(_, rule)| rule.kind == RuleKind::Observer)
+        {
             let mut body = rule.body.clone();
             if let Some(location) = program.only_node(rule) {
-                let plain =
-                    |term: &Term| if let Term::Count(counted) = term { (**counted).clone() } else { term.clone() };
+                let plain = |term: &Term| {
+                    if let Term::Count(counted) = term { (**counted).clone() } else { term.clone() }
+                };
                 let terms = rule.head.terms.iter().map(plain).collect();
                 let head = Atom { relation: BODY + index, location: location.clone(), terms };
                 body = vec![Literal::Positive(head.clone())];
                 observers.views.push(Rule { head, ..rule.clone() });
             } else {
                 for atom in body.iter_mut().flat_map(Literal::atoms_mut) {
-                    let has_event = rule
-                        .body
-                        .iter()
-                        .flat_map(Literal::unnegated)
-                        .any(|one| one.location == atom.location && program.is_event(one.relation));
-                    if has_event && atom.location != Term::Anonymous && !program.is_global(atom.relation) {
+                    let has_event =
+                        rule.body.iter().flat_map(Literal::unnegated).any(|one| {
+                            one.location == atom.location && program.is_event(one.relation)
+                        });
+                    if has_event
+                        && atom.location != Term::Anonymous
+                        && !program.is_global(atom.relation)
+                    {
                         atom.relation += DURING;
                     }
                 }
@@ -109,7 +127,8 @@ impl Instance<'_> {
         self.shown(local, &self.derive(local, Facts::new()), local)
     }
 
-    /// Returns what a node shows after a step from `local` to `next` with the facts `during`, as far as properties read it.
+    /// Returns what a node shows after a step from `local` to `next` with the facts `during`, as
+    /// far as properties read it.
     pub(super) fn shown(&self, local: &Local, during: &Facts, next: &Local) -> Facts {
         let before = self.derive(local, Facts::new());
         let after = self.derive(next, Facts::new());
@@ -119,21 +138,35 @@ impl Instance<'_> {
             let matches = moments.map(|facts| Facts::from_iter(apply(view, facts)));
             shown.extend(select(matches.each_ref(), |_| self.program.needs_event(view)));
         }
-        shown.extend(during.iter().map(|fact| Fact { relation: DURING + fact.relation, ..fact.clone() }));
+        shown.extend(
+            during.iter().map(|fact| Fact { relation: DURING + fact.relation, ..fact.clone() }),
+        );
         shown.retain(|fact| fact.node == local.node && self.is_observed(fact.relation));
         shown
     }
 
     fn is_observed(&self, relation: RelationId) -> bool {
-        let property = self.program.relations.get(relation).and_then(|declared| declared.property.as_ref());
+        let property =
+            self.program.relations.get(relation).and_then(|declared| declared.property.as_ref());
         matches!(property, Some(Property::Finally | Property::FinallyNever | Property::Converge))
-            || self.observers.rules.iter().flat_map(Rule::atoms).any(|atom| atom.relation == relation)
+            || self
+                .observers
+                .rules
+                .iter()
+                .flat_map(Rule::atoms)
+                .any(|atom| atom.relation == relation)
     }
 }
 
-/// Returns the facts of `after`, except that `during` decides about events and about what an arrival changed.
+/// Returns the facts of `after`, except that `during` decides about events and about what an
+/// arrival changed.
 fn select([before, during, after]: [&Facts; 3], is_event: impl Fn(&Fact) -> bool) -> Facts {
     let changed = before ^ during;
     let is_exception = |fact: &&Fact| is_event(fact) || changed.contains(fact);
-    after.iter().filter(|fact| !is_exception(fact)).chain(during.iter().filter(is_exception)).cloned().collect()
+    after
+        .iter()
+        .filter(|fact| !is_exception(fact))
+        .chain(during.iter().filter(is_exception))
+        .cloned()
+        .collect()
 }

@@ -22,7 +22,8 @@ impl Generator {
         if self.chance(75) { Literal::Negated(atom) } else { Literal::Positive(atom) }
     }
 
-    /// Adds a relation that has a fact after a restart. Mostly, it also has the facts of an earlier relation.
+    /// Adds a relation that has a fact after a restart. Mostly, it also has the facts of an earlier
+    /// relation.
     pub(super) fn add_recovery(&mut self) {
         let (relation, constant) = (self.relation("boot", 1), self.constant());
         self.rule(
@@ -67,7 +68,8 @@ impl Generator {
     pub(super) fn add_timer(&mut self) {
         let columns = if self.chance(25) { 2 } else { 1 };
         let timer = self.timer(columns);
-        let (by_event, by_rule) = self.pick(&[(true, false), (false, true), (false, true), (true, true)]);
+        let (by_event, by_rule) =
+            self.pick(&[(true, false), (false, true), (false, true), (true, true)]);
         if by_event {
             let (wake, node, value, terms) =
                 (self.relation("wake", 1), self.node(), self.constant(), self.terms(columns));
@@ -75,17 +77,23 @@ impl Generator {
             self.rule(RuleKind::Async, atom(timer, terms), vec![positive(wake, X)]);
         }
         if by_rule {
-            let transient = self.readable.iter().any(|readable| readable.transient) && self.chance(70);
-            let (kind, terms) = (if self.chance(20) { RuleKind::Once } else { RuleKind::Async }, self.terms(columns));
+            let transient =
+                self.readable.iter().any(|readable| readable.transient) && self.chance(70);
+            let (kind, terms) = (
+                if self.chance(20) { RuleKind::Once } else { RuleKind::Async },
+                self.terms(columns),
+            );
             let body = self.body(transient);
             self.rule(kind, atom(timer, terms), body);
         }
         self.readable.push(Readable { relation: timer, transient: true });
     }
 
-    /// Adds a periodic timer that sets a second one. The next step of the node cancels the second timer.
+    /// Adds a periodic timer that sets a second one. The next step of the node cancels the second
+    /// timer.
     pub(super) fn add_brief_timer(&mut self) {
-        let (periodic, brief, own, node) = (self.timer(1), self.timer(1), self.relation("own", 1), self.node());
+        let (periodic, brief, own, node) =
+            (self.timer(1), self.timer(1), self.relation("own", 1), self.node());
         self.fact(own, node, vec![Term::Integer(1)], None);
         self.rule(RuleKind::Async, atom(periodic, vec![X]), vec![positive(own, X)]);
         self.rule(RuleKind::Async, atom(brief, vec![X]), vec![positive(periodic, X)]);
@@ -94,9 +102,11 @@ impl Generator {
         self.readable.push(Readable { relation: brief, transient: true });
     }
 
-    /// Adds requests and replies that can go on forever. A reply starts the next round, so few messages are in flight.
+    /// Adds requests and replies that can go on forever. A reply starts the next round, so few
+    /// messages are in flight.
     pub(super) fn add_rounds(&mut self, has_timers: bool) {
-        let (start, request, reply) = (self.relation("start", 1), self.relation("ask", 1), self.relation("reply", 1));
+        let (start, request, reply) =
+            (self.relation("start", 1), self.relation("ask", 1), self.relation("reply", 1));
         let to = |node, relation| Atom { relation, location: Term::Node(node), terms: vec![X] };
         self.fact(start, 0, vec![Term::Integer(1)], Some(1));
         let trigger = if self.has(Feature::May) && (!has_timers || self.chance(40)) {
@@ -122,7 +132,9 @@ impl Generator {
         };
         self.rule(RuleKind::Async, to(1, request), vec![positive(trigger, X)]);
         self.rule(RuleKind::Async, to(0, reply), vec![positive(request, X)]);
-        self.readable.extend([trigger, request, reply].map(|relation| Readable { relation, transient: true }));
+        self.readable.extend(
+            [trigger, request, reply].map(|relation| Readable { relation, transient: true }),
+        );
         if has_timers && (!self.program.is_timer(trigger) || self.chance(75)) {
             let timeout = self.timer(1);
             let setter = self.pick(&[trigger, trigger, trigger, request]);
@@ -136,7 +148,10 @@ impl Generator {
 
     /// Lets later relations renew and cancel timers, and enable inputs.
     pub(super) fn add_feedback(&mut self) {
-        for timer in (0..self.program.relations.len()).filter(|&id| self.program.is_timer(id)).collect::<Vec<_>>() {
+        for timer in (0..self.program.relations.len())
+            .filter(|&id| self.program.is_timer(id))
+            .collect::<Vec<_>>()
+        {
             let columns = self.program.relations[timer].columns;
             if self.chance(30) {
                 let mut body = vec![Literal::Positive(self.reading(timer, X))];
@@ -148,7 +163,9 @@ impl Generator {
                 let source = self.any_source();
                 let body = vec![Literal::Positive(self.reading(source, X))];
                 let terms = self.terms(columns).into_iter();
-                let terms = terms.map(|term| if self.chance(40) { Term::Anonymous } else { term }).collect();
+                let terms = terms
+                    .map(|term| if self.chance(40) { Term::Anonymous } else { term })
+                    .collect();
                 self.rule(RuleKind::Cancel, atom(timer, terms), body);
             }
         }

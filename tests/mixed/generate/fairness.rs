@@ -39,7 +39,8 @@ impl Generator {
         }
     }
 
-    /// Adds a step that is owed until it is taken, or forever. It may be possible only in every second step.
+    /// Adds a step that is owed until it is taken, or forever. It may be possible only in every
+    /// second step.
     fn add_must(&mut self) {
         let [owed, act] = ["owed", "act"].map(|name| self.relation(name, 1));
         self.program.relations[act].must = true;

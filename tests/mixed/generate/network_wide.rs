@@ -1,5 +1,6 @@
-//! Generates helpers of properties, and the uses that keep a helper at its nodes. All rules start as rules of nodes, and
-//! `Program::resolve_helpers` then decides which of them are about the whole network.
+//! Generates helpers of properties, and the uses that keep a helper at its nodes. All rules start
+//! as rules of nodes, and `Program::resolve_helpers` then decides which of them are about the whole
+//! network.
 
 use super::questions::unlocated;
 use super::{Generator, X, atom};
@@ -13,7 +14,8 @@ impl Generator {
         relation
     }
 
-    /// Adds a relation with one or two bodies at one node. It is sometimes read through a second relation.
+    /// Adds a relation with one or two bodies at one node. It is sometimes read through a second
+    /// relation.
     fn add_view(&mut self, columns: usize) -> RelationId {
         let view = self.unmarked("some", columns);
         for _ in 0..self.pick(&[1, 1, 2]) {
@@ -25,7 +27,11 @@ impl Generator {
             return view;
         }
         let alias = self.unmarked("alias", 1);
-        self.rule(RuleKind::Deductive, atom(alias, vec![X]), vec![Literal::Positive(atom(view, vec![X]))]);
+        self.rule(
+            RuleKind::Deductive,
+            atom(alias, vec![X]),
+            vec![Literal::Positive(atom(view, vec![X]))],
+        );
         alias
     }
 
@@ -38,7 +44,13 @@ impl Generator {
             3 => {
                 let source = self.source(false);
                 let location = self.pick(&[node, Term::Anonymous]);
-                (Term::Integer(1), vec![Literal::Negated(Atom { location, ..self.reading(source, Term::Anonymous) })])
+                (
+                    Term::Integer(1),
+                    vec![Literal::Negated(Atom {
+                        location,
+                        ..self.reading(source, Term::Anonymous)
+                    })],
+                )
             }
             _ => return self.add_view(1),
         };
@@ -78,8 +90,8 @@ impl Generator {
             return self.add_view(0);
         }
         let are_local = [self.chance(25), self.chance(25)];
-        let [first, second] =
-            are_local.map(|is_local| if is_local { self.add_local_view() } else { self.add_helper() });
+        let [first, second] = are_local
+            .map(|is_local| if is_local { self.add_local_view() } else { self.add_helper() });
         // A rule that reads both kinds of relations must name its location.
         let is_located = are_local[0] != are_local[1] || self.chance(25);
         let mut body = if is_located { self.conditions_at(&HERE) } else { Vec::new() };

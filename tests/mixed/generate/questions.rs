@@ -2,7 +2,8 @@
 
 use super::{Feature, Generator, THERE, X, Y, atom};
 use crate::mixed::program::{
-    Atom, CRASHED, Comparison, HERE, Literal, NOWHERE, Property, RelationId, RuleKind, Storage, Term,
+    Atom, CRASHED, Comparison, HERE, Literal, NOWHERE, Property, RelationId, RuleKind, Storage,
+    Term,
 };
 use rand::RngExt;
 
@@ -12,11 +13,13 @@ pub(super) fn unlocated(relation: RelationId, terms: Vec<Term>) -> Atom {
 
 impl Generator {
     pub(super) fn add_questions(&mut self) {
-        let needs_property = [Feature::History, Feature::Reachable, Feature::Snapshots, Feature::Helpers]
-            .iter()
-            .any(|&one| self.has(one));
+        let needs_property =
+            [Feature::History, Feature::Reachable, Feature::Snapshots, Feature::Helpers]
+                .iter()
+                .any(|&one| self.has(one));
         let properties = self.pick(if needs_property { &[1, 1, 2] } else { &[0, 0, 1, 1, 1, 2] });
-        let outputs = if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
+        let outputs =
+            if properties == 0 { self.pick(&[0, 1, 1, 2]) } else { self.pick(&[0, 0, 1, 2]) };
         for _ in 0..outputs {
             let output = self.derived();
             self.program.relations[output].output = true;
@@ -31,7 +34,12 @@ impl Generator {
         for index in 0..properties {
             let property = match self.rng.random_range(0..4) {
                 _ if index == 0 && self.has(Feature::Reachable) => Property::Reachable,
-                0 | 1 if !(self.has(Feature::Timely) || self.has(Feature::Must)) || self.chance(25) => Property::Never,
+                0 | 1
+                    if !(self.has(Feature::Timely) || self.has(Feature::Must))
+                        || self.chance(25) =>
+                {
+                    Property::Never
+                }
                 0 | 2 => Property::Finally,
                 _ => Property::FinallyNever,
             };
@@ -43,7 +51,8 @@ impl Generator {
             for index in 0..self.program.rules.len() {
                 let rule = &self.program.rules[index];
                 if rule.kind == RuleKind::May(None) && !self.program.is_must(rule) {
-                    self.program.rules[index].kind = RuleKind::May(Some(self.rng.random_range(1..=2)));
+                    self.program.rules[index].kind =
+                        RuleKind::May(Some(self.rng.random_range(1..=2)));
                 }
             }
         }
@@ -51,7 +60,8 @@ impl Generator {
 
     /// Picks a derived relation. Later relations are more likely.
     fn derived(&mut self) -> RelationId {
-        let derived: Vec<_> = (0..self.program.relations.len()).filter(|&id| self.program.is_derived(id)).collect();
+        let derived: Vec<_> =
+            (0..self.program.relations.len()).filter(|&id| self.program.is_derived(id)).collect();
         let back = (1..derived.len()).take_while(|_| self.chance(40)).count();
         derived[derived.len() - 1 - back]
     }
@@ -87,12 +97,19 @@ impl Generator {
         for _ in 0..self.pick(&[1, 1, 2, 2, 3]) {
             let (relation, source) = (self.history(), self.any_source());
             let location = if self.chance(75) { HERE } else { Term::Node(self.node()) };
-            let mut body = vec![Literal::Positive(Atom { location: location.clone(), ..self.reading(source, X) })];
+            let mut body = vec![Literal::Positive(Atom {
+                location: location.clone(),
+                ..self.reading(source, X)
+            })];
             let pattern = self.pattern();
             match (self.global.last().copied(), self.rng.random_range(0..10)) {
                 (Some(earlier), 0) => body = vec![Literal::Positive(unlocated(earlier, vec![X]))],
-                (Some(earlier), _) => body.push(self.maybe_negated(unlocated(earlier, vec![pattern]))),
-                (None, 0 | 1) => body.push(Literal::Negated(unlocated(relation, vec![Term::Anonymous]))),
+                (Some(earlier), _) => {
+                    body.push(self.maybe_negated(unlocated(earlier, vec![pattern])))
+                }
+                (None, 0 | 1) => {
+                    body.push(Literal::Negated(unlocated(relation, vec![Term::Anonymous])))
+                }
                 (None, 2) if location == HERE => {
                     let (who, other) = (self.history(), self.any_source());
                     let seen = vec![Literal::Positive(self.reading(other, Term::Anonymous))];
@@ -118,10 +135,14 @@ impl Generator {
         }
     }
 
-    /// Adds history that notices if the first two values arrive in the same step. The state of the node does not show it.
+    /// Adds history that notices if the first two values arrive in the same step. The state of the
+    /// node does not show it.
     fn add_tie(&mut self) {
-        let is_sent = |id| [RuleKind::Async, RuleKind::Once].iter().any(|&kind| self.program.has_rule(kind, id));
-        let message = self.readable.iter().map(|readable| readable.relation).find(|&id| is_sent(id));
+        let is_sent = |id| {
+            [RuleKind::Async, RuleKind::Once].iter().any(|&kind| self.program.has_rule(kind, id))
+        };
+        let message =
+            self.readable.iter().map(|readable| readable.relation).find(|&id| is_sent(id));
         let arrival = self.reading(message.expect("a message"), X);
         let (store, first, tie) = (self.relation("store", 1), self.history(), self.history());
         self.program.relations[store].kept = true;
@@ -150,10 +171,13 @@ impl Generator {
             return self.add_snapshot_subject();
         }
         let history = self.global.last().copied().filter(|_| reads_history);
-        if let Some(history) = history.filter(|&id| self.program.relations[id].property.is_none() && self.chance(25)) {
+        if let Some(history) =
+            history.filter(|&id| self.program.relations[id].property.is_none() && self.chance(25))
+        {
             return history;
         }
-        let observes = history.is_some() || self.chance(if self.has(Feature::Crashes) { 65 } else { 35 });
+        let observes =
+            history.is_some() || self.chance(if self.has(Feature::Crashes) { 65 } else { 35 });
         let (mut body, is_located) = match history {
             Some(history) => self.about(history),
             None if observes && self.chance(35) => {
@@ -167,7 +191,8 @@ impl Generator {
         }
         let relation = self.relation("p", 0);
         let has_location = !observes || is_located && self.chance(35);
-        let head = if has_location { atom(relation, Vec::new()) } else { unlocated(relation, Vec::new()) };
+        let head =
+            if has_location { atom(relation, Vec::new()) } else { unlocated(relation, Vec::new()) };
         self.rule(if observes { RuleKind::Observer } else { RuleKind::Deductive }, head, body);
         relation
     }
@@ -179,7 +204,8 @@ impl Generator {
         match self.rng.random_range(0..7) {
             0 => (vec![Literal::Positive(unlocated(global, vec![constant]))], false),
             6 => {
-                // A node has its static facts before its first step, and `finally` does not see them after a crash.
+                // A node has its static facts before its first step, and `finally` does not see
+                // them after a crash.
                 let (up, node) = (self.relation("up", 0), self.node());
                 self.fact(up, node, Vec::new(), None);
                 let is_up = Atom { relation: up, location: Term::Node(node), terms: Vec::new() };
@@ -208,7 +234,10 @@ impl Generator {
             0 | 1 if !observes => body = self.body(false),
             0 => body.push(Literal::Positive(Atom { location, ..self.reading(second, pattern) })),
             1 | 2 => body.extend([
-                Literal::Positive(Atom { location: if observes { THERE } else { HERE }, ..self.reading(second, Y) }),
+                Literal::Positive(Atom {
+                    location: if observes { THERE } else { HERE },
+                    ..self.reading(second, Y)
+                }),
                 Literal::Compare(X, Comparison::Different, Y),
             ]),
             3 => body.push(Literal::Negated(Atom { location, ..self.reading(second, constant) })),
@@ -217,7 +246,8 @@ impl Generator {
         body
     }
 
-    /// Adds an observer relation without a location. It collects values from all nodes, or counts values or nodes.
+    /// Adds an observer relation without a location. It collects values from all nodes, or counts
+    /// values or nodes.
     fn add_summary(&mut self) -> RelationId {
         let (summary, body) = (self.relation("all", 1), self.about_nodes(true));
         let term = self.pick(&[X, X, Term::Count(Box::new(X)), Term::Count(Box::new(HERE))]);

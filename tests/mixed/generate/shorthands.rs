@@ -25,7 +25,8 @@ impl Generator {
     pub(super) fn add_foralls(&mut self) {
         let mut has_one = false;
         for index in 0..self.program.rules.len() {
-            let percent = if self.program.rules[index].kind == RuleKind::Observer { 70 } else { 20 };
+            let percent =
+                if self.program.rules[index].kind == RuleKind::Observer { 70 } else { 20 };
             if let Some(scope) = self.scope(index).filter(|_| self.chance(percent)) {
                 let ranges = scope.observes && self.chance(40);
                 let forall = self.forall(scope, LOCAL, ranges);
@@ -48,18 +49,25 @@ impl Generator {
                     vec![Literal::Negated(unlocated(all, Vec::new()))],
                 );
             }
-            let property = self.pick(&[Property::Never, Property::Never, Property::Finally, Property::FinallyNever]);
+            let property = self.pick(&[
+                Property::Never,
+                Property::Never,
+                Property::Finally,
+                Property::FinallyNever,
+            ]);
             self.program.relations[subject].property = Some(property);
         }
     }
 
-    /// Returns what a `forall` at the end of a rule can refer to, or `None` if the rule cannot have one.
+    /// Returns what a `forall` at the end of a rule can refer to, or `None` if the rule cannot have
+    /// one.
     fn scope(&self, index: usize) -> Option<Scope> {
         let program = &self.program;
         let rule = &program.rules[index];
         let observes = rule.kind == RuleKind::Observer;
         let Literal::Positive(first) = rule.body.first()? else { return None };
-        let is_unmarked = rule.atoms().chain([&rule.head]).any(|atom| program.relations[atom.relation].unmarked);
+        let is_unmarked =
+            rule.atoms().chain([&rule.head]).any(|atom| program.relations[atom.relation].unmarked);
         if is_unmarked
             || first.relation == NODE
             || first.location == Term::Anonymous
@@ -67,19 +75,32 @@ impl Generator {
         {
             return None;
         }
-        let is_later =
-            |id| program.rules[index..].iter().any(|one| one.kind == RuleKind::Deductive && one.head.relation == id);
-        let cells = (0..program.relations.len()).filter(|&id| program.relations[id].storage == Storage::Max);
-        let mut relations: Vec<_> = self.readable.iter().map(|readable| readable.relation).chain(cells).collect();
+        let is_later = |id| {
+            program.rules[index..]
+                .iter()
+                .any(|one| one.kind == RuleKind::Deductive && one.head.relation == id)
+        };
+        let cells = (0..program.relations.len())
+            .filter(|&id| program.relations[id].storage == Storage::Max);
+        let mut relations: Vec<_> =
+            self.readable.iter().map(|readable| readable.relation).chain(cells).collect();
         relations.retain(|&id| rule.kind != RuleKind::Deductive || !is_later(id));
-        relations
-            .extend(self.global.iter().filter(|&&id| observes && program.relations[id].storage == Storage::History));
+        relations.extend(
+            self.global
+                .iter()
+                .filter(|&&id| observes && program.relations[id].storage == Storage::History),
+        );
         let values = Vec::from_iter(first.terms.contains(&X).then_some(X));
-        let node = if first.location == Term::Node(NOWHERE) { Term::Node(1) } else { first.location.clone() };
+        let node = if first.location == Term::Node(NOWHERE) {
+            Term::Node(1)
+        } else {
+            first.location.clone()
+        };
         Some(Scope { relations, values, nodes: vec![node], observes })
     }
 
-    /// Returns a `forall` whose variables start at `first`. If it `ranges`, one of them is a location.
+    /// Returns a `forall` whose variables start at `first`. If it `ranges`, one of them is a
+    /// location.
     fn forall(&mut self, mut scope: Scope, first: usize, ranges: bool) -> Literal {
         let [value, witness, node] = [0, 1, 2].map(|offset| Term::Variable(first + offset));
         let mut domain = self.inner_atom(&scope, value.clone());
@@ -137,12 +158,18 @@ impl Generator {
         }
     }
 
-    /// Adds a `maybe` whose body gives one or two facts, of the first input or of a relation that is kept.
+    /// Adds a `maybe` whose body gives one or two facts, of the first input or of a relation that
+    /// is kept.
     pub(super) fn add_maybe_with_body(&mut self) {
-        let input = self.program.facts.iter().find(|given| given.atom.relation == self.readable[0].relation);
+        let input = self
+            .program
+            .facts
+            .iter()
+            .find(|given| given.atom.relation == self.readable[0].relation);
         let mut targets = Vec::from_iter(input.map(|given| (given.atom.relation, given.step)));
         for (id, relation) in self.program.relations.iter().enumerate() {
-            let is_store = relation.kept && relation.columns == 1 && relation.storage == Storage::Plain;
+            let is_store =
+                relation.kept && relation.columns == 1 && relation.storage == Storage::Plain;
             targets.extend((is_store && self.program.is_derived(id)).then_some((id, Some(1))));
         }
         let (target, step) = self.pick(&targets);
@@ -173,14 +200,21 @@ impl Generator {
 
     /// Declares that a relation of nodes converges, often among the first two nodes only.
     pub(super) fn add_convergence(&mut self) {
-        let merges = |&id: &RelationId| matches!(self.program.relations[id].storage, Storage::Max | Storage::Set);
+        let merges = |&id: &RelationId| {
+            matches!(self.program.relations[id].storage, Storage::Max | Storage::Set)
+        };
         let latest = self.readable.iter().rev().take(2).map(|readable| readable.relation);
-        let candidates: Vec<_> = (0..self.program.relations.len()).filter(merges).chain(latest).collect();
+        let candidates: Vec<_> =
+            (0..self.program.relations.len()).filter(merges).chain(latest).collect();
         let mut relation = self.pick(&candidates);
         if self.program.relations[relation].property.is_some() {
             let source = self.reading(relation, X);
             relation = self.relation("view", 1);
-            self.rule(RuleKind::Deductive, atom(relation, vec![X]), vec![Literal::Positive(source)]);
+            self.rule(
+                RuleKind::Deductive,
+                atom(relation, vec![X]),
+                vec![Literal::Positive(source)],
+            );
         }
         self.program.relations[relation].property = Some(Property::Converge);
         self.program.has_role = self.chance(60);

@@ -1,4 +1,5 @@
-//! Generates relations whose facts differ before, during and after a step, and properties that can tell.
+//! Generates relations whose facts differ before, during and after a step, and properties that can
+//! tell.
 
 use super::questions::unlocated;
 use super::{Generator, Readable, THERE, X, atom};
@@ -18,7 +19,8 @@ impl Generator {
         }
     }
 
-    /// Adds a relation that a step can change, either by what arrives in it or by what it leaves behind.
+    /// Adds a relation that a step can change, either by what arrives in it or by what it leaves
+    /// behind.
     pub(super) fn add_fleeting(&mut self) {
         let relation = self.relation("flag", 1);
         let row = atom(relation, vec![X]);
@@ -27,7 +29,8 @@ impl Generator {
         let pattern = self.pattern();
         let undisturbed = Literal::Negated(self.reading(end, pattern));
         match self.rng.random_range(0..6) {
-            // A token, which is there at first or is received, and stays until an event takes it away.
+            // A token, which is there at first or is received, and stays until an event takes it
+            // away.
             kind @ 0..=2 => {
                 if kind != 0 {
                     self.rule(RuleKind::Deductive, row.clone(), vec![arrives]);
@@ -41,7 +44,11 @@ impl Generator {
             3 => {
                 let base = self.relation("base", 1);
                 self.give_everywhere(base, None);
-                self.rule(RuleKind::Deductive, row, vec![Literal::Positive(atom(base, vec![X])), undisturbed]);
+                self.rule(
+                    RuleKind::Deductive,
+                    row,
+                    vec![Literal::Positive(atom(base, vec![X])), undisturbed],
+                );
             }
             // True only in the step in which its source first holds.
             4 => {
@@ -58,9 +65,11 @@ impl Generator {
         self.readable.push(Readable { relation, transient: false });
     }
 
-    /// Returns literals about one node, which often pair an event with state. The first one binds `X`.
+    /// Returns literals about one node, which often pair an event with state. The first one binds
+    /// `X`.
     pub(super) fn conditions_at(&mut self, location: &Term) -> Vec<Literal> {
-        let cell = self.program.relations.iter().position(|relation| relation.storage == Storage::Max);
+        let cell =
+            self.program.relations.iter().position(|relation| relation.storage == Storage::Max);
         let first = if self.chance(35) { self.event() } else { self.source(false) };
         let mut body = match cell.filter(|_| self.chance(50)) {
             Some(cell) => vec![Literal::Exact(atom(cell, vec![X]))],
@@ -80,11 +89,13 @@ impl Generator {
         body
     }
 
-    /// Adds the relation of a property that compares two nodes. It can have a second rule, whose body is at one node.
+    /// Adds the relation of a property that compares two nodes. It can have a second rule, whose
+    /// body is at one node.
     pub(super) fn add_snapshot_subject(&mut self) -> RelationId {
         let relation = self.relation("p", 0);
         let [a, b] = [0, 1].map(Term::Node);
-        let [one, other] = self.pick(&[[HERE, THERE], [HERE, b.clone()], [a.clone(), b.clone()], [b, a]]);
+        let [one, other] =
+            self.pick(&[[HERE, THERE], [HERE, b.clone()], [a.clone(), b.clone()], [b, a]]);
         let mut body = self.conditions_at(&one);
         if self.chance(50) {
             body.extend(self.conditions_at(&other));

@@ -1,5 +1,5 @@
-//! Evaluates an explored system: its fair components, the facts that become permanently true, the ultimate models, and
-//! the `finally` properties.
+//! Evaluates an explored system: its fair components, the facts that become permanently true, the
+//! ultimate models, and the `finally` properties.
 
 use super::super::merging::closed;
 use super::{Explored, Transition, Ultimate, observed};
@@ -17,12 +17,15 @@ impl Explored {
         self.transitions.len()
     }
 
-    /// Returns all output facts that are true in some step. For cells that merge, also returns the meets of their
-    /// values.
+    /// Returns all output facts that are true in some step. For cells that merge, also returns the
+    /// meets of their values.
     pub fn values(&self, program: &Program) -> BTreeSet<LocatedFact> {
         let of = |edge: &Transition| {
             let node = NodeId(edge.node as u32);
-            edge.outputs.iter().map(move |fact| LocatedFact { node, fact: fact.clone() }).collect::<Vec<_>>()
+            edge.outputs
+                .iter()
+                .map(move |fact| LocatedFact { node, fact: fact.clone() })
+                .collect::<Vec<_>>()
         };
         closed(program, self.transitions.iter().flat_map(of).collect())
     }
@@ -30,19 +33,26 @@ impl Explored {
     /// Replaces each value of a cell that merges by all members of `values` that are below it.
     pub fn with_values(mut self, program: &Program, values: &BTreeSet<LocatedFact>) -> Self {
         for edge in &mut self.transitions {
-            let own = values.iter().filter(|value| value.node.0 as usize == edge.node).map(|value| &value.fact);
-            let is_below = |fact: &&Fact| edge.outputs.iter().any(|output| program.is_implied_output(fact, output));
+            let own = values
+                .iter()
+                .filter(|value| value.node.0 as usize == edge.node)
+                .map(|value| &value.fact);
+            let is_below = |fact: &&Fact| {
+                edge.outputs.iter().any(|output| program.is_implied_output(fact, output))
+            };
             edge.outputs = own.filter(is_below).cloned().collect();
         }
         self
     }
 
-    /// Returns the `finally` properties for which some fair run visits a contradicting snapshot infinitely often.
-    /// They see running nodes only.
+    /// Returns the `finally` properties for which some fair run visits a contradicting snapshot
+    /// infinitely often. They see running nodes only.
     pub(super) fn eventually_violated(&self, program: &Program) -> BTreeSet<usize> {
-        let eventual = (0..).zip(&program.properties).filter(|(_, property)| property.kind.is_eventual());
+        let eventual =
+            (0..).zip(&program.properties).filter(|(_, property)| property.kind.is_eventual());
         let eventual: Vec<(usize, &Property)> = eventual.collect();
-        let all: Vec<usize> = (0..if eventual.is_empty() { 0 } else { self.transitions.len() }).collect();
+        let all: Vec<usize> =
+            (0..if eventual.is_empty() { 0 } else { self.transitions.len() }).collect();
         let fair = self.fair_components(&all).into_iter().flatten();
         let states: BTreeSet<usize> = fair.map(|edge| self.transitions[edge].from).collect();
         let mut violated = BTreeSet::new();
@@ -58,13 +68,15 @@ impl Explored {
         violated
     }
 
-    /// Returns the facts that become permanently true. For each fact, the graph is restricted to the transitions in
-    /// which it is true.
+    /// Returns the facts that become permanently true. For each fact, the graph is restricted to
+    /// the transitions in which it is true.
     pub fn ultimate(&self) -> Ultimate {
         let mut ever: BTreeSet<LocatedFact> = BTreeSet::new();
         for edge in &self.transitions {
             ever.extend(
-                edge.outputs.iter().map(|fact| LocatedFact { node: NodeId(edge.node as u32), fact: fact.clone() }),
+                edge.outputs
+                    .iter()
+                    .map(|fact| LocatedFact { node: NodeId(edge.node as u32), fact: fact.clone() }),
             );
         }
         let all: Vec<usize> = (0..self.transitions.len()).collect();
@@ -75,10 +87,12 @@ impl Explored {
         };
         let mut ultimate = Ultimate { possible: BTreeSet::new(), avoidable: BTreeSet::new() };
         for fact in ever {
-            let keeping: Vec<usize> = all.iter().copied().filter(|&edge| has(edge, &fact)).collect();
+            let keeping: Vec<usize> =
+                all.iter().copied().filter(|&edge| has(edge, &fact)).collect();
             // Nothing is said about a node that has crashed.
-            let is_live =
-                |part: &Vec<usize>| part.iter().any(|&edge| self.transitions[edge].node == fact.node.0 as usize);
+            let is_live = |part: &Vec<usize>| {
+                part.iter().any(|&edge| self.transitions[edge].node == fact.node.0 as usize)
+            };
             if self.fair_components(&keeping).iter().any(is_live) {
                 ultimate.possible.insert(fact.clone());
             }
@@ -89,9 +103,10 @@ impl Explored {
         ultimate
     }
 
-    /// Returns all ultimate models. Each belongs to a set K of facts that stay true in some fair run. The graph is
-    /// restricted to the transitions that keep K. The model contains the facts that are true in all steps of a maximal
-    /// fair component. Returns `None` if more than `most` sets K are needed.
+    /// Returns all ultimate models. Each belongs to a set K of facts that stay true in some fair
+    /// run. The graph is restricted to the transitions that keep K. The model contains the facts
+    /// that are true in all steps of a maximal fair component. Returns `None` if more than `most`
+    /// sets K are needed.
     pub fn models(&self, most: usize) -> Option<BTreeSet<BTreeSet<LocatedFact>>> {
         let mut models = BTreeSet::new();
         let mut tried: BTreeSet<BTreeSet<LocatedFact>> = BTreeSet::new();
@@ -105,7 +120,9 @@ impl Explored {
             }
             let keeps = |edge: &usize| {
                 let edge = &self.transitions[*edge];
-                kept.iter().all(|f: &LocatedFact| f.node.0 as usize != edge.node || edge.outputs.contains(&f.fact))
+                kept.iter().all(|f: &LocatedFact| {
+                    f.node.0 as usize != edge.node || edge.outputs.contains(&f.fact)
+                })
             };
             let edges: Vec<usize> = (0..self.transitions.len()).filter(keeps).collect();
             for component in self.fair_components(&edges) {
@@ -121,11 +138,15 @@ impl Explored {
         Some(models)
     }
 
-    /// Returns the output facts that are true in all steps of their node, and those that are true in some of them only.
+    /// Returns the output facts that are true in all steps of their node, and those that are true
+    /// in some of them only.
     fn common(&self, component: &[usize]) -> (BTreeSet<LocatedFact>, BTreeSet<LocatedFact>) {
         let (mut always, mut some) = (BTreeSet::new(), BTreeSet::new());
         for node in 0..self.nodes {
-            let mut steps = component.iter().map(|&edge| &self.transitions[edge]).filter(|edge| edge.node == node);
+            let mut steps = component
+                .iter()
+                .map(|&edge| &self.transitions[edge])
+                .filter(|edge| edge.node == node);
             let at = |fact: &Fact| LocatedFact { node: NodeId(node as u32), fact: fact.clone() };
             let Some(first) = steps.next() else { continue };
             let mut common = first.outputs.clone();
@@ -140,8 +161,9 @@ impl Explored {
         (always, sometimes)
     }
 
-    /// Returns the maximal strongly connected parts of the transitions that are fair. In such a part, every node takes
-    /// a step, and every message that is in flight in all states is delivered.
+    /// Returns the maximal strongly connected parts of the transitions that are fair. In such a
+    /// part, every node takes a step, and every message that is in flight in all states is
+    /// delivered.
     fn fair_components(&self, edges: &[usize]) -> Vec<Vec<usize>> {
         let component = self.strong_components(edges);
         let mut parts: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
@@ -158,13 +180,15 @@ impl Explored {
         let edges = || part.iter().map(|&edge| &self.transitions[edge]);
         let states: BTreeSet<usize> = edges().map(|edge| edge.from).collect();
         let first = &self.states[*states.first().expect("a part has a transition")].nodes;
-        if !(0..self.nodes).all(|node| first[node].crashed || edges().any(|edge| edge.node == node)) {
+        if !(0..self.nodes).all(|node| first[node].crashed || edges().any(|edge| edge.node == node))
+        {
             return false;
         }
         (0..self.nodes).all(|node| {
             first[node].buffer.waiting().iter().all(|waiting| {
-                states.iter().any(|&state| !self.states[state].nodes[node].buffer.waiting().contains(waiting))
-                    || edges().any(|edge| edge.node == node && edge.served.contains(waiting))
+                states.iter().any(|&state| {
+                    !self.states[state].nodes[node].buffer.waiting().contains(waiting)
+                }) || edges().any(|edge| edge.node == node && edge.served.contains(waiting))
             })
         })
     }

@@ -1,10 +1,11 @@
-//! Patterns of protocols, which random rules alone would rarely form: timers, latches, channels and observers.
+//! Patterns of protocols, which random rules alone would rarely form: timers, latches, channels and
+//! observers.
 
 use super::*;
 
 impl Generator {
-    /// Adds messages from one node to another node, to itself, or to all. The pattern has a source, an async rule, and
-    /// sometimes a rule that remembers the messages.
+    /// Adds messages from one node to another node, to itself, or to all. The pattern has a source,
+    /// an async rule, and sometimes a rule that remembers the messages.
     pub(super) fn channel(&mut self) {
         let from = self.node();
         // Most messages go to the same node, because a race needs several messages.
@@ -31,15 +32,20 @@ impl Generator {
             0..=2 => self.persist(message),
             3..=7 => {
                 let log = self.relation("log", &[Type::Symbol], 0, false);
-                self.now(log, vec![variable("X")], vec![self.positive(message, vec![variable("X")])]);
+                self.now(
+                    log,
+                    vec![variable("X")],
+                    vec![self.positive(message, vec![variable("X")])],
+                );
                 self.persist(log);
             }
             _ => {}
         }
     }
 
-    /// Gives facts to the source of a channel at the node `from`. If the source is to send only in some steps, adds the
-    /// conditions to `body`, which is the body of the rule that sends `message`.
+    /// Gives facts to the source of a channel at the node `from`. If the source is to send only in
+    /// some steps, adds the conditions to `body`, which is the body of the rule that sends
+    /// `message`.
     fn feed(&mut self, source: Id, from: &Constant, message: Id, body: &mut Vec<Literal>) {
         let names: &[&str] = self.pick(&[&["a"][..], &["a", "b"], &["a", "b"], &["a", "b", "c"]]);
         let kind = match (self.full(), self.once) {
@@ -103,18 +109,30 @@ impl Generator {
     pub(super) fn oscillator(&mut self) -> Literal {
         if self.chance(70) {
             let flip = self.relation("flip", &[], 0, false);
-            self.next(flip, vec![], vec![self.positive(self.up, vec![]), self.negative(flip, vec![])]);
-            return if self.chance(50) { self.positive(flip, vec![]) } else { self.negative(flip, vec![]) };
+            self.next(
+                flip,
+                vec![],
+                vec![self.positive(self.up, vec![]), self.negative(flip, vec![])],
+            );
+            return if self.chance(50) {
+                self.positive(flip, vec![])
+            } else {
+                self.negative(flip, vec![])
+            };
         }
-        let (turn, after) =
-            (self.relation("turn", &[Type::Int], 0, false), self.relation("after", &[Type::Int; 2], 0, true));
+        let (turn, after) = (
+            self.relation("turn", &[Type::Int], 0, false),
+            self.relation("after", &[Type::Int; 2], 0, true),
+        );
         let period = self.pick(&[2, 3]);
         for number in 0..period {
             self.fact(after, None, vec![int(number), int((number + 1) % period)], None);
         }
         self.at_every_node(turn, vec![int(0)], Some(1));
-        let body =
-            vec![self.positive(turn, vec![variable("X")]), self.positive(after, vec![variable("X"), variable("Y")])];
+        let body = vec![
+            self.positive(turn, vec![variable("X")]),
+            self.positive(after, vec![variable("X"), variable("Y")]),
+        ];
         self.next(turn, vec![variable("Y")], body);
         self.positive(turn, vec![int(0)])
     }
@@ -125,8 +143,8 @@ impl Generator {
         }
     }
 
-    /// Adds a counter of steps up to a bound, with arithmetic or a successor relation. Returns the relation and the
-    /// bound.
+    /// Adds a counter of steps up to a bound, with arithmetic or a successor relation. Returns the
+    /// relation and the bound.
     pub(super) fn clock(&mut self) -> (Id, i64) {
         let clock = self.relation("clock", &[Type::Int], 0, false);
         let last = self.pick(&[2, 3]);
@@ -144,12 +162,17 @@ impl Generator {
             self.next(clock, vec![variable("Y")], vec![now.clone(), pair]);
         }
         if self.chance(60) {
-            self.next(clock, vec![variable("X")], vec![now, Literal::Compare(variable("X"), ">=", int(last))]);
+            self.next(
+                clock,
+                vec![variable("X")],
+                vec![now, Literal::Compare(variable("X"), ">=", int(last))],
+            );
         }
         (clock, last)
     }
 
-    /// Adds a fact that becomes true when a clock reaches its end, sometimes only if a message has not arrived by then.
+    /// Adds a fact that becomes true when a clock reaches its end, sometimes only if a message has
+    /// not arrived by then.
     pub(super) fn timer(&mut self) {
         let (clock, last) = self.clock();
         let late = self.relation("late", &[], 0, false);
@@ -169,11 +192,16 @@ impl Generator {
     /// Adds a token that two nodes send to each other forever, or that one node sends to itself.
     pub(super) fn ping_pong(&mut self) {
         let (one, other) = (self.node(), self.node());
-        let (ping, pong) = (self.relation("ping", &[], 0, false), self.relation("pong", &[], 0, false));
+        let (ping, pong) =
+            (self.relation("ping", &[], 0, false), self.relation("pong", &[], 0, false));
         let serve = self.relation("serve", &[], 0, true);
         self.fact(serve, Some(&one), vec![], Some(1));
-        let to = |node: &Constant, atom: Atom| Atom { place: Place::At(Term::Constant(node.clone())), ..atom };
-        let (ping_head, pong_head) = (to(&other, self.atom(ping, vec![])), to(&one, self.atom(pong, vec![])));
+        let to = |node: &Constant, atom: Atom| Atom {
+            place: Place::At(Term::Constant(node.clone())),
+            ..atom
+        };
+        let (ping_head, pong_head) =
+            (to(&other, self.atom(ping, vec![])), to(&one, self.atom(pong, vec![])));
         self.rule(When::Async, ping_head.clone(), vec![self.positive(serve, vec![])]);
         self.rule(When::Async, pong_head, vec![self.positive(ping, vec![])]);
         self.rule(When::Async, ping_head, vec![self.positive(pong, vec![])]);
@@ -194,7 +222,10 @@ impl Generator {
         } else {
             let bar = self.relation("bar", &[Type::Symbol], 0, true);
             self.at_every_node(bar, vec![symbol("a")], None);
-            let body = vec![self.positive(message, vec![variable("X")]), self.negative(bar, vec![variable("X")])];
+            let body = vec![
+                self.positive(message, vec![variable("X")]),
+                self.negative(bar, vec![variable("X")]),
+            ];
             self.now(win, vec![variable("X")], body);
         }
         self.persist(win);
@@ -210,7 +241,8 @@ impl Generator {
         let plus = self.fragment == Fragment::DedalusPlus;
         let level = self.level(seen) + usize::from(!plus);
         let before = self.relation("before", &[Type::Symbol; 2], level, false);
-        let mut body = vec![self.positive(seen, vec![variable("X")]), self.positive(all, vec![variable("Y")])];
+        let mut body =
+            vec![self.positive(seen, vec![variable("X")]), self.positive(all, vec![variable("Y")])];
         body.push(match plus {
             true => Literal::Compare(variable("X"), self.pick(&["!=", "<"]), variable("Y")),
             false => self.negative(seen, vec![variable("Y")]),
@@ -224,7 +256,9 @@ impl Generator {
     /// Adds an aggregate, and sometimes a rule that reads it.
     pub(super) fn aggregate(&mut self) {
         let plus = self.fragment == Fragment::DedalusPlus;
-        let Some(of) = self.choose(|r| (r.edb || !plus) && matches!(r.columns[..], [Type::Symbol | Type::Int])) else {
+        let Some(of) = self
+            .choose(|r| (r.edb || !plus) && matches!(r.columns[..], [Type::Symbol | Type::Int]))
+        else {
             return;
         };
         let column = self.relations[of].columns[0];
@@ -251,8 +285,10 @@ impl Generator {
             let enough = self.relation("enough", &[], level, false);
             let comparator = self.pick(&[">=", "==", "<", "!="]);
             let least = int(self.pick(&[1, 2, 2, 3]));
-            let body =
-                vec![self.positive(number, vec![variable("X")]), Literal::Compare(variable("X"), comparator, least)];
+            let body = vec![
+                self.positive(number, vec![variable("X")]),
+                Literal::Compare(variable("X"), comparator, least),
+            ];
             self.now(enough, vec![], body);
             if self.chance(50) {
                 self.persist(enough);
@@ -269,7 +305,11 @@ impl Generator {
         match self.unary() {
             Some(other) if other != add && other < delete => {
                 self.relations[delete].level = self.level(other);
-                self.now(delete, vec![variable("X")], vec![self.positive(other, vec![variable("X")])]);
+                self.now(
+                    delete,
+                    vec![variable("X")],
+                    vec![self.positive(other, vec![variable("X")])],
+                );
             }
             _ => {
                 let node = self.node();
@@ -278,7 +318,10 @@ impl Generator {
                 let source = self.relation("drop", &[Type::Symbol], 0, true);
                 let from = self.node();
                 self.fact(source, Some(&from), vec![symbol("a")], Some(step));
-                let head = Atom { place: Place::At(Term::Constant(node)), ..self.atom(delete, vec![variable("X")]) };
+                let head = Atom {
+                    place: Place::At(Term::Constant(node)),
+                    ..self.atom(delete, vec![variable("X")])
+                };
                 self.rule(When::Async, head, vec![self.positive(source, vec![variable("X")])]);
             }
         }
@@ -293,7 +336,10 @@ impl Generator {
         let level = self.level(one).max(self.level(other));
         let both = self.relation("both", &[Type::Symbol], level, false);
         let with = self.pick(&["X", "Y"]);
-        let body = vec![self.positive(one, vec![variable("X")]), self.positive(other, vec![variable(with)])];
+        let body = vec![
+            self.positive(one, vec![variable("X")]),
+            self.positive(other, vec![variable(with)]),
+        ];
         self.now(both, vec![variable("X")], body);
         if self.chance(60) {
             self.persist(both);
@@ -304,10 +350,15 @@ impl Generator {
     pub(super) fn difference(&mut self) {
         let plus = self.fragment == Fragment::DedalusPlus;
         let Some(one) = self.unary() else { return };
-        let Some(other) = self.choose(|r| (r.edb || !plus) && r.columns == [Type::Symbol]) else { return };
+        let Some(other) = self.choose(|r| (r.edb || !plus) && r.columns == [Type::Symbol]) else {
+            return;
+        };
         let level = self.level(one).max(self.level(other) + 1);
         let only = self.relation("only", &[Type::Symbol], level, false);
-        let body = vec![self.positive(one, vec![variable("X")]), self.negative(other, vec![variable("X")])];
+        let body = vec![
+            self.positive(one, vec![variable("X")]),
+            self.negative(other, vec![variable("X")]),
+        ];
         self.now(only, vec![variable("X")], body);
         if self.chance(75) {
             self.persist(only);
@@ -318,7 +369,11 @@ impl Generator {
     pub(super) fn observer(&mut self) {
         let (Some(one), Some(other)) = (self.unary(), self.unary()) else { return };
         let at = |node: &str, atom: Atom| Atom { place: Place::At(variable(node)), ..atom };
-        let bad = Atom { relation: "bad".to_string(), place: Place::At(variable("A")), terms: vec![variable("X")] };
+        let bad = Atom {
+            relation: "bad".to_string(),
+            place: Place::At(variable("A")),
+            terms: vec![variable("X")],
+        };
         if self.model.nevers.contains(&bad.relation) {
             return;
         }

@@ -1,8 +1,9 @@
-//! Compares the ready-made property `watershed/linearizable` with the linearizability tester of stateright, on random
-//! histories of a register.
+//! Compares the ready-made property `watershed/linearizable` with the linearizability tester of
+//! stateright, on random histories of a register.
 //!
-//! Keys are independent, so one program contains many histories, each with a key of its own. Their operations are
-//! events, and `watershed replay` takes the steps of the clients in the order of the histories.
+//! Keys are independent, so one program contains many histories, each with a key of its own. Their
+//! operations are events, and `watershed replay` takes the steps of the clients in the order of the
+//! histories.
 
 #![forbid(unsafe_code)]
 
@@ -35,7 +36,8 @@ struct Arguments {
     watershed: PathBuf,
 }
 
-/// One history, as both tools see it. The register starts with 0, and the writes have the values 1, 2 and so on.
+/// One history, as both tools see it. The register starts with 0, and the writes have the values 1,
+/// 2 and so on.
 struct History {
     key: usize,
     facts: String,
@@ -49,7 +51,8 @@ impl History {
     /// Creates a history in which the clients take steps in the order of `schedule`.
     fn random(key: usize, schedule: &[usize], rng: &mut ChaCha8Rng) -> Result<History> {
         let tester = LinearizabilityTester::new(Register(0));
-        let mut history = History { key, facts: String::new(), tester, writes: 0, pending: Default::default() };
+        let mut history =
+            History { key, facts: String::new(), tester, writes: 0, pending: Default::default() };
         let mut steps = [0; CLIENTS];
         for &client in schedule {
             steps[client] += 1;
@@ -90,7 +93,11 @@ impl History {
         } else {
             // Most reads return a recent value. A few return one that is not written yet.
             let is_early = rng.random_bool(0.02);
-            let value = if is_early { self.writes + 1 } else { self.writes.saturating_sub(rng.random_range(0..3)) };
+            let value = if is_early {
+                self.writes + 1
+            } else {
+                self.writes.saturating_sub(rng.random_range(0..3))
+            };
             self.facts += &format!("ends_read(#c{client}, {began}, {key}, {value})@{step};\n");
             RegisterRet::ReadOk(value)
         };
@@ -100,19 +107,34 @@ impl History {
 }
 
 /// Returns the facts of `never` relations that Watershed derives for these histories.
-fn violations(arguments: &Arguments, histories: &[History], schedule: &[usize]) -> Result<Vec<Value>> {
+fn violations(
+    arguments: &Arguments,
+    histories: &[History],
+    schedule: &[usize],
+) -> Result<Vec<Value>> {
     let nodes: Vec<String> = (0..CLIENTS).map(|client| format!("c{client}")).collect();
+    let head = format!(
+        "include \"watershed/linearizable\";\nconst initial_value = 0;\nnodes judge, {};\n",
+        nodes.join(", ")
+    );
+    // `replay` reports only the first facts of a `never` relation. So a last step of another node
+    // collects all keys.
     let head =
-        format!("include \"watershed/linearizable\";\nconst initial_value = 0;\nnodes judge, {};\n", nodes.join(", "));
-    // `replay` reports only the first facts of a `never` relation. So a last step of another node collects all keys.
-    let head = head + "ends(#judge)@1;\nnever found;\nfound(K) :- not_linearizable(K), ends(#judge);\n";
+        head + "ends(#judge)@1;\nnever found;\nfound(K) :- not_linearizable(K), ends(#judge);\n";
     let file = tempfile::NamedTempFile::new()?;
-    std::fs::write(file.path(), histories.iter().fold(head, |text, history| text + &history.facts))?;
-    let steps: Vec<&str> = schedule.iter().map(|&client| nodes[client].as_str()).chain(["judge"]).collect();
+    std::fs::write(
+        file.path(),
+        histories.iter().fold(head, |text, history| text + &history.facts),
+    )?;
+    let steps: Vec<&str> =
+        schedule.iter().map(|&client| nodes[client].as_str()).chain(["judge"]).collect();
     let mut command = Command::new(&arguments.watershed);
     command.args(["replay", "--format", "json", "--schedule", &steps.join(" ; ")]).arg(file.path());
     let answer: Value = serde_json::from_slice(&command.output()?.stdout)?;
-    Ok(answer["runs"][0]["violations"].as_array().ok_or_else(|| format!("no run: {answer}"))?.clone())
+    Ok(answer["runs"][0]["violations"]
+        .as_array()
+        .ok_or_else(|| format!("no run: {answer}"))?
+        .clone())
 }
 
 /// Returns whether the tools agree on all histories.
@@ -122,9 +144,13 @@ fn run(arguments: &Arguments) -> Result<bool> {
     for first in (0..arguments.histories).step_by(KEYS) {
         let schedule: Vec<usize> = (0..STEPS).map(|_| rng.random_range(0..CLIENTS)).collect();
         let keys = first..arguments.histories.min(first + KEYS);
-        let histories = keys.map(|key| History::random(key, &schedule, &mut rng)).collect::<Result<Vec<_>>>()?;
+        let histories = keys
+            .map(|key| History::random(key, &schedule, &mut rng))
+            .collect::<Result<Vec<_>>>()?;
         let found = violations(arguments, &histories, &schedule)?;
-        if let Some(other) = found.iter().find(|fact| fact.to_string().contains("misused_operation")) {
+        if let Some(other) =
+            found.iter().find(|fact| fact.to_string().contains("misused_operation"))
+        {
             return Err(format!("Watershed derives {other}").into());
         }
         for History { key, facts, tester, .. } in &histories {
@@ -132,11 +158,16 @@ fn run(arguments: &Arguments) -> Result<bool> {
             violated += usize::from(!is_linearizable);
             if is_linearizable == found.contains(&format!("found({key})").into()) {
                 differing += 1;
-                println!("the tools differ. stateright: linearizable = {is_linearizable}\n{schedule:?}\n{facts}");
+                println!(
+                    "the tools differ. stateright: linearizable = {is_linearizable}\n{schedule:?}\n{facts}"
+                );
             }
         }
     }
-    println!("{} histories, {violated} not linearizable, {differing} with different answers", arguments.histories);
+    println!(
+        "{} histories, {violated} not linearizable, {differing} with different answers",
+        arguments.histories
+    );
     Ok(differing == 0)
 }
 

@@ -1,4 +1,5 @@
-//! Explores order-recording with stateright. The allocator is that of the system, which counts no bytes.
+//! Explores order-recording with stateright. The allocator is that of the system, which counts no
+//! bytes.
 
 #![forbid(unsafe_code)]
 

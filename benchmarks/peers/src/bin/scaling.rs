@@ -1,4 +1,5 @@
-//! Runs large searches with several threads and processes, and prints their speed and memory as a Markdown table.
+//! Runs large searches with several threads and processes, and prints their speed and memory as a
+//! Markdown table.
 
 #![forbid(unsafe_code)]
 
@@ -35,7 +36,8 @@ struct Args {
     baseline: Option<PathBuf>,
 }
 
-/// A name, an executable, the number of threads, and the number of timely processes. With 0, timely is not used.
+/// A name, an executable, the number of threads, and the number of timely processes. With 0, timely
+/// is not used.
 type Setting<'a> = (&'a str, &'a Path, usize, usize);
 
 struct Run {
@@ -55,8 +57,14 @@ const PROGRAMS: [(&str, &str); 2] = [
 ];
 
 /// Checks a protocol. The hostfile goes into `folder`.
-fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, arguments: &str) -> Result<Run> {
-    let listeners = (0..processes).map(|_| Ok(TcpListener::bind("127.0.0.1:0")?)).collect::<Result<Vec<_>>>()?;
+fn explore(
+    (_, executable, threads, processes): Setting<'_>,
+    folder: &Path,
+    arguments: &str,
+) -> Result<Run> {
+    let listeners = (0..processes)
+        .map(|_| Ok(TcpListener::bind("127.0.0.1:0")?))
+        .collect::<Result<Vec<_>>>()?;
     let hosts = listeners.into_iter().map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
     std::fs::write(folder.join("hosts"), hosts.collect::<Result<String>>()?)?;
     let (start, mut children) = (Instant::now(), Vec::new());
@@ -78,7 +86,8 @@ fn explore((_, executable, threads, processes): Setting<'_>, folder: &Path, argu
     for mut child in children {
         bytes = bytes.max(child.wait4()?.rusage.maxrss);
     }
-    let (seconds, mut answer) = (start.elapsed().as_secs_f64(), serde_json::from_str::<Value>(&output)?);
+    let (seconds, mut answer) =
+        (start.elapsed().as_secs_f64(), serde_json::from_str::<Value>(&output)?);
     for key in ["wall_seconds", "peak_bytes"] {
         answer["statistics"][key].take();
     }
@@ -94,12 +103,17 @@ fn run(args: &Args) -> Result<()> {
         ("4 processes", ours, 1, 4),
     ];
     if let Some(other) = &args.baseline {
-        settings.extend([("baseline, 1 thread", other.as_path(), 1, 0), ("baseline, 2 threads", other, 2, 0)]);
+        settings.extend([
+            ("baseline, 1 thread", other.as_path(), 1, 0),
+            ("baseline, 2 threads", other, 2, 0),
+        ]);
     }
     println!("| program | states | transitions | setting | s | speed | MB | memory |");
     println!("|---|---:|---:|---|---:|---:|---:|---:|");
     for (name, arguments) in PROGRAMS.into_iter().filter(|(name, ..)| name.contains(&args.only)) {
-        let series = |_| settings.iter().map(|&setting| explore(setting, folder.path(), arguments)).collect();
+        let series = |_| {
+            settings.iter().map(|&setting| explore(setting, folder.path(), arguments)).collect()
+        };
         let all: Vec<Vec<Run>> = (0..args.runs).map(series).collect::<Result<_>>()?;
         let expected = &all[0][0].answer;
         let count = |key: &str| thousands(expected["statistics"][key].as_u64().unwrap_or(0));

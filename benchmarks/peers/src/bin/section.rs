@@ -27,7 +27,8 @@ fn run(Args { name, command }: Args) -> Result<(), Box<dyn Error>> {
     } else {
         Err(format!("`{}` ended with {}", command.join(" "), output.status).into())
     };
-    // Exit code 1 means that a benchmark has missed its aim. Its table is complete, and shows by how much.
+    // Exit code 1 means that a benchmark has missed its aim. Its table is complete, and shows by
+    // how much.
     if text.is_empty() || !matches!(output.status.code(), Some(0 | 1)) {
         return ended;
     }

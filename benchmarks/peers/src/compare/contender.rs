@@ -31,8 +31,8 @@ pub(crate) struct Run<T> {
 }
 
 impl<T> Contender<T> {
-    /// Runs the command once. The exit code is ignored, because Watershed uses it for the verdict. The run fails if the
-    /// output cannot be parsed.
+    /// Runs the command once. The exit code is ignored, because Watershed uses it for the verdict.
+    /// The run fails if the output cannot be parsed.
     pub(crate) fn run(&self) -> Result<Run<T>, CompareError> {
         let used = processor_seconds_of_children();
         let start = Instant::now();
@@ -52,9 +52,10 @@ impl<T> Contender<T> {
     }
 }
 
-/// Returns the processor time in seconds of all child processes that have ended. Only one runs at a time, so the
-/// difference of two results is the time of one process.
+/// Returns the processor time in seconds of all child processes that have ended. Only one runs at a
+/// time, so the difference of two results is the time of one process.
 fn processor_seconds_of_children() -> f64 {
-    getrusage(UsageWho::RUSAGE_CHILDREN)
-        .map_or(f64::NAN, |usage| (usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6)
+    getrusage(UsageWho::RUSAGE_CHILDREN).map_or(f64::NAN, |usage| {
+        (usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6
+    })
 }

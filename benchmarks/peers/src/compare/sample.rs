@@ -34,7 +34,8 @@ struct WatershedReport {
     statistics: Figures,
 }
 
-/// The line of a stateright program. Its `peak_bytes` counts allocations, unlike that of Watershed, so it is not read.
+/// The line of a stateright program. Its `peak_bytes` counts allocations, unlike that of Watershed,
+/// so it is not read.
 #[derive(Deserialize)]
 struct PeerReport {
     states: u64,
@@ -71,7 +72,8 @@ pub(super) fn read_watershed(output: &[u8]) -> serde_json::Result<Figures> {
 
 /// Parses the line of JSON that the stateright programs print.
 pub(crate) fn read_peer(output: &[u8]) -> serde_json::Result<Figures> {
-    let PeerReport { states, transitions, seconds, peak_rss_bytes } = serde_json::from_slice(output)?;
+    let PeerReport { states, transitions, seconds, peak_rss_bytes } =
+        serde_json::from_slice(output)?;
     Ok(Figures { states, transitions, seconds, peak_bytes: peak_rss_bytes })
 }
 
@@ -89,7 +91,8 @@ mod tests {
         let peer = read_peer(peer).expect("the report is whole");
         assert_eq!(watershed.peak_bytes, Some(60));
         assert_eq!(peer.peak_bytes, Some(90));
-        let run = |printed| Sample::new(&Run { printed, process_seconds: 1.0, processor_seconds: 1.0 });
+        let run =
+            |printed| Sample::new(&Run { printed, process_seconds: 1.0, processor_seconds: 1.0 });
         assert_eq!(run(watershed).bytes_per_state(), Some(20.0));
         assert_eq!(run(peer).states_per_second(), 6.0);
     }

@@ -4,11 +4,16 @@ use std::fmt::Write;
 
 use super::{Pair, Sample, Series};
 
-/// Returns a table with the medians of each tool, and then the medians of the ratios of paired runs.
+/// Returns a table with the medians of each tool, and then the medians of the ratios of paired
+/// runs.
 pub(super) fn draw(n: u8, series: &[Series]) -> String {
     let runs = series.first().map_or(0, |series| series.pairs.len());
     let mut text = format!("order-recording, n = {n}; medians, {runs} paired runs\n\n");
-    line(&mut text, "", &["states", "transitions", "seconds", "process s", "states/s", "bytes/state"]);
+    line(
+        &mut text,
+        "",
+        &["states", "transitions", "seconds", "process s", "states/s", "bytes/state"],
+    );
     let watershed: Vec<Sample> = pairs(series).map(|pair| pair.watershed).collect();
     medians(&mut text, "watershed", &watershed);
     for series in series {
@@ -93,8 +98,14 @@ mod tests {
 
     #[test]
     fn ratios_are_of_pairs_and_not_of_medians() {
-        let pair = |watershed, peer| Pair { watershed: sample(watershed, Some(100)), peer: sample(peer, None) };
-        let series = Series { name: "peer".to_owned(), pairs: vec![pair(1.0, 2.0), pair(4.0, 12.0), pair(5.0, 20.0)] };
+        let pair = |watershed, peer| Pair {
+            watershed: sample(watershed, Some(100)),
+            peer: sample(peer, None),
+        };
+        let series = Series {
+            name: "peer".to_owned(),
+            pairs: vec![pair(1.0, 2.0), pair(4.0, 12.0), pair(5.0, 20.0)],
+        };
         let mut text = String::new();
         ratios(&mut text, &series);
         let cells: Vec<&str> = text.split_whitespace().collect();

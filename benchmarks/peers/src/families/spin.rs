@@ -1,7 +1,8 @@
 //! Verifies two-phase commit with SPIN: generates the verifier, compiles it, and runs it.
 //!
-//! The model is `spin/two_phase_commit.pml`. SPIN uses partial-order reduction by default. The time in the tables is
-//! that of the verifier. Generating and compiling it takes a few more seconds for any size.
+//! The model is `spin/two_phase_commit.pml`. SPIN uses partial-order reduction by default. The time
+//! in the tables is that of the verifier. Generating and compiling it takes a few more seconds for
+//! any size.
 
 use std::ffi::OsString;
 use std::io;
@@ -17,7 +18,8 @@ use crate::compare::sample::Figures;
 const MODEL: &str = include_str!("../../spin/two_phase_commit.pml");
 
 /// The scenarios of the transaction, with their numbers in the model.
-pub(super) const VOTES: [(&str, u8); 4] = [("all yes", 1), ("one no", 2), ("timeout", 3), ("either vote", 4)];
+pub(super) const VOTES: [(&str, u8); 4] =
+    [("all yes", 1), ("one no", 2), ("timeout", 3), ("either vote", 4)];
 
 /// The results of SPIN's verifier.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -27,11 +29,18 @@ pub(super) struct Verified {
     pub(super) is_complete: bool,
 }
 
-/// Returns the name of a missing tool that is needed for SPIN, or `None` if all tools are installed.
+/// Returns the name of a missing tool that is needed for SPIN, or `None` if all tools are
+/// installed.
 pub(super) fn missing() -> Option<&'static str> {
     let is_there = |tool: &str, question: &str| {
         let silent = || Stdio::null();
-        Command::new(tool).arg(question).stdin(silent()).stdout(silent()).stderr(silent()).status().is_ok()
+        Command::new(tool)
+            .arg(question)
+            .stdin(silent())
+            .stdout(silent())
+            .stderr(silent())
+            .status()
+            .is_ok()
     };
     [("spin", "-V"), ("cc", "--version")]
         .into_iter()
@@ -44,10 +53,15 @@ pub(super) fn verify(agents: u8, votes: u8, folder: &Path) -> Result<Run<Verifie
     std::fs::write(folder.join("model.pml"), MODEL).map_err(CompareError::TemporaryFile)?;
     let size = [format!("-DN={agents}"), format!("-DVOTES={votes}")];
     step(Command::new("spin").arg("-a").args(size).arg("model.pml"), "spin", folder)?;
-    step(Command::new("cc").args(["-O2", "-DSAFETY", "-DMEMLIM=4096", "-o", "pan", "pan.c"]), "cc", folder)?;
+    step(
+        Command::new("cc").args(["-O2", "-DSAFETY", "-DMEMLIM=4096", "-o", "pan", "pan.c"]),
+        "cc",
+        folder,
+    )?;
     // The maximum depth of the search, and the maximum time in minutes.
     let arguments = ["-m1000000", "-Q2"].map(OsString::from).to_vec();
-    Contender { name: "SPIN's verifier".to_owned(), program: folder.join("pan"), arguments, read }.run()
+    Contender { name: "SPIN's verifier".to_owned(), program: folder.join("pan"), arguments, read }
+        .run()
 }
 
 /// Runs a command that generates or compiles the verifier.
@@ -57,11 +71,13 @@ fn step(command: &mut Command, name: &str, folder: &Path) -> Result<(), CompareE
     if status.success() {
         return Ok(());
     }
-    let said = String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }).into_owned();
+    let said =
+        String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }).into_owned();
     Err(failed(io::Error::other(format!("it ended with {status}\n{said}"))))
 }
 
-/// Parses the report of the verifier. A report with an error is refused, because it means that the model is wrong.
+/// Parses the report of the verifier. A report with an error is refused, because it means that the
+/// model is wrong.
 fn read(output: &[u8]) -> serde_json::Result<Verified> {
     let text = String::from_utf8_lossy(output);
     if !text.contains("errors: 0") {
@@ -69,20 +85,23 @@ fn read(output: &[u8]) -> serde_json::Result<Verified> {
     }
     let number = |what: &str| {
         let line = text.lines().find(|line| line.contains(what));
-        line.and_then(|line| line.split_whitespace().next()).and_then(|number| number.parse::<f64>().ok())
+        line.and_then(|line| line.split_whitespace().next())
+            .and_then(|number| number.parse::<f64>().ok())
     };
     let counted = |what: &str| {
         number(what)
             .map(|number| number as u64)
             .ok_or_else(|| serde_json::Error::custom(format!("it does not count {what}")))
     };
-    let seconds =
-        text.lines().find_map(|line| line.strip_prefix("pan: elapsed time ")?.split_whitespace().next()?.parse().ok());
+    let seconds = text.lines().find_map(|line| {
+        line.strip_prefix("pan: elapsed time ")?.split_whitespace().next()?.parse().ok()
+    });
     let figures = Figures {
         states: counted("states, stored")?,
         transitions: counted("transitions (=")?,
         seconds: seconds.unwrap_or_default(),
-        peak_bytes: number("total actual memory usage").map(|megabytes| (megabytes * 1024.0 * 1024.0) as u64),
+        peak_bytes: number("total actual memory usage")
+            .map(|megabytes| (megabytes * 1024.0 * 1024.0) as u64),
     };
     Ok(Verified { figures, is_complete: !text.contains("Search not completed") })
 }
@@ -107,7 +126,8 @@ pan: elapsed time 1.5 seconds
     #[test]
     fn reports_are_read() {
         let verified = read(REPORT.as_bytes()).expect("the report is whole");
-        let figures = Figures { states: 893, transitions: 1200, seconds: 1.5, peak_bytes: Some(2 << 20) };
+        let figures =
+            Figures { states: 893, transitions: 1200, seconds: 1.5, peak_bytes: Some(2 << 20) };
         assert_eq!(verified, Verified { figures, is_complete: true });
         let cut = format!("Warning: Search not completed{REPORT}");
         assert!(!read(cut.as_bytes()).expect("the report is whole").is_complete);

@@ -38,31 +38,43 @@ fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramO
     options
 }
 
-/// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a new one.
-pub fn show(asking: &Asking<'_>, decided: Decided<'_>, session: &mut Session) -> Result<Exit, Error> {
+/// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a
+/// new one.
+pub fn show(
+    asking: &Asking<'_>,
+    decided: Decided<'_>,
+    session: &mut Session,
+) -> Result<Exit, Error> {
     let Asking { command, question, ref budget, .. } = *asking;
     let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
     let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
     if is_refuted {
         // The verdict stands, even if a limit ends the command while it looks for the race.
-        let headline = Case { sizes: asking.sizes.as_ref(), ..decided.case(command, &names) }.headline();
-        session.output().headline = Some((terminal::headline(&headline, session.style()), Exit::No));
+        let headline =
+            Case { sizes: asking.sizes.as_ref(), ..decided.case(command, &names) }.headline();
+        session.output().headline =
+            Some((terminal::headline(&headline, session.style()), Exit::No));
     }
     let is_single = decided.valuations.is_none();
     let Model { program, analysis, .. } = &*decided.model;
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
         || !unreached(program, &decided.answer).is_empty();
-    // Beside a small search, preparing the answer for the watchdog would cost more than the examination.
-    let may_be_ended = budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
+    // Beside a small search, preparing the answer for the watchdog would cost more than the
+    // examination.
+    let may_be_ended =
+        budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
     if examines && may_be_ended {
         secure(asking, &decided.case(command, &names), session);
     }
     let answer = &decided.answer;
-    let is_read = matches!(question.page.format, Format::Text | Format::Html) && session.verbosity > Verbosity::Quiet;
-    let race = if is_single && is_read { first_race(program, analysis, answer, budget) } else { None };
+    let is_read = matches!(question.page.format, Format::Text | Format::Html)
+        && session.verbosity > Verbosity::Quiet;
+    let race =
+        if is_single && is_read { first_race(program, analysis, answer, budget) } else { None };
     let reductions = asking.checker.limits.reductions;
-    let vacuity = examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
+    let vacuity =
+        examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
     let case = Case {
         in_depth: question.why,
         sizes: asking.sizes.as_ref(),
@@ -95,8 +107,11 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Resu
         reported.extend(session.diagnostics().iter().map(|finding| codes::Code(finding.code)));
     }
     asking.warn(case.sources, warnings(case, &reported), session);
-    session.report_without_span(missing_run(case, asking.question.why || asking.question.witness.is_some()).as_slice());
-    let witness = asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
+    session.report_without_span(
+        missing_run(case, asking.question.why || asking.question.witness.is_some()).as_slice(),
+    );
+    let witness =
+        asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
     let is_written = witness.is_none_or(|(path, file)| session.write_file(path, &file.to_json()));
     let exit = if is_written { case.exit() } else { Exit::Wrong };
     session.output().headline = Some((terminal::headline(&case.headline(), session.style()), exit));
@@ -106,7 +121,8 @@ fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Resu
         let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
         return Ok(session.print_exactly(&text, exit));
     }
-    let prints_picture = matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
+    let prints_picture =
+        matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
     if case.sizes.is_some() && prints_picture && !runs::of_case(case).is_empty() {
         // A picture does not say which size it shows.
         session.print_aside(&terminal::headline(&case.headline(), session.style()));
@@ -155,19 +171,33 @@ impl Answer for Case<'_> {
 
 /// Returns the file with the runs of an answer, or `None` if it has none.
 pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
-    (case.answer.witness.is_some() || !case.answer.property_runs().is_empty()).then(|| WitnessFile {
-        instance: case.instance.map(str::to_string),
-        valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
-        ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
+    (case.answer.witness.is_some() || !case.answer.property_runs().is_empty()).then(|| {
+        WitnessFile {
+            instance: case.instance.map(str::to_string),
+            valuation: case
+                .valuations
+                .and_then(valuations::Searched::valuation)
+                .map(str::to_string),
+            ..WitnessFile::new(
+                case.program,
+                case.command,
+                json::witness(case),
+                json::invariants(case),
+            )
+        }
     })
 }
 
-/// Returns a warning if options need a run, and the answer has none because only `reachable` is violated.
+/// Returns a warning if options need a run, and the answer has none because only `reachable` is
+/// violated.
 pub fn missing_run(case: &Case<'_>, wants_run: bool) -> Option<Diagnostic> {
     let answer = case.answer;
     let needs_run = wants_run && answer.witness.is_none();
     (needs_run && answer.verdict == Verdict::Violated && answer.violations.is_empty()).then(|| {
-        Diagnostic::new(codes::NO_RUN, "there is no run to explain or save: no run satisfies the `reachable` property")
-            .help("`check --property` selects other properties")
+        Diagnostic::new(
+            codes::NO_RUN,
+            "there is no run to explain or save: no run satisfies the `reachable` property",
+        )
+        .help("`check --property` selects other properties")
     })
 }

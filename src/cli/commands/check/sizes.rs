@@ -1,4 +1,5 @@
-//! `watershed check --const n=2..5`: checks each size from the smallest, and shows the answer for the last one that it tries.
+//! `watershed check --const n=2..5`: checks each size from the smallest, and shows the answer for
+//! the last one that it tries.
 
 use super::show::show;
 use super::{Asking, CommandHost};
@@ -14,7 +15,8 @@ use watershed::check::sizes::{ConstantRange, Sizes, describe};
 use watershed::check::warnings::warnings;
 use watershed::json::SpanObject;
 
-/// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is malformed or empty.
+/// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is
+/// malformed or empty.
 pub fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {
     // A quoted symbol may contain dots.
     let is_range = |text: &mut String| text.contains("..") && !text.contains('"');
@@ -32,24 +34,33 @@ fn parse_range(text: &str) -> Result<ConstantRange, Error> {
         })
     };
     let Some(range) = parse() else {
-        let message = format!("expected a name and a range of 64-bit integers after `--const`, found `{text}`");
+        let message = format!(
+            "expected a name and a range of 64-bit integers after `--const`, found `{text}`"
+        );
         let help = "write the first and the last value, as in `--const n=2..5`";
         return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
     };
     if range.first > range.last {
         let message = format!("the range in `--const {text}` is empty");
-        let help = format!("write the smaller value first: `--const {}={}..{}`", range.name, range.last, range.first);
+        let help = format!(
+            "write the smaller value first: `--const {}={}..{}`",
+            range.name, range.last, range.first
+        );
         return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
     }
     Ok(range)
 }
 
-/// Checks one size after the other, until one is not verified. The constants of `asking` must not include the ranges.
-pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut Session) -> Result<Exit, Error> {
+/// Checks one size after the other, until one is not verified. The constants of `asking` must not
+/// include the ranges.
+pub fn answer(
+    mut asking: Asking<'_>,
+    ranges: Vec<ConstantRange>,
+    session: &mut Session,
+) -> Result<Exit, Error> {
     let mut sizes = Sizes::new(ranges);
     if asking.question.checkpoint.is_asked() || asking.shape.is_some() {
-        let message =
-            "`--checkpoint`, `--workers` and `--processes` work on a single search, but `--const` has a range";
+        let message = "`--checkpoint`, `--workers` and `--processes` work on a single search, but `--const` has a range";
         let help = format!("check one size at a time, such as `--const {}`", sizes.current()[0]);
         return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
     }
@@ -61,7 +72,8 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
         session.output().sizes = Some(sizes.clone());
         session.output().partial.clear();
 
-        let mut subject = asking.checker.load().map_err(|error| name_size(error, &sizes, session))?;
+        let mut subject =
+            asking.checker.load().map_err(|error| name_size(error, &sizes, session))?;
         retain_new_warnings(&mut subject.warnings, &subject.model.sources, &sizes, session);
         let subject = session.accept(subject)?;
         if is_first {
@@ -69,8 +81,12 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
             is_first = false;
         }
 
-        let mut host =
-            CommandHost { asking: &asking, watch: session.progress(), session, cluster: Cluster::Alone(None) };
+        let mut host = CommandHost {
+            asking: &asking,
+            watch: session.progress(),
+            session,
+            cluster: Cluster::Alone(None),
+        };
         let decided = asking.checker.decide(&subject, asking.plan, &asking.budget, &mut host);
         drop(host);
         let mut decided = decided.map_err(|error| name_size(error, &sizes, session))?;
@@ -94,7 +110,8 @@ pub fn answer(mut asking: Asking<'_>, ranges: Vec<ConstantRange>, session: &mut 
     }
 }
 
-/// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the current size.
+/// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the
+/// current size.
 fn select(asking: &mut Asking<'_>, fixed: &[String], sizes: &Sizes) {
     let mut constants = fixed.to_vec();
     constants.extend(sizes.current().iter().map(ToString::to_string));
@@ -105,8 +122,8 @@ fn select(asking: &mut Asking<'_>, fixed: &[String], sizes: &Sizes) {
     asking.sizes = Some(sizes.clone());
 }
 
-/// Makes later sizes use the texts that the first one has read, because standard input can be read only once, and a file may be
-/// edited during a long check.
+/// Makes later sizes use the texts that the first one has read, because standard input can be read
+/// only once, and a file may be edited during a long check.
 fn pin_sources(inputs: &mut Vec<Input>, sources: &SourceMap) {
     for (_, file) in sources.files() {
         let text = file.text.clone();
@@ -121,11 +138,21 @@ fn pin_sources(inputs: &mut Vec<Input>, sources: &SourceMap) {
     inputs.retain(|input| *input != Input::Stdin);
 }
 
-/// Removes the warnings that an earlier size had in the same place, and adds the current size to the others.
-pub fn retain_new_warnings(diagnostics: &mut Vec<Diagnostic>, sources: &SourceMap, sizes: &Sizes, session: &Session) {
+/// Removes the warnings that an earlier size had in the same place, and adds the current size to
+/// the others.
+pub fn retain_new_warnings(
+    diagnostics: &mut Vec<Diagnostic>,
+    sources: &SourceMap,
+    sizes: &Sizes,
+    session: &Session,
+) {
     let reported = session.diagnostics();
     let is_reported = |warning: &Diagnostic| {
-        let place = warning.primary.as_ref().map(|label| SpanObject::new(sources, label.span)).unwrap_or_default();
+        let place = warning
+            .primary
+            .as_ref()
+            .map(|label| SpanObject::new(sources, label.span))
+            .unwrap_or_default();
         reported.iter().any(|earlier| earlier.code == warning.code.0 && earlier.place == place)
     };
     diagnostics.retain(|finding| finding.is_error() || !is_reported(finding));

@@ -1,4 +1,5 @@
-//! `watershed run --semantics stratified`: the stratified model of a program in DedalusS (semantics §4).
+//! `watershed run --semantics stratified`: the stratified model of a program in DedalusS (semantics
+//! §4).
 //!
 //! The model is not a run: it has no steps, and the outcome of a fair run may differ from it.
 
@@ -25,7 +26,12 @@ use watershed::view::runs::{Requested, document};
 use watershed::{Error, view};
 
 /// Runs `watershed run --semantics stratified`.
-pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(
+    arguments: &Arguments,
+    model: &Model,
+    budget: &Budget,
+    session: &mut Session,
+) -> Result<Exit, Error> {
     let outcome = match stratified_model(&model.program, budget) {
         None => {
             let against = model.analysis.classification.against(Class::DedalusS);
@@ -37,15 +43,20 @@ pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut 
         Some(Err(error)) => match (error.bound(), error) {
             (None, EvalError::RuntimeError { rule, error }) => {
                 let span = model.program.rules[rule.0 as usize].span;
-                return Err(Error::new(&model.sources, [rule_failure(error, Some(span), "in the stratified model")]));
+                return Err(Error::new(
+                    &model.sources,
+                    [rule_failure(error, Some(span), "in the stratified model")],
+                ));
             }
             (bound, _) => Err(bound.unwrap_or(Bound::Facts)),
         },
         Some(Ok(facts)) => Ok(shown(&model.program, &facts)),
     };
     if let Some(property) = model.program.properties.first() {
-        let message = "the stratified model is not a run, so the properties of the program are not checked";
-        let finding = Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
+        let message =
+            "the stratified model is not a run, so the properties of the program are not checked";
+        let finding =
+            Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
         session.report(&model.sources, &[finding.help("`watershed check` checks them")]);
     }
 
@@ -53,7 +64,10 @@ pub fn run(arguments: &Arguments, model: &Model, budget: &Budget, session: &mut 
 }
 
 fn outside(reason: &Reason) -> Diagnostic {
-    let message = format!("{}, so the program is not in DedalusS and has no stratified model", reason.message);
+    let message = format!(
+        "{}, so the program is not in DedalusS and has no stratified model",
+        reason.message
+    );
     Diagnostic::at(codes::OUTSIDE_DEDALUS_S, reason.span, message, "").help(reason.remedy.clone())
 }
 
@@ -83,10 +97,18 @@ impl Answer for Evaluated<'_> {
                 format!("no stratified model, because {}", advice::meaning(bound)),
             ),
         };
-        let outcome =
-            self.outcome.iter().map(|facts| Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
+        let outcome = self.outcome.iter().map(|facts| {
+            Row::new("outcome", view::facts(facts.clone(), "in the stratified model"))
+        });
         let rows = outcome.chain(view::network(program)).collect();
-        document(&Requested { headline, runs: Vec::new(), rows, commands: Vec::new(), sources, analysis })
+        document(&Requested {
+            headline,
+            runs: Vec::new(),
+            rows,
+            commands: Vec::new(),
+            sources,
+            analysis,
+        })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -95,7 +117,10 @@ impl Answer for Evaluated<'_> {
             Err(bound) => (RunVerdict::Inconclusive, format!("bound:{bound}")),
         };
         let ultimate_model = self.outcome.clone().ok();
-        RunObject { ultimate_model, ..super::object(self.arguments, self.model, verdict, diagnostics, statistics) }
+        RunObject {
+            ultimate_model,
+            ..super::object(self.arguments, self.model, verdict, diagnostics, statistics)
+        }
     }
 
     fn sources(&self) -> Option<&SourceMap> {

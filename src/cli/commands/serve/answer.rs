@@ -20,7 +20,8 @@ use watershed::json::Statistics;
 use web::walk::{Walk, walk};
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
-const OPTIONS: [&str; 7] = ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
+const OPTIONS: [&str; 7] =
+    ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
 
 #[derive(Deserialize)]
 struct Request {
@@ -37,7 +38,8 @@ struct Check {
     arguments: check::Arguments,
 }
 
-/// Reads a request from standard input, and prints the answer. `limits` are the options that `budget` was made from.
+/// Reads a request from standard input, and prints the answer. `limits` are the options that
+/// `budget` was made from.
 pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
     match respond(limits, budget, session) {
         Ok(Exit::Wrong) => {}
@@ -48,7 +50,8 @@ pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
 }
 
 fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
-    let invalid = |reason| Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"));
+    let invalid =
+        |reason| Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"));
     let (arguments, request) = read(limits, &mut session.request.title).map_err(invalid)?;
     let Some(request) = request else {
         session.request.files = arguments.program.names();
@@ -57,12 +60,15 @@ fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<
     };
     let model = session.load_instance(&arguments.question.faults.apply(&arguments.program)?)?;
     let view = walk(&model.program, &model.sources, &request, budget);
-    Ok(session.print_json(&json!({ "diagnostics": session.diagnostics(), "view": view }), Exit::Yes))
+    Ok(session
+        .print_json(&json!({ "diagnostics": session.diagnostics(), "view": view }), Exit::Yes))
 }
 
-/// Reads a request, and returns its program and options as arguments of `check`. `title` gets them as a command line.
+/// Reads a request, and returns its program and options as arguments of `check`. `title` gets them
+/// as a command line.
 fn read(limits: &[String], title: &mut String) -> Result<(check::Arguments, Option<Walk>), String> {
-    let request: Request = serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
+    let request: Request =
+        serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
     let mut files = request.files.into_iter();
     let (name, text) = files.next().ok_or("there is no program")?;
     let mut words = [&["check".to_string(), "--format=html".to_string()], limits].concat();
@@ -75,30 +81,45 @@ fn read(limits: &[String], title: &mut String) -> Result<(check::Arguments, Opti
         title.push_str(&format!(" --{option} {}", escape::shell(value)));
     }
     words.extend(["--".to_string(), name.clone()]);
-    let Check { mut arguments } = Check::try_parse_from(words).map_err(|error| error.kind().to_string())?;
-    arguments.program.reading.served = Some(Input::Isolated { name, text, others: files.collect() });
+    let Check { mut arguments } =
+        Check::try_parse_from(words).map_err(|error| error.kind().to_string())?;
+    arguments.program.reading.served =
+        Some(Input::Isolated { name, text, others: files.collect() });
     arguments.question.is_served = true;
     Ok((arguments, request.walk))
 }
 
 /// Returns the answer to a request for the verdict. `report` is the web page of `check`.
-pub fn verdict(case: &Case<'_>, statistics: &Statistics, report: &str, session: &Session) -> String {
+pub fn verdict(
+    case: &Case<'_>,
+    statistics: &Statistics,
+    report: &str,
+    session: &Session,
+) -> String {
     let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
     let trace = watershed::view::runs::of_case(case).first().map(|subject| subject.trace(false));
     let mut runs = Vec::new();
     for found in case.answer.property_runs() {
-        let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
-        let label = format!("Load the run that {verb} `{}`", case.program.show_property(&found.property));
+        let verb =
+            if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+        let label =
+            format!("Load the run that {verb} `{}`", case.program.show_property(&found.property));
         runs.push(run(label, &found.schedule, None));
     }
     if let Some([first, second]) = case.answer.witness.as_ref().map(|witness| &witness.schedules)
         && runs.is_empty()
     {
         let [one, other] = [0, 1].map(|run| Some(trace.as_ref()?.parting?[run] + 1));
-        runs.extend([run("Load run A".to_string(), first, one), run("Load run B".to_string(), second, other)]);
+        runs.extend([
+            run("Load run A".to_string(), first, one),
+            run("Load run B".to_string(), second, other),
+        ]);
     }
     let document = view::document(case, statistics);
-    let claim = trace.iter().flat_map(|trace| [&trace.conditions, &trace.race]).filter(|parts| !parts.is_empty());
+    let claim = trace
+        .iter()
+        .flat_map(|trace| [&trace.conditions, &trace.race])
+        .filter(|parts| !parts.is_empty());
     let rule = trace.iter().flat_map(|trace| &trace.rule).map(|rule| rule.text.clone());
     let summary = rule
         .chain(claim.map(|parts| parts.join("; ")))

@@ -34,7 +34,8 @@ pub struct Examined {
     pub class: Option<Class>,
     /// The verdict, or `None` if the program is invalid.
     pub verdict: Option<Verdict>,
-    /// Whether all expectations are about faults in synchronous rounds, so that there is no verdict on confluence.
+    /// Whether all expectations are about faults in synchronous rounds, so that there is no verdict
+    /// on confluence.
     pub rounds_only: bool,
     /// The limit that was reached, if the verdict is inconclusive.
     pub bound: Option<Bound>,
@@ -68,8 +69,9 @@ pub struct Failure {
 
 /// Reads a program, checks it, and compares the answer with its expectations.
 ///
-/// `includes` has the directories from which the program may include files. Expected numbers of states and transitions
-/// are those of the whole instance, explored without theorems and without reductions.
+/// `includes` has the directories from which the program may include files. Expected numbers of
+/// states and transitions are those of the whole instance, explored without theorems and without
+/// reductions.
 pub fn examine(
     path: &Path,
     includes: &[Input],
@@ -78,33 +80,46 @@ pub fn examine(
     theorems: bool,
 ) -> Examined {
     let inputs = [&[Input::from_argument(path)], includes].concat();
-    let limits = Limits { max_models: Some(options.max_models), reductions: options.reductions, ..Limits::default() };
+    let limits = Limits {
+        max_models: Some(options.max_models),
+        reductions: options.reductions,
+        ..Limits::default()
+    };
     let load = |constants: &[Input], options| {
         let checker = Checker::new([&inputs, constants].concat(), options).theorems(theorems);
         Checked::load(Checker { limits: limits.clone(), ..checker }, budget)
     };
     let own = load(&[], resolve::Options::default());
     let first = own.sources.files().next().map(|(id, _)| id);
-    let (expectations, broken) = first.map(|id| expectation::read(&own.sources, id)).unwrap_or_default();
+    let (expectations, broken) =
+        first.map(|id| expectation::read(&own.sources, id)).unwrap_or_default();
     let all = || expectations.iter().map(|(expectation, _)| expectation);
     let has_rounds = all().any(|expectation| matches!(expectation, Expectation::Faults(_)));
-    let rounds = has_rounds.then(|| load(&[], resolve::Options { synchronous: true, ..resolve::Options::default() }));
-    let closed = rounds.as_ref().and_then(|rounds| rounds.subject.as_ref()).filter(|subject| subject.open.is_none());
+    let rounds = has_rounds
+        .then(|| load(&[], resolve::Options { synchronous: true, ..resolve::Options::default() }));
+    let closed = rounds
+        .as_ref()
+        .and_then(|rounds| rounds.subject.as_ref())
+        .filter(|subject| subject.open.is_none());
     let synchronous = closed.map(|subject| subject.model.program.clone());
     // If all expectations are about rounds, the program is checked only for rounds.
-    let rounds =
-        rounds.filter(|_| all().all(|one| matches!(one, Expectation::Faults(_) | Expectation::Diagnostic { .. })));
+    let rounds = rounds.filter(|_| {
+        all().all(|one| matches!(one, Expectation::Faults(_) | Expectation::Diagnostic { .. }))
+    });
     let rounds_only = rounds.is_some() && synchronous.is_some();
     let mut own = rounds.unwrap_or_else(|| own.answered());
     let mut others: BTreeMap<&str, Checked<'_>> = BTreeMap::new();
     let mut failures = Vec::new();
     for (expectation, span) in &expectations {
         let message = match expectation {
-            Expectation::Faults(expected) => super::faults::failure(expected, synchronous.as_ref(), budget),
+            Expectation::Faults(expected) => {
+                super::faults::failure(expected, synchronous.as_ref(), budget)
+            }
             Expectation::With(text, expected) => {
-                let (options, constants) =
-                    expectation::options(text).expect("internal error: options that were valid are invalid");
-                let checked = others.entry(text).or_insert_with(|| load(&constants, options).answered());
+                let (options, constants) = expectation::options(text)
+                    .expect("internal error: options that were valid are invalid");
+                let checked =
+                    others.entry(text).or_insert_with(|| load(&constants, options).answered());
                 checked.failure(expected).map(|message| format!("with `{text}`: {message}"))
             }
             _ => own.failure(expectation),
@@ -113,7 +128,11 @@ pub fn examine(
     }
     failures.extend(unexpected(&own.sources, &own.diagnostics, &expectations));
     let warnings = unexpected_warnings(&own, &others, &expectations);
-    let searched = own.answer.as_ref().map(|answer| answer.known.statistics).filter(|search| search.searches > 0);
+    let searched = own
+        .answer
+        .as_ref()
+        .map(|answer| answer.known.statistics)
+        .filter(|search| search.searches > 0);
     Examined {
         file: path.display().to_string(),
         class: own.class(),
@@ -142,7 +161,8 @@ struct Checked<'b> {
     budget: &'b Budget,
     /// `None` if the program is invalid.
     answer: Option<Answer>,
-    /// The program with the values to which the runs of the answer belong, if it has unknown inputs.
+    /// The program with the values to which the runs of the answer belong, if it has unknown
+    /// inputs.
     valued: Option<Program>,
     /// The statistics of a search without reductions, once an expectation has needed them.
     counted: Option<SearchStatistics>,
@@ -156,7 +176,16 @@ impl<'b> Checked<'b> {
             Err(error) => error.reports[0].clone(),
         };
         let subject = subject.ok();
-        Checked { checker, subject, sources, diagnostics, budget, answer: None, valued: None, counted: None }
+        Checked {
+            checker,
+            subject,
+            sources,
+            diagnostics,
+            budget,
+            answer: None,
+            valued: None,
+            counted: None,
+        }
     }
 
     fn answered(mut self) -> Self {
@@ -174,7 +203,8 @@ impl<'b> Checked<'b> {
             Ok(decided) => {
                 let names = Default::default();
                 let case = decided.case("test", &names);
-                let vacuity = vacuous::examine(&case, self.checker.limits.reductions, false, self.budget);
+                let vacuity =
+                    vacuous::examine(&case, self.checker.limits.reductions, false, self.budget);
                 self.diagnostics.extend(warnings(&Case { vacuity: Some(&vacuity), ..case }, &[]));
                 self.answer = Some(decided.answer);
             }
@@ -204,19 +234,23 @@ impl<'b> Checked<'b> {
     /// Returns why an expectation fails, or `None` if it is met.
     fn failure(&mut self, expected: &Expectation) -> Option<String> {
         let diagnostics = &self.diagnostics;
-        let codes: Vec<String> = diagnostics.iter().map(|diagnostic| diagnostic.code.0.to_string()).collect();
+        let codes: Vec<String> =
+            diagnostics.iter().map(|diagnostic| diagnostic.code.0.to_string()).collect();
         match expected {
             Expectation::Class(name) => {
                 let class = self.class().map_or("none", Class::name);
                 (class != name).then(|| format!("expected class {name}, found {class}"))
             }
             Expectation::Confluent => self.other_verdict(Verdict::Confluent),
-            Expectation::Diffluent(facts) => self.other_verdict(Verdict::Diffluent).or_else(|| self.uncontested(facts)),
+            Expectation::Diffluent(facts) => {
+                self.other_verdict(Verdict::Diffluent).or_else(|| self.uncontested(facts))
+            }
             Expectation::Violated(names) => self.other_verdict(Verdict::Violated).or_else(|| {
                 let missing = unmet(names, |name| self.rulings(name).contains(&Some(false)))?;
                 let program = self.program()?;
                 let violated = with_answer(program, self.answer.as_ref()?, false).into_iter();
-                let violated: Vec<String> = violated.map(|one| program.show_property(one)).collect();
+                let violated: Vec<String> =
+                    violated.map(|one| program.show_property(one)).collect();
                 Some(format!("expected {missing} to be violated, found {}", listed(&violated, 12)))
             }),
             Expectation::Holds(names) if names.is_empty() || self.answer.is_none() => {
@@ -231,10 +265,12 @@ impl<'b> Checked<'b> {
                 };
                 Some(format!("expected {name} to hold, but {found}"))
             }),
-            Expectation::Inconclusive(bound) => self.other_verdict(Verdict::Inconclusive).or_else(|| {
-                let (wanted, hit) = (bound.as_ref()?, self.bound()?.to_string());
-                (*wanted != hit).then(|| format!("expected bound:{wanted}, found bound:{hit}"))
-            }),
+            Expectation::Inconclusive(bound) => {
+                self.other_verdict(Verdict::Inconclusive).or_else(|| {
+                    let (wanted, hit) = (bound.as_ref()?, self.bound()?.to_string());
+                    (*wanted != hit).then(|| format!("expected bound:{wanted}, found bound:{hit}"))
+                })
+            }
             Expectation::Error(wanted) => match &self.answer {
                 Some(answer) => Some(format!("expected an error, found {}", answer.verdict.name())),
                 None => {
@@ -242,15 +278,26 @@ impl<'b> Checked<'b> {
                     Some(format!("expected {missing}, found {}", listed(&codes, 12)))
                 }
             },
-            Expectation::States(wanted) => other_count("states", *wanted, self.count().map(|all| all.states)),
+            Expectation::States(wanted) => {
+                other_count("states", *wanted, self.count().map(|all| all.states))
+            }
             Expectation::Transitions(wanted) => {
                 other_count("transitions", *wanted, self.count().map(|all| all.transitions))
             }
             Expectation::Diagnostic { code, text, line } => {
-                let met = diagnostics.iter().any(|diagnostic| at(&self.sources, diagnostic, code, text, *line));
-                (!met).then(|| format!("expected {code} at line {line} with `{text}`, found {}", listed(&codes, 12)))
+                let met = diagnostics
+                    .iter()
+                    .any(|diagnostic| at(&self.sources, diagnostic, code, text, *line));
+                (!met).then(|| {
+                    format!(
+                        "expected {code} at line {line} with `{text}`, found {}",
+                        listed(&codes, 12)
+                    )
+                })
             }
-            Expectation::With(..) | Expectation::Faults(_) => unreachable!("internal error: nested expectations"),
+            Expectation::With(..) | Expectation::Faults(_) => {
+                unreachable!("internal error: nested expectations")
+            }
         }
     }
 
@@ -258,16 +305,28 @@ impl<'b> Checked<'b> {
         let verdict = self.answer.as_ref().map(|answer| answer.verdict);
         let basis = self.bound().map(|bound| format!(" (bound:{bound})")).unwrap_or_default();
         let found = verdict.map_or("error", Verdict::name);
-        (verdict != Some(wanted)).then(|| format!("expected {}, found {found}{basis}", wanted.name()))
+        (verdict != Some(wanted))
+            .then(|| format!("expected {}, found {found}{basis}", wanted.name()))
     }
 
-    /// Returns whether each property with this name holds. One that a refutation has left open is checked by itself.
+    /// Returns whether each property with this name holds. One that a refutation has left open is
+    /// checked by itself.
     fn rulings(&self, name: &str) -> Vec<Option<bool>> {
-        let Some((program, answer)) = self.program().zip(self.answer.as_ref()) else { return Vec::new() };
+        let Some((program, answer)) = self.program().zip(self.answer.as_ref()) else {
+            return Vec::new();
+        };
         let holds = |index| match answer.goal_status(Goal::Property(index)) {
-            GoalStatus::Open if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) => {
-                let alone = self.checker.clone().property(program.show_property(&program.properties[index]));
-                self.ask(&alone.keep_going(true), PLAN)?.answer.goal_status(Goal::Property(index)).holds()
+            GoalStatus::Open
+                if matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent) =>
+            {
+                let alone = self
+                    .checker
+                    .clone()
+                    .property(program.show_property(&program.properties[index]));
+                self.ask(&alone.keep_going(true), PLAN)?
+                    .answer
+                    .goal_status(Goal::Property(index))
+                    .holds()
             }
             status => status.holds(),
         };
@@ -277,19 +336,29 @@ impl<'b> Checked<'b> {
             .collect()
     }
 
-    /// Says which of these facts are not contested. If the first search has not listed all, a complete one follows.
+    /// Says which of these facts are not contested. If the first search has not listed all, a
+    /// complete one follows.
     fn uncontested(&self, facts: &[String]) -> Option<String> {
         let own = self.program()?;
         let missing = |answer: &Answer, valued: Option<&Program>| {
             let (program, contested) = (valued.unwrap_or(own), &answer.known.contested);
-            let is_contested =
-                |text: &str| parse_fact(program, "", text, None).is_ok_and(|fact| contested.contains(&fact));
+            let is_contested = |text: &str| {
+                parse_fact(program, "", text, None).is_ok_and(|fact| contested.contains(&fact))
+            };
             let missing = unmet(facts, is_contested)?;
-            Some(format!("expected {missing} to be contested, found {}", listed(&shown(program, contested), 12)))
+            Some(format!(
+                "expected {missing} to be contested, found {}",
+                listed(&shown(program, contested), 12)
+            ))
         };
         let answer = self.answer.as_ref()?;
         let first = missing(answer, self.valued.as_ref())?;
-        match answer.known.certain.is_none().then(|| self.ask(&self.checker, PLAN.until(Until::AllContested))) {
+        match answer
+            .known
+            .certain
+            .is_none()
+            .then(|| self.ask(&self.checker, PLAN.until(Until::AllContested)))
+        {
             Some(Some(complete)) => missing(&complete.answer, Some(&complete.model.program)),
             _ => Some(first),
         }
@@ -318,12 +387,18 @@ fn other_count(what: &str, wanted: usize, found: Option<usize>) -> Option<String
 }
 
 /// Returns the errors that the program does not expect.
-fn unexpected(sources: &SourceMap, diagnostics: &[Diagnostic], expectations: &[(Expectation, Span)]) -> Vec<Failure> {
+fn unexpected(
+    sources: &SourceMap,
+    diagnostics: &[Diagnostic],
+    expectations: &[(Expectation, Span)],
+) -> Vec<Failure> {
     if expectations.iter().any(|(expectation, _)| matches!(expectation, Expectation::Error(_))) {
         return Vec::new();
     }
     (diagnostics.iter())
-        .filter(|diagnostic| diagnostic.is_error() && !is_expected(sources, diagnostic, expectations))
+        .filter(|diagnostic| {
+            diagnostic.is_error() && !is_expected(sources, diagnostic, expectations)
+        })
         .map(|diagnostic| Failure {
             message: format!("unexpected error {}: {}", diagnostic.code.0, diagnostic.message),
             span: diagnostic.primary.as_ref().map(|label| label.span),
@@ -331,7 +406,8 @@ fn unexpected(sources: &SourceMap, diagnostics: &[Diagnostic], expectations: &[(
         .collect()
 }
 
-/// Returns the warnings that no comment expects. One that the program gets only with other options names them.
+/// Returns the warnings that no comment expects. One that the program gets only with other options
+/// names them.
 fn unexpected_warnings(
     own: &Checked<'_>,
     others: &BTreeMap<&str, Checked<'_>>,
@@ -340,20 +416,28 @@ fn unexpected_warnings(
     let mut seen = Vec::new();
     let mut warnings = Vec::new();
     for (options, checked) in [(&"", own)].into_iter().chain(others) {
-        for finding in checked.diagnostics.iter().filter(|finding| finding.severity() == Severity::Warning) {
+        for finding in
+            checked.diagnostics.iter().filter(|finding| finding.severity() == Severity::Warning)
+        {
             if seen.contains(&finding) || is_expected(&own.sources, finding, expectations) {
                 continue;
             }
             seen.push(finding);
             let mut warning = finding.clone();
-            warning.help.extend((!options.is_empty()).then(|| format!("this is about `expect[{options}]`")));
+            warning.help.extend(
+                (!options.is_empty()).then(|| format!("this is about `expect[{options}]`")),
+            );
             warnings.push(warning);
         }
     }
     warnings
 }
 
-fn is_expected(sources: &SourceMap, diagnostic: &Diagnostic, expectations: &[(Expectation, Span)]) -> bool {
+fn is_expected(
+    sources: &SourceMap,
+    diagnostic: &Diagnostic,
+    expectations: &[(Expectation, Span)],
+) -> bool {
     expectations.iter().any(|(expectation, _)| match expectation {
         Expectation::Diagnostic { code, text, line } => at(sources, diagnostic, code, text, *line),
         _ => false,

@@ -1,13 +1,16 @@
 //! Parses the expected answers that a program states in comments.
 //!
-//! A line that starts with `// expect: …` expects one of `class C`, `confluent`, `diffluent FACT, …`, `holds`,
-//! `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`, `inconclusive bound:B`, `error`, `error CODE, …`,
-//! `states N` and `transitions N`. The listed facts, properties and codes must be among those that are found.
+//! A line that starts with `// expect: …` expects one of `class C`, `confluent`,
+//! `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`,
+//! `inconclusive bound:B`, `error`, `error CODE, …`, `states N` and `transitions N`. The listed
+//! facts, properties and codes must be among those that are found.
 //!
-//! - `// expect[--restarts 1]: …` is about the program with these options. `[fifo]` is short for `[--network fifo]`.
+//! - `// expect[--restarts 1]: …` is about the program with these options. `[fifo]` is short for
+//!   `[--network fifo]`.
 //! - `// expect[faults 4/2/1]: …` is about lost messages and crashes (see [`super::faults`]).
-//! - `// error[CODE]: text` and `// warning[CODE]: text` expect a diagnostic on the same line, with `text` in its
-//!   message. If the comment is alone on its line, it is about the next line that is not such a comment.
+//! - `// error[CODE]: text` and `// warning[CODE]: text` expect a diagnostic on the same line, with
+//!   `text` in its message. If the comment is alone on its line, it is about the next line that is
+//!   not such a comment.
 //!
 //! Any other comment that looks like an expectation is an error, so that none is ignored.
 
@@ -57,7 +60,8 @@ pub enum Expectation {
     },
 }
 
-/// Parses the expectations of a file. Returns each one with its place, and an error for each one that is invalid.
+/// Parses the expectations of a file. Returns each one with its place, and an error for each one
+/// that is invalid.
 pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec<Diagnostic>) {
     let (mut expectations, mut broken) = (Vec::new(), Vec::new());
     let mut pending: Vec<(String, String)> = Vec::new();
@@ -80,14 +84,19 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
             None if alone || line.trim().is_empty() => {}
             found => {
                 let of_line = pending.drain(..).chain(found);
-                expectations
-                    .extend(of_line.map(|(code, text)| (Expectation::Diagnostic { code, text, line: number }, here)));
+                expectations.extend(of_line.map(|(code, text)| {
+                    (Expectation::Diagnostic { code, text, line: number }, here)
+                }));
             }
         }
     }
     // Comments after the last line of the program are about no line, so they always fail.
     let end = Span::new(file, start, start);
-    expectations.extend(pending.into_iter().map(|(code, text)| (Expectation::Diagnostic { code, text, line: 0 }, end)));
+    expectations.extend(
+        pending
+            .into_iter()
+            .map(|(code, text)| (Expectation::Diagnostic { code, text, line: 0 }, end)),
+    );
     (expectations, broken)
 }
 
@@ -95,42 +104,55 @@ pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec
 fn stated(line: &str, here: Span) -> Option<Result<Expectation, Diagnostic>> {
     let (before, word, rest) = line.match_indices(['/', '*']).find_map(|(at, _)| {
         let text = line[at + 1..].trim_start();
-        let (word, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len()));
-        let is_word = ["expect", "expects", "expected"].iter().any(|known| word.eq_ignore_ascii_case(known));
-        let is_comment = line[..=at].ends_with("//") || line[..=at].ends_with("/*") || line[..=at].trim() == "*";
+        let (word, rest) =
+            text.split_at(text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len()));
+        let is_word =
+            ["expect", "expects", "expected"].iter().any(|known| word.eq_ignore_ascii_case(known));
+        let is_comment =
+            line[..=at].ends_with("//") || line[..=at].ends_with("/*") || line[..=at].trim() == "*";
         let first = rest.split_whitespace().next().unwrap_or_default();
-        let is_stated =
-            first.starts_with([':', '[', '(', '=']) || word == "expect" && expectation(rest.trim()).is_some();
+        let is_stated = first.starts_with([':', '[', '(', '='])
+            || word == "expect" && expectation(rest.trim()).is_some();
         (is_word && is_comment && is_stated).then_some((&line[..=at], word, rest))
     })?;
     let wrong = |message: String, help: &str| {
-        Some(Err(Diagnostic::at(codes::MALFORMED_EXPECTATION, here, message, "cannot be parsed").help(help)))
+        Some(Err(Diagnostic::at(codes::MALFORMED_EXPECTATION, here, message, "cannot be parsed")
+            .help(help)))
     };
     let parts = rest.strip_prefix(':').map(|words| (None, words));
-    let parts =
-        parts.or_else(|| rest.strip_prefix('[')?.split_once("]:").map(|(with, words)| (Some(with.trim()), words)));
-    let Some((with, words)) = parts.filter(|_| before.trim_start() == "//" && word == "expect") else {
-        let message = "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line".to_string();
+    let parts = parts.or_else(|| {
+        rest.strip_prefix('[')?.split_once("]:").map(|(with, words)| (Some(with.trim()), words))
+    });
+    let Some((with, words)) = parts.filter(|_| before.trim_start() == "//" && word == "expect")
+    else {
+        let message =
+            "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line".to_string();
         return wrong(message, "example: `// expect: confluent`");
     };
     if let Some(parameters) = with.and_then(|with| with.strip_prefix("faults")) {
-        let help =
-            "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, such as `// expect[faults 4/2/1]: counterexample 2`";
+        let help = "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, such as `// expect[faults 4/2/1]: counterexample 2`";
         return match faults::read(parameters, words) {
             Some(expectation) => Some(Ok(Expectation::Faults(expectation))),
             None => wrong("this expectation about faults is invalid".to_string(), help),
         };
     }
     let Some(expectation) = expectation(words.trim()) else {
-        let message = format!("expected a class, a verdict or a number of states, found `{}`", words.trim());
-        return wrong(message, "examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`");
+        let message =
+            format!("expected a class, a verdict or a number of states, found `{}`", words.trim());
+        return wrong(
+            message,
+            "examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`",
+        );
     };
     match with.map(|with| if with == "fifo" { "--network fifo" } else { with }) {
         None => Some(Ok(expectation)),
-        Some(_) if matches!(expectation, Expectation::Class(_) | Expectation::Error(_)) => {
-            wrong("a class or an error does not depend on options".to_string(), "remove the options in brackets")
+        Some(_) if matches!(expectation, Expectation::Class(_) | Expectation::Error(_)) => wrong(
+            "a class or an error does not depend on options".to_string(),
+            "remove the options in brackets",
+        ),
+        Some(with) if options(with).is_some() => {
+            Some(Ok(Expectation::With(with.to_string(), Box::new(expectation))))
         }
-        Some(with) if options(with).is_some() => Some(Ok(Expectation::With(with.to_string(), Box::new(expectation)))),
         Some(with) => wrong(
             format!("expected options for faults, deliveries or constants, found `{with}`"),
             "examples: `// expect[--omissions 1 --faulty a]: violated`, `// expect[fifo]: confluent`",
@@ -154,13 +176,20 @@ struct Options {
     constants: Vec<String>,
 }
 
-/// Parses the options of an expectation. The inputs are the values of constants. Returns `None` if they are invalid.
+/// Parses the options of an expectation. The inputs are the values of constants. Returns `None` if
+/// they are invalid.
 pub fn options(text: &str) -> Option<(resolve::Options, Vec<Input>)> {
     let Options { faults, network, delivery, drift, constants } =
         Options::try_parse_from(text.split_whitespace()).ok()?;
-    let (order, serial) = (network.and_then(|name| Order::named(&name)), delivery.map(|name| name == "one"));
-    let options =
-        resolve::Options { faults: faults.limits().ok()?, order, serial, drift, ..resolve::Options::default() };
+    let (order, serial) =
+        (network.and_then(|name| Order::named(&name)), delivery.map(|name| name == "one"));
+    let options = resolve::Options {
+        faults: faults.limits().ok()?,
+        order,
+        serial,
+        drift,
+        ..resolve::Options::default()
+    };
     Some((options, constants.into_iter().map(Input::Constant).collect()))
 }
 
@@ -168,13 +197,17 @@ fn expectation(words: &str) -> Option<Expectation> {
     let (word, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
     let rest = rest.trim();
     match word {
-        "class" if ["dedalus+", "dedalus-s", "dedalus"].contains(&rest) => Some(Expectation::Class(rest.to_string())),
+        "class" if ["dedalus+", "dedalus-s", "dedalus"].contains(&rest) => {
+            Some(Expectation::Class(rest.to_string()))
+        }
         "confluent" if rest.is_empty() => Some(Expectation::Confluent),
         "diffluent" => Some(Expectation::Diffluent(items(rest))),
         "holds" => Some(Expectation::Holds(items(rest))),
         "violated" => Some(Expectation::Violated(items(rest))),
         "inconclusive" if rest.is_empty() => Some(Expectation::Inconclusive(None)),
-        "inconclusive" => rest.strip_prefix("bound:").map(|bound| Expectation::Inconclusive(Some(bound.to_string()))),
+        "inconclusive" => rest
+            .strip_prefix("bound:")
+            .map(|bound| Expectation::Inconclusive(Some(bound.to_string()))),
         "error" => Some(Expectation::Error(items(rest))),
         "states" => rest.parse().ok().map(Expectation::States),
         "transitions" => rest.parse().ok().map(Expectation::Transitions),
@@ -184,7 +217,8 @@ fn expectation(words: &str) -> Option<Expectation> {
 
 /// Parses `// error[CODE]: text` or `// warning[CODE]: text` in a line.
 fn inline(line: &str) -> Option<(String, String)> {
-    let (_, comment) = ["// error[", "// warning["].iter().find_map(|mark| line.split_once(mark))?;
+    let (_, comment) =
+        ["// error[", "// warning["].iter().find_map(|mark| line.split_once(mark))?;
     let (code, rest) = comment.split_once(']')?;
     let text = rest.trim_start().strip_prefix(':').unwrap_or(rest).trim();
     Some((code.trim().to_string(), text.to_string()))
@@ -222,10 +256,16 @@ mod tests {
 
     #[test]
     fn verdicts_and_numbers_may_be_of_ordered_channels() {
-        let (expectations, broken) = read_text("// expect[fifo]: confluent\n  // expect[fifo]: states 3\n");
-        let fifo = |expectation| Expectation::With("--network fifo".to_string(), Box::new(expectation));
-        assert_eq!((expectations, broken), (vec![fifo(Expectation::Confluent), fifo(Expectation::States(3))], vec![]));
-        let (expectations, broken) = read_text("// expect[fifo]: class dedalus\n// expect[fifo]: nothing\n");
+        let (expectations, broken) =
+            read_text("// expect[fifo]: confluent\n  // expect[fifo]: states 3\n");
+        let fifo =
+            |expectation| Expectation::With("--network fifo".to_string(), Box::new(expectation));
+        assert_eq!(
+            (expectations, broken),
+            (vec![fifo(Expectation::Confluent), fifo(Expectation::States(3))], vec![])
+        );
+        let (expectations, broken) =
+            read_text("// expect[fifo]: class dedalus\n// expect[fifo]: nothing\n");
         assert_eq!((expectations.len(), broken.len()), (0, 2));
     }
 
@@ -247,7 +287,10 @@ mod tests {
             let (expectations, broken) = read_text(line);
             assert_eq!((expectations.len(), broken.len()), (0, 1), "{line}");
         }
-        assert_eq!(read_text("// expect nothing of this node\n// We expect: little\nexpect(a);"), (vec![], vec![]));
+        assert_eq!(
+            read_text("// expect nothing of this node\n// We expect: little\nexpect(a);"),
+            (vec![], vec![])
+        );
     }
 
     #[test]
@@ -255,14 +298,22 @@ mod tests {
         let (expectations, _) = read_text(
             "p(a); // error[E0202]: no column\n// warning[W0201]\n// a comment\nq(X) :- r(X);\n// error[E1]\n",
         );
-        let at = |code: &str, text: &str, line| Expectation::Diagnostic { code: code.into(), text: text.into(), line };
-        assert_eq!(expectations, [at("E0202", "no column", 1), at("W0201", "", 4), at("E1", "", 0)]);
+        let at = |code: &str, text: &str, line| Expectation::Diagnostic {
+            code: code.into(),
+            text: text.into(),
+            line,
+        };
+        assert_eq!(
+            expectations,
+            [at("E0202", "no column", 1), at("W0201", "", 4), at("E1", "", 0)]
+        );
     }
 
     #[test]
     fn what_is_no_expectation_is_reported_with_its_line() {
-        let (expectations, broken) =
-            read_text("\n// expect: deadlock\n// expect: states many\n// expect: class dedalus++\n");
+        let (expectations, broken) = read_text(
+            "\n// expect: deadlock\n// expect: states many\n// expect: class dedalus++\n",
+        );
         assert_eq!(expectations, []);
         assert_eq!(broken.len(), 3);
         assert!(broken.iter().all(|finding| finding.code == codes::MALFORMED_EXPECTATION));

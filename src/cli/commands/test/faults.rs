@@ -1,7 +1,8 @@
 //! Expectations about faults, such as `// expect[faults 4/2/1]: counterexample 2`.
 //!
-//! After `faults` come EOT, EFF and the number of crashes, and then optionally `stop` and `baseline`. The expected
-//! answer is a verdict. The number after `counterexample` is the number of faults in the first minimal counterexample.
+//! After `faults` come EOT, EFF and the number of crashes, and then optionally `stop` and
+//! `baseline`. The expected answer is a verdict. The number after `counterexample` is the number of
+//! faults in the first minimal counterexample.
 
 use dedalus::program::Program;
 use ldfi::{CrashMode, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate};
@@ -23,7 +24,8 @@ pub struct FaultExpectation {
 /// Parses the parameters in the brackets and the words after the colon.
 pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
     let mut parameters = parameters.split_whitespace();
-    let numbers: Vec<u64> = parameters.next()?.split('/').map(|n| n.parse().ok()).collect::<Option<_>>()?;
+    let numbers: Vec<u64> =
+        parameters.next()?.split('/').map(|n| n.parse().ok()).collect::<Option<_>>()?;
     let &[eot, eff, crashes] = &numbers[..] else { return None };
     let mut expected = FaultExpectation {
         specification: Specification {
@@ -45,7 +47,8 @@ pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
     }
     let mut words = words.split_whitespace();
     let verdict = words.next()?;
-    expected.verdict = ["counterexample", "certified", "vacuous"].into_iter().find(|name| *name == verdict)?;
+    expected.verdict =
+        ["counterexample", "certified", "vacuous"].into_iter().find(|name| *name == verdict)?;
     if let Some(size) = words.next() {
         expected.size = Some(size.parse().ok()?).filter(|_| expected.verdict == "counterexample");
         expected.size?;
@@ -54,7 +57,11 @@ pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
 }
 
 /// Returns why an expectation fails, or `None` if it is met.
-pub fn failure(expected: &FaultExpectation, program: Option<&Program>, budget: &Budget) -> Option<String> {
+pub fn failure(
+    expected: &FaultExpectation,
+    program: Option<&Program>,
+    budget: &Budget,
+) -> Option<String> {
     let FaultExpectation { specification, rule, verdict, size } = *expected;
     let Some(program) = program else { return Some(format!("expected {verdict}, found error")) };
     let answer = match investigate(
@@ -64,15 +71,19 @@ pub fn failure(expected: &FaultExpectation, program: Option<&Program>, budget: &
     ) {
         Ok(answer) => answer,
         Err(failure) => {
-            return Some(format!("expected {verdict}, found a rule that fails in round {}", failure.error.round));
+            return Some(format!(
+                "expected {verdict}, found a rule that fails in round {}",
+                failure.error.round
+            ));
         }
     };
     if answer.verdict.name() != verdict {
         return Some(format!("expected {verdict}, found {}", answer.verdict.name()));
     }
     let found = answer.counterexamples.first().map(|found| found.faults.len());
-    (size.is_some() && size != found)
-        .then(|| format!("expected {} faults, found {}", size.unwrap_or_default(), found.unwrap_or_default()))
+    (size.is_some() && size != found).then(|| {
+        format!("expected {} faults, found {}", size.unwrap_or_default(), found.unwrap_or_default())
+    })
 }
 
 #[cfg(test)]
@@ -81,10 +92,17 @@ mod tests {
 
     #[test]
     fn parameters_and_verdicts_are_read() {
-        let read =
-            |parameters, words| read(parameters, words).map(|e| (e.specification.eot, e.rule, e.verdict, e.size));
-        assert_eq!(read("4/2/1", "counterexample 2"), Some((4, VerdictRule::Invariant, "counterexample", Some(2))));
-        assert_eq!(read("4/2/0 stop baseline", "certified"), Some((4, VerdictRule::Baseline, "certified", None)));
+        let read = |parameters, words| {
+            read(parameters, words).map(|e| (e.specification.eot, e.rule, e.verdict, e.size))
+        };
+        assert_eq!(
+            read("4/2/1", "counterexample 2"),
+            Some((4, VerdictRule::Invariant, "counterexample", Some(2)))
+        );
+        assert_eq!(
+            read("4/2/0 stop baseline", "certified"),
+            Some((4, VerdictRule::Baseline, "certified", None))
+        );
         for (parameters, words) in [
             ("4/2", "certified"),
             ("4/5/0", "certified"),

@@ -1,4 +1,5 @@
-//! Codes `06` and `07` about files that a command must not read or write, and about empty schedules.
+//! Codes `06` and `07` about files that a command must not read or write, and about empty
+//! schedules.
 
 use super::{Code, Entry};
 

@@ -1,4 +1,5 @@
-//! Codes `062` to `064`: searches on several machines, checkpoints, and which questions a command answers.
+//! Codes `062` to `064`: searches on several machines, checkpoints, and which questions a command
+//! answers.
 
 use super::{Code, Entry};
 

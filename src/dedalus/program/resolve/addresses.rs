@@ -1,26 +1,29 @@
-//! Finds the addresses to which messages can be sent. They are the nodes of a network that is not declared, or names
-//! that are missing from a declared network.
+//! Finds the addresses to which messages can be sent. They are the nodes of a network that is not
+//! declared, or names that are missing from a declared network.
 //!
-//! For each column that can flow into an address, a least fixpoint over the rules computes the set of its values.
-//! Within a rule, a variable may have only values that all its atoms allow. Atoms of relations without rules are
-//! compared with whole facts, so that `route(target, N)` does not take `N` from other rows.
+//! For each column that can flow into an address, a least fixpoint over the rules computes the set
+//! of its values. Within a rule, a variable may have only values that all its atoms allow. Atoms of
+//! relations without rules are compared with whole facts, so that `route(target, N)` does not take
+//! `N` from other rows.
 //!
-//! Negation and time are ignored. So the result contains every address to which some run sends, and seldom others.
+//! Negation and time are ignored. So the result contains every address to which some run sends, and
+//! seldom others.
 
 use super::constants::Constants;
 use super::network::location;
 use super::relations::Drafts;
 use crate::program::scalar::{compare, evaluate};
 use crate::program::{
-    Comparator, Condition, Destination, Expr, HeadTerm, RelationId, Rule, RuleKind, Term, Value, VariableId,
+    Comparator, Condition, Destination, Expr, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
+    VariableId,
 };
 use crate::source::Span;
 use crate::syntax::ast::Argument;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
-/// Maximum number of passes over the rules. If a rule still computes values after that, they are assumed to be
-/// infinitely many.
+/// Maximum number of passes over the rules. If a rule still computes values after that, they are
+/// assumed to be infinitely many.
 const MAX_PASSES: usize = 64;
 
 /// Maximum number of combinations of values for which an expression is evaluated.
@@ -36,7 +39,8 @@ pub struct Address {
     pub sender: Span,
     /// The position of the fact or rule that contains the address.
     pub origin: Span,
-    /// Whether it may mean "no node", like `none`: it is no input, and nodes store it in a column that also holds real nodes.
+    /// Whether it may mean "no node", like `none`: it is no input, and nodes store it in a column
+    /// that also holds real nodes.
     pub is_placeholder: bool,
 }
 
@@ -81,8 +85,8 @@ struct AddressSearch<'r> {
     nodes: Values,
 }
 
-/// Finds the addresses outside `nodes`. If the network `grows`, each address becomes a node, which may send messages
-/// itself.
+/// Finds the addresses outside `nodes`. If the network `grows`, each address becomes a node, which
+/// may send messages itself.
 pub fn addresses<'r>(
     drafts: &Drafts<'_>,
     constants: &Constants<'_>,
@@ -92,9 +96,12 @@ pub fn addresses<'r>(
     grows: bool,
 ) -> Addresses {
     let readers = operational.iter().map(|rule| Reader { rule, located: false });
-    let rules: Vec<Reader<'r>> = readers.chain(synchronous.iter().map(|rule| Reader { rule, located: true })).collect();
+    let rules: Vec<Reader<'r>> =
+        readers.chain(synchronous.iter().map(|rule| Reader { rule, located: true })).collect();
     let sends = |reader: &Reader<'_>| matches!(&reader.rule.head.destination, Destination::At(_));
-    let Some(first) = rules.iter().find(|reader| sends(reader)) else { return Addresses::default() };
+    let Some(first) = rules.iter().find(|reader| sends(reader)) else {
+        return Addresses::default();
+    };
     let start = first.rule.head.span;
     let mut search = AddressSearch {
         given: FxHashMap::default(),
@@ -110,35 +117,43 @@ pub fn addresses<'r>(
     search.run(grows)
 }
 
-/// Returns the rules that have no guard which [`addresses`] overlooks because it treats each column on its own. Such a guard
-/// is a negation, a test of something other than the address, or a second atom about the state of the node. For example,
-/// `revoke(#O)@async :- lock(held, O);` never sends to the `none` in `lock(free, none)`.
+/// Returns the rules that have no guard which [`addresses`] overlooks because it treats each column
+/// on its own. Such a guard is a negation, a test of something other than the address, or a second
+/// atom about the state of the node. For example, `revoke(#O)@async :- lock(held, O);` never sends
+/// to the `none` in `lock(free, none)`.
 pub fn unguarded(rules: &[Rule]) -> Vec<Rule> {
     // The state consists of the stored relations and their views.
     let mut state: FxHashSet<RelationId> = FxHashSet::default();
-    let mut open: Vec<&Rule> = rules.iter().filter(|rule| rule.kind == RuleKind::Inductive).collect();
+    let mut open: Vec<&Rule> =
+        rules.iter().filter(|rule| rule.kind == RuleKind::Inductive).collect();
     while let Some(rule) = open.pop() {
         if state.insert(rule.head.relation) {
-            let is_view =
-                |view: &&Rule| view.kind == RuleKind::Deductive && view.reads().any(|read| read == rule.head.relation);
+            let is_view = |view: &&Rule| {
+                view.kind == RuleKind::Deductive
+                    && view.reads().any(|read| read == rule.head.relation)
+            };
             open.extend(rules.iter().filter(is_view));
         }
     }
 
     let is_guarded = |rule: &Rule| {
-        let is_address =
-            |variable| matches!(rule.head.destination, Destination::At(Expr::Variable(to)) if to == variable);
+        let is_address = |variable| matches!(rule.head.destination, Destination::At(Expr::Variable(to)) if to == variable);
         let tests_other_value = |condition: &Condition| match condition {
-            Condition::Compare { left, right, .. } => !left.variables().chain(right.variables()).any(is_address),
+            Condition::Compare { left, right, .. } => {
+                !left.variables().chain(right.variables()).any(is_address)
+            }
             Condition::Member { .. } => true,
             Condition::Bind { .. } => false,
         };
         let selects_rows = |term: &Term| match term {
             Term::Constant(_) => true,
-            Term::Variable(_) => rule.positive.iter().filter(|atom| atom.terms.contains(term)).count() > 1,
+            Term::Variable(_) => {
+                rule.positive.iter().filter(|atom| atom.terms.contains(term)).count() > 1
+            }
             Term::Anonymous => false,
         };
-        let of_state: Vec<_> = rule.positive.iter().filter(|atom| state.contains(&atom.relation)).collect();
+        let of_state: Vec<_> =
+            rule.positive.iter().filter(|atom| state.contains(&atom.relation)).collect();
         !rule.negative.is_empty()
             || rule.conditions.iter().any(tests_other_value)
             || of_state.len() > 1
@@ -172,12 +187,18 @@ impl<'r> AddressSearch<'r> {
             }
             for atom in rule.positive.iter().filter(|atom| self.derived.contains(&atom.relation)) {
                 let columns = &atom.terms[usize::from(located)..];
-                for (column, _) in columns.iter().enumerate().filter(|(_, term)| **term == Term::Variable(variable)) {
+                for (column, _) in columns
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, term)| **term == Term::Variable(variable))
+                {
                     if self.columns.insert((atom.relation, column), Some(Values::new())).is_some() {
                         continue;
                     }
                     for &deriver in &derivers[&atom.relation] {
-                        if let Some(HeadTerm::Expr(expr)) = self.rules[deriver].rule.head.terms.get(column) {
+                        if let Some(HeadTerm::Expr(expr)) =
+                            self.rules[deriver].rule.head.terms.get(column)
+                        {
                             open.extend(expr.variables().map(|variable| (deriver, variable)));
                         }
                     }
@@ -190,12 +211,15 @@ impl<'r> AddressSearch<'r> {
     fn carries(&self, index: usize) -> bool {
         let head = &self.rules[index].rule.head;
         matches!(head.destination, Destination::At(_))
-            || (0..head.terms.len()).any(|column| self.columns.contains_key(&(head.relation, column)))
+            || (0..head.terms.len())
+                .any(|column| self.columns.contains_key(&(head.relation, column)))
     }
 
     fn collect_facts(&mut self, drafts: &Drafts<'_>, constants: &Constants<'_>) {
         let carrying = (0..self.rules.len()).filter(|&index| self.carries(index));
-        let read = carrying.flat_map(|index| &self.rules[index].rule.positive).map(|atom| (atom.relation, Vec::new()));
+        let read = carrying
+            .flat_map(|index| &self.rules[index].rule.positive)
+            .map(|atom| (atom.relation, Vec::new()));
         self.given = read.collect();
         for fact in drafts.facts.iter().filter(|fact| fact.sound) {
             let relation = fact.atom.relation;
@@ -206,11 +230,17 @@ impl<'r> AddressSearch<'r> {
             };
             let values: Vec<Option<Value>> = fact.atom.columns.iter().map(value).collect();
             for (column, value) in values.iter().enumerate() {
-                if let (Some(Some(known)), Some(value)) = (self.columns.get_mut(&(relation, column)), value) {
+                if let (Some(Some(known)), Some(value)) =
+                    (self.columns.get_mut(&(relation, column)), value)
+                {
                     known.entry(*value).or_insert(fact.atom.span);
                 }
             }
-            given.push(Given { node: location(&fact.atom.place, constants), values, span: fact.atom.span });
+            given.push(Given {
+                node: location(&fact.atom.place, constants),
+                values,
+                span: fact.atom.span,
+            });
         }
     }
 
@@ -228,12 +258,17 @@ impl<'r> AddressSearch<'r> {
                 let Some(domains) = self.domains(index) else { continue };
                 let head = &self.rules[index].rule.head;
                 for (column, term) in head.terms.iter().enumerate() {
-                    let Some(Some(_)) = self.columns.get(&(head.relation, column)) else { continue };
+                    let Some(Some(_)) = self.columns.get(&(head.relation, column)) else {
+                        continue;
+                    };
                     let image = match term {
                         HeadTerm::Expr(expr) => image(expr, &domains, head.span, pass),
-                        HeadTerm::Aggregate(aggregate) => domains[aggregate.variable.0 as usize].clone(),
+                        HeadTerm::Aggregate(aggregate) => {
+                            domains[aggregate.variable.0 as usize].clone()
+                        }
                     };
-                    let known = self.columns.get_mut(&(head.relation, column)).expect("it is there");
+                    let known =
+                        self.columns.get_mut(&(head.relation, column)).expect("it is there");
                     changed |= join(known, image);
                 }
                 let Destination::At(expr) = &head.destination else { continue };
@@ -243,7 +278,12 @@ impl<'r> AddressSearch<'r> {
                 };
                 for (value, origin) in values {
                     if known.insert(value) {
-                        found.outside.push(Address { value, sender: head.span, origin, is_placeholder: false });
+                        found.outside.push(Address {
+                            value,
+                            sender: head.span,
+                            origin,
+                            is_placeholder: false,
+                        });
                         if grows {
                             self.nodes.insert(value, origin);
                             changed = true;
@@ -262,16 +302,18 @@ impl<'r> AddressSearch<'r> {
 
     fn is_placeholder(&self, address: &Address) -> bool {
         let is_stored = |relation| {
-            self.rules.iter().any(|one| one.rule.kind == RuleKind::Inductive && one.rule.head.relation == relation)
+            self.rules.iter().any(|one| {
+                one.rule.kind == RuleKind::Inductive && one.rule.head.relation == relation
+            })
         };
         let is_among_nodes = |values: &Values| {
-            values.contains_key(&address.value) && self.nodes.keys().any(|node| values.contains_key(node))
+            values.contains_key(&address.value)
+                && self.nodes.keys().any(|node| values.contains_key(node))
         };
         let mut inputs = self.given.iter().filter(|(relation, _)| !self.derived.contains(relation));
-        self.columns
-            .iter()
-            .any(|(&(relation, _), values)| values.as_ref().is_some_and(is_among_nodes) && is_stored(relation))
-            && !inputs.any(|(_, facts)| facts.iter().any(|fact| fact.span == address.origin))
+        self.columns.iter().any(|(&(relation, _), values)| {
+            values.as_ref().is_some_and(is_among_nodes) && is_stored(relation)
+        }) && !inputs.any(|(_, facts)| facts.iter().any(|fact| fact.span == address.origin))
     }
 
     /// Returns the possible values of each variable of a rule, or `None` if the rule cannot fire.
@@ -284,7 +326,8 @@ impl<'r> AddressSearch<'r> {
                 domains[variable.0 as usize] = Some(self.nodes.clone());
             }
         }
-        // Later atoms may restrict the variables of earlier ones. A second pass takes most of this into account.
+        // Later atoms may restrict the variables of earlier ones. A second pass takes most of this
+        // into account.
         for _ in 0..2 {
             for atom in &rule.positive {
                 let (place, terms) = match (located, atom.terms.split_first()) {
@@ -296,7 +339,9 @@ impl<'r> AddressSearch<'r> {
                     for (column, term) in terms.iter().enumerate() {
                         let known = match self.builtin[atom.relation.0 as usize] {
                             true => Some(&self.nodes),
-                            false => self.columns.get(&(atom.relation, column)).and_then(Option::as_ref),
+                            false => {
+                                self.columns.get(&(atom.relation, column)).and_then(Option::as_ref)
+                            }
                         };
                         if let Some(known) = known {
                             meet(*term, known, &mut domains)?;
@@ -336,7 +381,9 @@ fn match_facts(
     let mut any = false;
     for fact in facts {
         let here = place.is_none_or(|place| allows(place, fact.node, domains));
-        if here && terms.iter().zip(&fact.values).all(|(&term, &value)| allows(term, value, domains)) {
+        if here
+            && terms.iter().zip(&fact.values).all(|(&term, &value)| allows(term, value, domains))
+        {
             any = true;
             for (values, value) in supported.iter_mut().zip(&fact.values) {
                 values.extend(value.map(|value| (value, fact.span)));
@@ -372,8 +419,8 @@ fn meet(term: Term, allowed: &Values, domains: &mut [Domain]) -> Option<()> {
     }
 }
 
-/// Applies a condition on one variable, or binds a variable. Returns `None` if the condition cannot hold. A condition
-/// that fails with an error counts as true, so that no address is missed.
+/// Applies a condition on one variable, or binds a variable. Returns `None` if the condition cannot
+/// hold. A condition that fails with an error counts as true, so that no address is missed.
 fn restrict(condition: &Condition, domains: &mut [Domain]) -> Option<()> {
     match condition {
         Condition::Bind { variable, value, span } => {
@@ -389,8 +436,11 @@ fn restrict(condition: &Condition, domains: &mut [Domain]) -> Option<()> {
             let mut named: Vec<VariableId> = left.variables().chain(right.variables()).collect();
             named.dedup();
             let holds = |binding: &dyn Fn(VariableId) -> Value| {
-                let sides = evaluate(left, &binding).and_then(|left| Ok((left, evaluate(right, &binding)?)));
-                sides.and_then(|(left, right)| compare(*comparator, left, right, false)).unwrap_or(true)
+                let sides = evaluate(left, &binding)
+                    .and_then(|left| Ok((left, evaluate(right, &binding)?)));
+                sides
+                    .and_then(|(left, right)| compare(*comparator, left, right, false))
+                    .unwrap_or(true)
             };
             match (&named[..], left, right) {
                 ([], ..) => holds(&|_| Value::Int(0)).then_some(()),
@@ -401,7 +451,9 @@ fn restrict(condition: &Condition, domains: &mut [Domain]) -> Option<()> {
                     }
                     None => Some(()),
                 },
-                ([..], Expr::Variable(left), Expr::Variable(right)) if *comparator == Comparator::Eq => {
+                ([..], Expr::Variable(left), Expr::Variable(right))
+                    if *comparator == Comparator::Eq =>
+                {
                     for (from, to) in [(left, right), (right, left)] {
                         if let Some(allowed) = domains[from.0 as usize].clone() {
                             meet(Term::Variable(*to), &allowed, domains)?;
@@ -415,8 +467,8 @@ fn restrict(condition: &Condition, domains: &mut [Domain]) -> Option<()> {
     }
 }
 
-/// Returns the possible values of an expression. Returns `None` if there are too many, or if they may be infinitely
-/// many after `pass` passes.
+/// Returns the possible values of an expression. Returns `None` if there are too many, or if they
+/// may be infinitely many after `pass` passes.
 fn image(expr: &Expr, domains: &[Domain], span: Span, pass: usize) -> Domain {
     match expr {
         Expr::Constant(value) => return Some([(*value, span)].into()),
@@ -429,9 +481,12 @@ fn image(expr: &Expr, domains: &[Domain], span: Span, pass: usize) -> Domain {
     named.dedup();
     let choices: Vec<Vec<Value>> = named
         .iter()
-        .map(|variable| domains[variable.0 as usize].as_ref().map(|known| known.keys().copied().collect()))
+        .map(|variable| {
+            domains[variable.0 as usize].as_ref().map(|known| known.keys().copied().collect())
+        })
         .collect::<Option<_>>()?;
-    let combinations = choices.iter().try_fold(1usize, |product, values| product.checked_mul(values.len()))?;
+    let combinations =
+        choices.iter().try_fold(1usize, |product, values| product.checked_mul(values.len()))?;
     if combinations > MAX_COMBINATIONS {
         return None;
     }

@@ -1,9 +1,9 @@
-//! Resolves the literals and the head of one rule. It numbers the variables and checks that each is bound before its
-//! use.
+//! Resolves the literals and the head of one rule. It numbers the variables and checks that each is
+//! bound before its use.
 //!
-//! A positive atom binds the variables that are its arguments. If an argument is an expression, a new variable takes
-//! its place, and a condition equates the two. A variable that occurs only in one negated atom is existential in that
-//! atom.
+//! A positive atom binds the variables that are its arguments. If an argument is an expression, a
+//! new variable takes its place, and a condition equates the two. A variable that occurs only in
+//! one negated atom is existential in that atom.
 
 use super::constants::{Constants, symbol_operand};
 use super::location::BodyLocation;
@@ -15,7 +15,8 @@ use super::suggest::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::program::{
-    Atom, Condition, Destination, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling, Term, VariableId,
+    Atom, Condition, Destination, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling,
+    Term, VariableId,
 };
 use crate::source::Span;
 use crate::syntax::ast::{self, Argument, Comparator, ExprKind, TermKind, Time};
@@ -30,8 +31,8 @@ pub struct Context<'c, 'a> {
     pub spelling: Spelling,
 }
 
-/// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets `can_err` and `checked` later, when
-/// all rules are known.
+/// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets `can_err` and
+/// `checked` later, when all rules are known.
 pub fn rule<'a>(
     context: &Context<'_, 'a>,
     draft: &Draft<'a>,
@@ -134,11 +135,16 @@ impl<'a> Body<'_, '_, 'a> {
         }
     }
 
-    /// Returns the location of the body. Also creates a variable for the location of the rule if it needs one.
+    /// Returns the location of the body. Also creates a variable for the location of the rule if it
+    /// needs one.
     fn location(&mut self, draft: &Draft<'a>, role: Role) -> Option<Term> {
         if self.located {
-            let shared = draft.atoms().chain([&draft.head]).any(|atom| matches!(atom.place, LocationTerm::Unwritten));
-            if shared && matches!(self.place.own, LocationTerm::Unwritten | LocationTerm::Anonymous) {
+            let shared = draft
+                .atoms()
+                .chain([&draft.head])
+                .any(|atom| matches!(atom.place, LocationTerm::Unwritten));
+            if shared && matches!(self.place.own, LocationTerm::Unwritten | LocationTerm::Anonymous)
+            {
                 self.own = Some(self.make_up());
             }
             if role != Role::History {
@@ -180,16 +186,31 @@ impl<'a> Body<'_, '_, 'a> {
                 }
                 Literal::Negative(atom) => {
                     let terms = self.negated(atom, i);
-                    negative.push(NegatedAtom { relation: atom.relation, terms, time: round(atom), span: atom.span });
+                    negative.push(NegatedAtom {
+                        relation: atom.relation,
+                        terms,
+                        time: round(atom),
+                        span: atom.span,
+                    });
                 }
                 Literal::Comparison(left, comparator, right, span) => {
                     if let (Some(left), Some(right)) = (self.expr(left), self.expr(right)) {
-                        self.pending.push(Pending::Compare { comparator: *comparator, left, right, span: *span });
+                        self.pending.push(Pending::Compare {
+                            comparator: *comparator,
+                            left,
+                            right,
+                            span: *span,
+                        });
                     }
                 }
                 Literal::Member(pattern, all, span) => {
                     if let (Some(pattern), Some(value)) = (self.pattern(pattern), self.expr(all)) {
-                        self.pending.push(Pending::Member { pattern, value, each: true, span: *span });
+                        self.pending.push(Pending::Member {
+                            pattern,
+                            value,
+                            each: true,
+                            span: *span,
+                        });
                     }
                 }
             }
@@ -203,7 +224,8 @@ impl<'a> Body<'_, '_, 'a> {
             LocationTerm::Unwritten => self.place.own,
             place => place,
         };
-        let shared = matches!(atom.place, LocationTerm::Unwritten) || self.place.own_literal == Some(literal);
+        let shared = matches!(atom.place, LocationTerm::Unwritten)
+            || self.place.own_literal == Some(literal);
         match (place, self.own) {
             (LocationTerm::Variable(name), _) => Term::Variable(self.variable(name)),
             (LocationTerm::Constant(value), _) => Term::Constant(value),
@@ -239,7 +261,12 @@ impl<'a> Body<'_, '_, 'a> {
                 let Some(right) = self.expr(expr) else { return Term::Anonymous };
                 let id = self.make_up();
                 let left = Expr::Variable(id);
-                self.pending.push(Pending::Compare { comparator: Comparator::Eq, left, right, span: expr.span });
+                self.pending.push(Pending::Compare {
+                    comparator: Comparator::Eq,
+                    left,
+                    right,
+                    span: expr.span,
+                });
                 Term::Variable(id)
             }
         }
@@ -251,7 +278,8 @@ impl<'a> Body<'_, '_, 'a> {
             ExprKind::Term(TermKind::Variable(name)) => Some(Pattern::Bind(self.variable(name))),
             ExprKind::Term(TermKind::Anonymous) => Some(Pattern::Any),
             ExprKind::Apply(ast::Function::Tuple, parts) => {
-                let parts: Vec<Option<Pattern>> = parts.iter().map(|part| self.pattern(part)).collect();
+                let parts: Vec<Option<Pattern>> =
+                    parts.iter().map(|part| self.pattern(part)).collect();
                 parts.into_iter().collect::<Option<_>>().map(Pattern::Tuple)
             }
             _ => self.expr(expr).map(Pattern::Equal),
@@ -262,7 +290,8 @@ impl<'a> Body<'_, '_, 'a> {
     fn entry(&mut self, parts: &'a [ast::Expr], span: Span) -> Option<Expr> {
         let [map, key] = parts else {
             let message = format!("`at` takes 2 arguments, found {}", parts.len());
-            let finding = Diagnostic::at(codes::UNKNOWN_LATTICE, span, message, "not a function call");
+            let finding =
+                Diagnostic::at(codes::UNKNOWN_LATTICE, span, message, "not a function call");
             self.refuse(finding.help("write `at(M, K)` for the value of the key K in the map M"));
             return None;
         };
@@ -294,7 +323,9 @@ impl<'a> Body<'_, '_, 'a> {
         };
         if self.located {
             terms.push(match atom.place {
-                LocationTerm::Variable(name) if self.occurrences.existential(name, literal) => existential(Some(name)),
+                LocationTerm::Variable(name) if self.occurrences.existential(name, literal) => {
+                    existential(Some(name))
+                }
                 _ => match self.written(atom, literal) {
                     Term::Variable(variable) => {
                         self.uses.push(Use { variable, span: atom.place_span });
@@ -315,7 +346,9 @@ impl<'a> Body<'_, '_, 'a> {
             };
             match &expr.kind {
                 ExprKind::Term(TermKind::Anonymous) => terms.push(existential(None)),
-                ExprKind::Term(TermKind::Variable(name)) if self.occurrences.existential(name, literal) => {
+                ExprKind::Term(TermKind::Variable(name))
+                    if self.occurrences.existential(name, literal) =>
+                {
                     terms.push(existential(Some(name)));
                 }
                 _ => {
@@ -368,12 +401,18 @@ impl<'a> Body<'_, '_, 'a> {
                     None
                 }
             },
-            ExprKind::Apply(ast::Function::Named(name), parts) if name.text == "at" => self.entry(parts, expr.span),
+            ExprKind::Apply(ast::Function::Named(name), parts) if name.text == "at" => {
+                self.entry(parts, expr.span)
+            }
             ExprKind::Apply(function, parts) => {
-                let function = super::names::function(function, parts.len(), self.context.functions);
+                let function =
+                    super::names::function(function, parts.len(), self.context.functions);
                 let parts: Vec<Option<Expr>> = parts.iter().map(|part| self.expr(part)).collect();
                 match function {
-                    Ok(function) => parts.into_iter().collect::<Option<_>>().map(|parts| Expr::Apply(function, parts)),
+                    Ok(function) => parts
+                        .into_iter()
+                        .collect::<Option<_>>()
+                        .map(|parts| Expr::Apply(function, parts)),
                     Err(diagnostic) => {
                         self.refuse(*diagnostic);
                         None
@@ -402,13 +441,19 @@ impl<'a> Body<'_, '_, 'a> {
         self.expr(expr)
     }
 
-    /// Sorts the conditions, determines the destination of the head, and reports all variables that nothing binds.
-    fn bind(&mut self, draft: &Draft<'a>, location: Option<Term>) -> Option<(Vec<Condition>, Destination)> {
+    /// Sorts the conditions, determines the destination of the head, and reports all variables that
+    /// nothing binds.
+    fn bind(
+        &mut self,
+        draft: &Draft<'a>,
+        location: Option<Term>,
+    ) -> Option<(Vec<Condition>, Destination)> {
         let pending = std::mem::take(&mut self.pending);
-        // In two cases, a positive atom or an equation must bind the location, as it must bind any other variable. The
-        // first is a location that no atom of the body has. The second is the first-column spelling if the body has no
-        // positive atom. During evaluation the location is already bound to the node, so such an equation is only
-        // compared. The body `N == N` is an exception, which is how the first-column spelling says "at every node N".
+        // In two cases, a positive atom or an equation must bind the location, as it must bind any
+        // other variable. The first is a location that no atom of the body has. The second is the
+        // first-column spelling if the body has no positive atom. During evaluation the location is
+        // already bound to the node, so such an equation is only compared. The body `N == N` is an
+        // exception, which is how the first-column spelling says "at every node N".
         let mut unbound_location = None;
         if let Some(Term::Variable(own)) = location {
             let free = self.place.own_literal.is_none()
@@ -431,11 +476,15 @@ impl<'a> Body<'_, '_, 'a> {
         let mut reported = vec![false; self.names.len()];
         let uses = std::mem::take(&mut self.uses);
         let stuck = order.stuck(&pending);
-        let times: Vec<&str> = draft.atoms().chain([&draft.head]).filter_map(time_variable).collect();
+        let times: Vec<&str> =
+            draft.atoms().chain([&draft.head]).filter_map(time_variable).collect();
         for (variable, span) in stuck.into_iter().chain(uses.iter().map(|u| (u.variable, u.span))) {
             let i = variable.0 as usize;
             // The suffix `@N` with this variable has been reported.
-            if order.binds(variable) || order.waits(variable) || times.contains(&self.names[i].as_str()) {
+            if order.binds(variable)
+                || order.waits(variable)
+                || times.contains(&self.names[i].as_str())
+            {
                 continue;
             }
             if !std::mem::replace(&mut reported[i], true) {
@@ -458,8 +507,12 @@ impl<'a> Body<'_, '_, 'a> {
             .help("a rule that observes several nodes needs a positive atom at each location it names");
         }
         let name = &self.names[variable.0 as usize];
-        let mut diagnostic =
-            Diagnostic::at(codes::UNSAFE_VARIABLE, span, format!("unbound variable `{name}`"), "not bound");
+        let mut diagnostic = Diagnostic::at(
+            codes::UNSAFE_VARIABLE,
+            span,
+            format!("unbound variable `{name}`"),
+            "not bound",
+        );
         if let Some(at) = self
             .occurrences
             .get(name)
@@ -469,7 +522,12 @@ impl<'a> Body<'_, '_, 'a> {
             diagnostic = diagnostic.with(at, "a negated atom does not bind its variables");
         }
         // Short names are too similar for a useful suggestion.
-        let bound = self.names.iter().zip(&self.bound).filter(|(_, bound)| **bound).map(|(name, _)| name.as_str());
+        let bound = self
+            .names
+            .iter()
+            .zip(&self.bound)
+            .filter(|(_, bound)| **bound)
+            .map(|(name, _)| name.as_str());
         if name.chars().count() > 2
             && let Some(near) = nearest(name, bound.filter(|name| !name.starts_with('_')))
         {
@@ -498,6 +556,11 @@ fn round(atom: &Located<'_>) -> Option<u64> {
 
 /// The error for an aggregate outside a head.
 pub fn misplaced(span: Span) -> Diagnostic {
-    Diagnostic::at(codes::MISPLACED_AGGREGATE, span, "an aggregate must be in a rule's head", "not allowed here")
-        .help("compute the aggregate in a separate rule, and read its result here")
+    Diagnostic::at(
+        codes::MISPLACED_AGGREGATE,
+        span,
+        "an aggregate must be in a rule's head",
+        "not allowed here",
+    )
+    .help("compute the aggregate in a separate rule, and read its result here")
 }

@@ -24,7 +24,9 @@ impl<'a> Constants<'a> {
             found.symbol(name);
         }
         parts(trees.iter().flat_map(|tree| &tree.items), |part| match part {
-            Part::Term(TermKind::Constant(constant), _) => constant.each_symbol(&mut |name| found.symbol(name)),
+            Part::Term(TermKind::Constant(constant), _) => {
+                constant.each_symbol(&mut |name| found.symbol(name))
+            }
             Part::Type(name) if name == "bool" => found.symbol("true"),
             _ => {}
         });
@@ -64,8 +66,15 @@ impl<'a> Constants<'a> {
         match &expr.kind {
             ExprKind::Term(term) => self.value(term).ok_or_else(|| {
                 if let TermKind::Unknown(name) = term {
-                    let message = format!("a fact has the unknown constant `?{name}`, but a value is needed here");
-                    return Box::new(Diagnostic::at(codes::VALUES_NEEDED, expr.span, message, "not known"));
+                    let message = format!(
+                        "a fact has the unknown constant `?{name}`, but a value is needed here"
+                    );
+                    return Box::new(Diagnostic::at(
+                        codes::VALUES_NEEDED,
+                        expr.span,
+                        message,
+                        "not known",
+                    ));
                 }
                 let name = match term {
                     TermKind::Variable(name) => name.as_str(),
@@ -79,10 +88,16 @@ impl<'a> Constants<'a> {
             }),
             ExprKind::Apply(function, parts) => {
                 let function = super::names::function(function, parts.len(), &BTreeMap::new())?;
-                let parts: Result<Vec<Value>, _> = parts.iter().map(|part| self.evaluate(part)).collect();
+                let parts: Result<Vec<Value>, _> =
+                    parts.iter().map(|part| self.evaluate(part)).collect();
                 function.apply(&parts?).map_err(|error| {
                     let message = format!("a fact {error}");
-                    Box::new(Diagnostic::at(codes::CONSTANT_WITHOUT_VALUE, expr.span, message, "has no value"))
+                    Box::new(Diagnostic::at(
+                        codes::CONSTANT_WITHOUT_VALUE,
+                        expr.span,
+                        message,
+                        "has no value",
+                    ))
                 })
             }
             ExprKind::Negate(operand) => {
@@ -91,7 +106,9 @@ impl<'a> Constants<'a> {
             }
             ExprKind::Binary(operator, left, right) => {
                 let (left, right_value) = (self.integer(left)?, self.integer(right)?);
-                if right_value == 0 && matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder) {
+                if right_value == 0
+                    && matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder)
+                {
                     return Err(Box::new(Diagnostic::at(
                         codes::CONSTANT_WITHOUT_VALUE,
                         expr.span,
@@ -127,8 +144,13 @@ pub fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
 
 fn beyond(expr: &Expr) -> Box<Diagnostic> {
     Box::new(
-        Diagnostic::at(codes::CONSTANT_WITHOUT_VALUE, expr.span, "a constant exceeds 64 bits", "has no value")
-            .help("integers range from -9223372036854775808 to 9223372036854775807"),
+        Diagnostic::at(
+            codes::CONSTANT_WITHOUT_VALUE,
+            expr.span,
+            "a constant exceeds 64 bits",
+            "has no value",
+        )
+        .help("integers range from -9223372036854775808 to 9223372036854775807"),
     )
 }
 

@@ -8,7 +8,8 @@ use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
 use rustc_hash::FxHashSet;
 
-/// Records the `event` declarations and [`super::Options::lasting`], which are needed before the kinds of relations are known.
+/// Records the `event` declarations and [`super::Options::lasting`], which are needed before the
+/// kinds of relations are known.
 pub fn events(
     drafts: &mut Drafts<'_>,
     lasting: &[String],
@@ -30,7 +31,8 @@ pub fn events(
     }
 }
 
-/// The declared outputs, choices and properties. Each occurs once, in the order of first declaration.
+/// The declared outputs, choices and properties. Each occurs once, in the order of first
+/// declaration.
 pub struct Declared {
     pub outputs: Vec<RelationId>,
     pub outputs_declared: bool,
@@ -38,8 +40,9 @@ pub struct Declared {
     pub properties: Vec<Property>,
 }
 
-/// Checks the declarations against the relations. `given` has the names from `--compare`, which replace the declared
-/// outputs. `helpers` are the relations of shorthands, which cannot be outputs.
+/// Checks the declarations against the relations. `given` has the names from `--compare`, which
+/// replace the declared outputs. `helpers` are the relations of shorthands, which cannot be
+/// outputs.
 pub fn read(
     drafts: &Drafts<'_>,
     relations: &[Relation],
@@ -54,7 +57,9 @@ pub fn read(
         match declaration {
             Declaration::Output(names) => {
                 for name in names {
-                    let Some(id) = known(drafts, name, "output", suggestions, diagnostics) else { continue };
+                    let Some(id) = known(drafts, name, "output", suggestions, diagnostics) else {
+                        continue;
+                    };
                     if given.is_none() {
                         outputs.push((id, Some(name.span)));
                     }
@@ -63,14 +68,24 @@ pub fn read(
             }
             Declaration::Choice(names) => {
                 for name in names {
-                    let Some(id) = known(drafts, name, "choice", suggestions, diagnostics) else { continue };
+                    let Some(id) = known(drafts, name, "choice", suggestions, diagnostics) else {
+                        continue;
+                    };
                     choices.push((id, Some(name.span)));
                 }
             }
             Declaration::Property(kind, names) => {
                 for name in names {
-                    let Some(relation) = known(drafts, name, kind.name(), suggestions, diagnostics) else { continue };
-                    properties.push(Property { kind: *kind, relation, span: name.span, promise: None });
+                    let Some(relation) = known(drafts, name, kind.name(), suggestions, diagnostics)
+                    else {
+                        continue;
+                    };
+                    properties.push(Property {
+                        kind: *kind,
+                        relation,
+                        span: name.span,
+                        promise: None,
+                    });
                 }
             }
             Declaration::Event(_)
@@ -126,7 +141,11 @@ fn distinct(declared: &[(RelationId, Option<Span>)]) -> Vec<RelationId> {
 }
 
 /// Reports the events and inputs that rules derive.
-fn check_not_derived(drafts: &Drafts<'_>, relations: &[Relation], diagnostics: &mut Vec<Diagnostic>) {
+fn check_not_derived(
+    drafts: &Drafts<'_>,
+    relations: &[Relation],
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for (entry, relation) in drafts.relations.iter().zip(relations) {
         if relation.kind != Kind::Idb {
             continue;
@@ -184,7 +203,8 @@ pub fn known(
 ) -> Option<RelationId> {
     let id = drafts.named(&name.text);
     if id.is_none() {
-        let message = format!("`{word}` names `{}`, but the program has no such relation", name.text);
+        let message =
+            format!("`{word}` names `{}`, but the program has no such relation", name.text);
         let mut diagnostic = Diagnostic::at(codes::UNKNOWN_RELATION, name.span, message, "unknown");
         if name.text == "node" && drafts.spelling == Spelling::Hash {
             diagnostic = diagnostic.help("the built-in `node/1` cannot be declared");
@@ -203,8 +223,8 @@ fn derived(relation: &Relation, word: &str, at: Span, rule: Option<Span>) -> Dia
     diagnostic.help("only a relation that no rule with a body derives can be an input")
 }
 
-/// Reports the observer relations among the outputs or choices, which hold in global snapshots and not at a node. `role` is
-/// `an output` or `a choice`.
+/// Reports the observer relations among the outputs or choices, which hold in global snapshots and
+/// not at a node. `role` is `an output` or `a choice`.
 fn refuse_observers(
     declared: &[(RelationId, Option<Span>)],
     relations: &[Relation],
@@ -220,12 +240,19 @@ fn refuse_observers(
 
         let message = format!("observer rules derive `{}`, so it cannot be {role}", relation.name);
         let diagnostic = match span {
-            Some(span) => Diagnostic::at(codes::OBSERVED_OUTPUT, span, message, "expected a relation of a node")
-                .help("name the relations that its rules read instead"),
+            Some(span) => Diagnostic::at(
+                codes::OBSERVED_OUTPUT,
+                span,
+                message,
+                "expected a relation of a node",
+            )
+            .help("name the relations that its rules read instead"),
             None => Diagnostic::new(codes::OBSERVED_OUTPUT, message)
                 .help("give `--compare` the relations that its rules read instead"),
         };
-        let reason = format!("{role} describes a single node, but observer rules describe the whole network");
+        let reason = format!(
+            "{role} describes a single node, but observer rules describe the whole network"
+        );
         diagnostics.push(diagnostic.help(reason));
     }
 }

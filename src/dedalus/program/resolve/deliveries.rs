@@ -21,7 +21,8 @@ pub struct Declared {
     pub durable: Vec<RelationId>,
 }
 
-/// Checks the declarations against the network and the relations. Options replace what the program declares.
+/// Checks the declarations against the network and the relations. Options replace what the program
+/// declares.
 pub fn read(
     drafts: &Drafts<'_>,
     nodes: &[Value],
@@ -30,14 +31,21 @@ pub fn read(
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Declared {
-    let mut declared = Declared { order: Order::Any, delivery: Delivery::default(), durable: Vec::new() };
+    let mut declared =
+        Declared { order: Order::Any, delivery: Delivery::default(), durable: Vec::new() };
     let mut all_in_order = false;
-    let mut relations = |names: &[Name], word: &str, diagnostics: &mut Vec<Diagnostic>| -> Vec<RelationId> {
-        names.iter().filter_map(|name| known(drafts, name, word, suggestions, diagnostics)).collect()
-    };
+    let mut relations =
+        |names: &[Name], word: &str, diagnostics: &mut Vec<Diagnostic>| -> Vec<RelationId> {
+            names
+                .iter()
+                .filter_map(|name| known(drafts, name, word, suggestions, diagnostics))
+                .collect()
+        };
     for declaration in &drafts.declarations {
         match declaration {
-            Declaration::Durable(names) => declared.durable.extend(relations(names, "durable", diagnostics)),
+            Declaration::Durable(names) => {
+                declared.durable.extend(relations(names, "durable", diagnostics))
+            }
             Declaration::Fifo(names) => {
                 declared.order = Order::Fifo;
                 all_in_order |= names.is_empty();
@@ -48,7 +56,9 @@ pub fn read(
                     let at = names.iter().find(|one| one.text == *name).map(|one| one.span);
                     let message = format!("`{name}` is on two connections");
                     let finding = Diagnostic::new(codes::TWO_CONNECTIONS, message);
-                    let finding = at.into_iter().fold(finding, |finding, at| finding.about(at, "declared earlier"));
+                    let finding = at
+                        .into_iter()
+                        .fold(finding, |finding, at| finding.about(at, "declared earlier"));
                     diagnostics.push(finding.help("name each relation in one `fifo` declaration"));
                 }
                 declared.delivery.connections.push(connection);
@@ -60,21 +70,35 @@ pub fn read(
                     serial.fill(true);
                 }
                 for term in named {
-                    match constants.value(&term.kind).and_then(|value| nodes.binary_search(&value).ok()) {
+                    match constants
+                        .value(&term.kind)
+                        .and_then(|value| nodes.binary_search(&value).ok())
+                    {
                         Some(node) => serial[node] = true,
                         None => diagnostics.push(unknown(term, nodes, constants)),
                     }
                 }
             }
-            Declaration::Drift(Term { kind: TermKind::Constant(Constant::Int(steps @ 1..=MAX_DRIFT)), .. }) => {
+            Declaration::Drift(Term {
+                kind: TermKind::Constant(Constant::Int(steps @ 1..=MAX_DRIFT)),
+                ..
+            }) => {
                 let steps = u32::try_from(*steps).ok();
                 declared.delivery.drift = declared.delivery.drift.into_iter().chain(steps).min();
             }
             Declaration::Drift(steps) => {
-                let message = format!("expected a number of steps from 1 to {MAX_DRIFT}, found `{}`", steps.kind);
+                let message = format!(
+                    "expected a number of steps from 1 to {MAX_DRIFT}, found `{}`",
+                    steps.kind
+                );
                 diagnostics.push(
-                    Diagnostic::at(codes::UNEXPECTED_TOKEN, steps.span, message, "not a number of steps")
-                        .help("say how many steps a node can be ahead of another: `drift 1;`"),
+                    Diagnostic::at(
+                        codes::UNEXPECTED_TOKEN,
+                        steps.span,
+                        message,
+                        "not a number of steps",
+                    )
+                    .help("say how many steps a node can be ahead of another: `drift 1;`"),
                 );
             }
             _ => {}
@@ -106,12 +130,19 @@ pub fn limits(
     diagnostics: &mut Vec<Diagnostic>,
 ) -> FaultLimits {
     if named.as_ref().is_some_and(Vec::is_empty) {
-        let finding = Diagnostic::new(codes::FAULT_PARAMETERS, "`--faulty` names no node, so no run can have a fault");
-        diagnostics.push(finding.help("name at least one, such as `--faulty a,b`; without the option all can fail"));
+        let finding = Diagnostic::new(
+            codes::FAULT_PARAMETERS,
+            "`--faulty` names no node, so no run can have a fault",
+        );
+        diagnostics
+            .push(finding.help(
+                "name at least one, such as `--faulty a,b`; without the option all can fail",
+            ));
     }
     let shown: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
     let mut node = |name: &String| {
-        let value = read_name(name, definitions).and_then(|term| constants.symbols.value(term.constant()?));
+        let value =
+            read_name(name, definitions).and_then(|term| constants.symbols.value(term.constant()?));
         let found = value.and_then(|value| nodes.binary_search(&value).ok());
         if found.is_none() {
             let message = format!("`--faulty` names `{name}`, which is not a node of the network");
@@ -121,8 +152,10 @@ pub fn limits(
     };
     let role = |name: &String| definitions.roles.iter().find(|role| role.name.text == *name);
     let members = |name| role(name).map_or(std::slice::from_ref(name), |role| &role.nodes);
-    let nodes = named.as_ref().map(|names| names.iter().flat_map(members).filter_map(&mut node).collect());
-    let [omissions, crashes, restarts, duplications] = [*omissions, *crashes, *restarts, *duplications];
+    let nodes =
+        named.as_ref().map(|names| names.iter().flat_map(members).filter_map(&mut node).collect());
+    let [omissions, crashes, restarts, duplications] =
+        [*omissions, *crashes, *restarts, *duplications];
     FaultLimits { omissions, crashes, restarts, duplications, nodes }
 }
 

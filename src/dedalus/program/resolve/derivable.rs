@@ -1,4 +1,5 @@
-//! Warns about outputs and properties that no chain of rules can derive, and about counts that block such a chain.
+//! Warns about outputs and properties that no chain of rules can derive, and about counts that
+//! block such a chain.
 
 use super::relations::{Draft, Drafts, Entry, Literal};
 use crate::aggregate::AggregateFunction;
@@ -7,7 +8,8 @@ use crate::program::{Property, PropertyKind, RelationId};
 use crate::source::Span;
 use crate::syntax::ast::Argument;
 
-/// Reports all warnings of this module. `outputs` has the position of each output that the program declares.
+/// Reports all warnings of this module. `outputs` has the position of each output that the program
+/// declares.
 pub fn warnings(
     drafts: &Drafts<'_>,
     outputs: &[(RelationId, Option<Span>)],
@@ -19,38 +21,56 @@ pub fn warnings(
     let expected = chains(drafts, |rule| total(rule).is_some());
     let mut is_explained = false;
     for rule in &drafts.rules {
-        let is_blocked = positive(rule).any(|id| !derivable[id]) && positive(rule).all(|id| expected[id]);
+        let is_blocked =
+            positive(rule).any(|id| !derivable[id]) && positive(rule).all(|id| expected[id]);
         if let Some(function) = total(rule).filter(|_| is_blocked) {
             is_explained = true;
             let name = drafts.entry(rule.head.relation).name;
-            diagnostics.push(no_zero(function, name, rule.head.span, "no row can be derived before this result"));
+            diagnostics.push(no_zero(
+                function,
+                name,
+                rule.head.span,
+                "no row can be derived before this result",
+            ));
         }
     }
     let derivable = if is_explained { expected } else { derivable };
     for &(id, span) in outputs {
         let Some(span) = span.filter(|_| !derivable[id.0 as usize]) else { continue };
         let name = drafts.entry(id).name;
-        let message = format!("nothing can derive the output `{name}`: each of its rules depends on `{name}` itself");
-        diagnostics.push(Diagnostic::at(codes::OUTPUT_UNDERIVABLE, span, message, "always empty").help(START));
+        let message = format!(
+            "nothing can derive the output `{name}`: each of its rules depends on `{name}` itself"
+        );
+        diagnostics.push(
+            Diagnostic::at(codes::OUTPUT_UNDERIVABLE, span, message, "always empty").help(START),
+        );
     }
     for property in properties {
         let entry = drafts.entry(property.relation);
-        if (entry.derived.or(entry.fact).is_some() || ["crashed", "restarted"].contains(&entry.name))
+        if (entry.derived.or(entry.fact).is_some()
+            || ["crashed", "restarted"].contains(&entry.name))
             && derivable[property.relation.0 as usize]
         {
             continue;
         }
-        // The rules that `converge` stands for are placed at its name, and start with an atom of that relation.
+        // The rules that `converge` stands for are placed at its name, and start with an atom of
+        // that relation.
         let is_generated = |rule: &&Draft<'_>| {
             rule.head.relation == property.relation
                 && (property.span.start..=property.span.end).contains(&rule.head.span.start)
                 && rule.head.span.file == property.span.file
         };
-        if let Some(compared) = drafts.rules.iter().find(is_generated).and_then(|rule| positive(rule).next()) {
-            let message =
-                format!("nothing can derive `{}`, so the replicas converge trivially", drafts.relations[compared].name);
-            diagnostics
-                .push(Diagnostic::at(codes::NEVER_UNDERIVABLE, property.span, message, "always empty").help(START));
+        if let Some(compared) =
+            drafts.rules.iter().find(is_generated).and_then(|rule| positive(rule).next())
+        {
+            let message = format!(
+                "nothing can derive `{}`, so the replicas converge trivially",
+                drafts.relations[compared].name
+            );
+            diagnostics.push(
+                Diagnostic::at(codes::NEVER_UNDERIVABLE, property.span, message, "always empty")
+                    .help(START),
+            );
             continue;
         }
         let message = format!("nothing can derive `{}`, so it is always empty", entry.name);
@@ -58,12 +78,18 @@ pub fn warnings(
             PropertyKind::Never | PropertyKind::FinallyNever => {
                 ("always satisfied", "write a rule that derives it in a bad state")
             }
-            PropertyKind::Reachable => ("never satisfied", "write a rule that derives it when this has happened"),
-            PropertyKind::Finally => ("never satisfied", "write a rule that derives it when the program is done"),
+            PropertyKind::Reachable => {
+                ("never satisfied", "write a rule that derives it when this has happened")
+            }
+            PropertyKind::Finally => {
+                ("never satisfied", "write a rule that derives it when the program is done")
+            }
         };
         let finding = Diagnostic::at(codes::NEVER_UNDERIVABLE, property.span, message, label);
         diagnostics.push(match entry.derived {
-            Some(rule) => finding.with(rule, "this rule needs a fact that nothing derives first").help(START),
+            Some(rule) => {
+                finding.with(rule, "this rule needs a fact that nothing derives first").help(START)
+            }
             None => finding.help(help),
         });
     }
@@ -71,11 +97,16 @@ pub fn warnings(
 
 const START: &str = "add a fact as a base case";
 
-/// Returns the warning for a rule that counts or sums, if another rule needs its result for an empty group.
+/// Returns the warning for a rule that counts or sums, if another rule needs its result for an
+/// empty group.
 pub fn no_zero(function: AggregateFunction, relation: &str, head: Span, label: &str) -> Diagnostic {
-    let message = format!("a {} over an empty group derives no `{relation}` fact, rather than 0", function.name());
-    Diagnostic::at(codes::NO_ZERO, head, message, label)
-        .help(format!("add a rule for the empty case, such as `{relation}(0) :- start(), notin row(_);`"))
+    let message = format!(
+        "a {} over an empty group derives no `{relation}` fact, rather than 0",
+        function.name()
+    );
+    Diagnostic::at(codes::NO_ZERO, head, message, label).help(format!(
+        "add a rule for the empty case, such as `{relation}(0) :- start(), notin row(_);`"
+    ))
 }
 
 /// Returns `count` or `sum` if the head of a rule has this aggregate.
@@ -95,10 +126,11 @@ fn positive<'r>(rule: &'r Draft<'_>) -> impl Iterator<Item = usize> + 'r {
     })
 }
 
-/// Computes for each relation whether a chain of rules can derive it. `starts` selects rules that need no facts.
+/// Computes for each relation whether a chain of rules can derive it. `starts` selects rules that
+/// need no facts.
 ///
-/// Relations without rules and facts count as derivable, because they have a diagnostic of their own. The time is
-/// linear in the size of the program.
+/// Relations without rules and facts count as derivable, because they have a diagnostic of their
+/// own. The time is linear in the size of the program.
 fn chains(drafts: &Drafts<'_>, starts: impl Fn(&Draft<'_>) -> bool) -> Vec<bool> {
     let mut missing: Vec<usize> = Vec::with_capacity(drafts.rules.len());
     let mut readers: Vec<Vec<usize>> = vec![Vec::new(); drafts.relations.len()];
@@ -115,7 +147,12 @@ fn chains(drafts: &Drafts<'_>, starts: impl Fn(&Draft<'_>) -> bool) -> Vec<bool>
             || entry.derived.is_none()
             || entry.fact.or(entry.declared_input).or(entry.declared_event).is_some()
     };
-    open.extend((0..).zip(&drafts.relations).filter(|(_, entry)| given(entry)).map(|(relation, _)| relation));
+    open.extend(
+        (0..)
+            .zip(&drafts.relations)
+            .filter(|(_, entry)| given(entry))
+            .map(|(relation, _)| relation),
+    );
     let mut derivable = vec![false; drafts.relations.len()];
     while let Some(relation) = open.pop() {
         if std::mem::replace(&mut derivable[relation], true) {

@@ -21,8 +21,8 @@ pub struct Instance<'p> {
     pub in_rounds: bool,
 }
 
-/// Returns all facts, sorted and without duplicates. A fact without location holds at every node. Also returns the facts of
-/// derived relations as they are written.
+/// Returns all facts, sorted and without duplicates. A fact without location holds at every node.
+/// Also returns the facts of derived relations as they are written.
 pub fn facts(
     drafts: &Drafts<'_>,
     instance: &Instance<'_>,
@@ -35,7 +35,9 @@ pub fn facts(
         let when = when(draft, drafts, instance, diagnostics);
         let location = location(draft, constants, diagnostics);
         let values = values(draft, instance, constants, diagnostics);
-        let (Some(when), Some(location), Some(mut values)) = (when, location, values) else { continue };
+        let (Some(when), Some(location), Some(mut values)) = (when, location, values) else {
+            continue;
+        };
         let lattice = &instance.relations[draft.atom.relation.0 as usize].lattice;
         if let (Some(lattice), Some(last)) = (lattice, values.last_mut()) {
             match lattice.admit(*last) {
@@ -59,29 +61,41 @@ pub fn facts(
             written.push(WrittenFact { node, when, fact: fact.clone(), span: draft.atom.span });
         }
         match location {
-            Location::Everywhere => facts.extend((0..instance.nodes.len()).map(|node| InitialFact {
-                node: NodeId(node as u32),
-                when,
-                fact: fact.clone(),
-                span: draft.atom.span,
-            })),
+            Location::Everywhere => {
+                facts.extend((0..instance.nodes.len()).map(|node| InitialFact {
+                    node: NodeId(node as u32),
+                    when,
+                    fact: fact.clone(),
+                    span: draft.atom.span,
+                }))
+            }
             Location::At(value) => match instance.nodes.binary_search(&value) {
                 Ok(node) => {
-                    facts.push(InitialFact { node: NodeId(node as u32), when, fact, span: draft.atom.span });
+                    facts.push(InitialFact {
+                        node: NodeId(node as u32),
+                        when,
+                        fact,
+                        span: draft.atom.span,
+                    });
                 }
-                Err(_) if diagnostics.len() == found => diagnostics.push(outside(draft, value, instance, constants)),
+                Err(_) if diagnostics.len() == found => {
+                    diagnostics.push(outside(draft, value, instance, constants))
+                }
                 Err(_) => {}
             },
         }
     }
     facts.sort_unstable();
-    facts.dedup_by(|later, first| (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact));
+    facts.dedup_by(|later, first| {
+        (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact)
+    });
     (facts, written)
 }
 
 /// Returns the position of the first fact of a derived relation that had a body.
 pub fn computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
-    let is_derived = |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
+    let is_derived =
+        |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
     trees
         .iter()
         .flat_map(|tree| &tree.computed)
@@ -130,11 +144,17 @@ fn when(
     None
 }
 
-fn location(draft: &FactDraft<'_>, constants: &Constants<'_>, diagnostics: &mut Vec<Diagnostic>) -> Option<Location> {
+fn location(
+    draft: &FactDraft<'_>,
+    constants: &Constants<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Location> {
     let name = match draft.atom.place {
         LocationTerm::Unwritten => return Some(Location::Everywhere),
         LocationTerm::Constant(value) => return Some(Location::At(value)),
-        LocationTerm::Computed(argument) => return value(argument, constants, diagnostics).map(Location::At),
+        LocationTerm::Computed(argument) => {
+            return value(argument, constants, diagnostics).map(Location::At);
+        }
         LocationTerm::Variable(name) => name,
         LocationTerm::Anonymous => "_",
     };
@@ -168,16 +188,27 @@ fn values(
             (value.integer(), argument, instance.integers.place(relation, column))
         {
             let name = &instance.relations[relation.0 as usize].name;
-            diagnostics.push(symbol_in_fact(&constants.symbols.show(value), name, expr.span, place));
+            diagnostics.push(symbol_in_fact(
+                &constants.symbols.show(value),
+                name,
+                expr.span,
+                place,
+            ));
         }
         values.push(value);
     }
     well.then(|| values.into_boxed_slice())
 }
 
-fn value(argument: &Argument, constants: &Constants<'_>, diagnostics: &mut Vec<Diagnostic>) -> Option<Value> {
+fn value(
+    argument: &Argument,
+    constants: &Constants<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Value> {
     match argument {
-        Argument::Expr(expr) => constants.evaluate(expr).map_err(|diagnostic| diagnostics.push(*diagnostic)).ok(),
+        Argument::Expr(expr) => {
+            constants.evaluate(expr).map_err(|diagnostic| diagnostics.push(*diagnostic)).ok()
+        }
         Argument::Aggregate(aggregate) => {
             diagnostics.push(misplaced(aggregate.span));
             None
@@ -185,15 +216,28 @@ fn value(argument: &Argument, constants: &Constants<'_>, diagnostics: &mut Vec<D
     }
 }
 
-fn outside(draft: &FactDraft<'_>, value: Value, instance: &Instance<'_>, constants: &Constants<'_>) -> Diagnostic {
+fn outside(
+    draft: &FactDraft<'_>,
+    value: Value,
+    instance: &Instance<'_>,
+    constants: &Constants<'_>,
+) -> Diagnostic {
     let name = super::location::show(LocationTerm::Constant(value), &constants.symbols);
     let message = format!("a fact is at {name}, which is not in the network");
     if instance.in_rounds {
-        return Diagnostic::at(codes::FACT_OUTSIDE_IGNORED, draft.atom.place_span, message, "ignored");
+        return Diagnostic::at(
+            codes::FACT_OUTSIDE_IGNORED,
+            draft.atom.place_span,
+            message,
+            "ignored",
+        );
     }
-    let diagnostic = Diagnostic::at(codes::FACT_OUTSIDE, draft.atom.place_span, message, "no such node");
+    let diagnostic =
+        Diagnostic::at(codes::FACT_OUTSIDE, draft.atom.place_span, message, "no such node");
     match instance.spelling {
         Spelling::FirstColumn => diagnostic.help(super::location::FIRST_COLUMN),
-        Spelling::Hash => diagnostic.help("add it to the `nodes` declaration or to `--nodes`, or remove the fact"),
+        Spelling::Hash => {
+            diagnostic.help("add it to the `nodes` declaration or to `--nodes`, or remove the fact")
+        }
     }
 }

@@ -8,10 +8,11 @@
 //! done_match(K, M) :- sent(K), peer(M), acked(M, N), N >= K;
 //! ```
 //!
-//! The atoms of a `forall` belong to the enclosing rule, so they must be read at the same node and the same moment after they
-//! have moved to other rules. That depends on the whole program, which is why this shorthand is not in `syntax::expand`.
-//! We first resolve an *outline*, in which each `forall` is replaced by the negations of its atoms. It tells which rules are
-//! observer rules and which relations are events, and its errors about locations and strata have no generated names.
+//! The atoms of a `forall` belong to the enclosing rule, so they must be read at the same node and
+//! the same moment after they have moved to other rules. That depends on the whole program, which
+//! is why this shorthand is not in `syntax::expand`. We first resolve an *outline*, in which each
+//! `forall` is replaced by the negations of its atoms. It tells which rules are observer rules and
+//! which relations are events, and its errors about locations and strata have no generated names.
 
 mod writer;
 
@@ -19,7 +20,8 @@ use super::{Options, resolve};
 use crate::diagnostic::Diagnostic;
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, TermKind,
+    Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
+    TermKind,
 };
 use crate::syntax::expand::{Relations, Variables, numbered, plain_at, term};
 use crate::syntax::unknowns::Unknowns;
@@ -28,10 +30,17 @@ use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
 use writer::Writer;
 
-/// Replaces each `forall` in a rule by plain rules. All other shorthands, and facts with a body, must be written out.
+/// Replaces each `forall` in a rule by plain rules. All other shorthands, and facts with a body,
+/// must be written out.
 ///
-/// If the program has errors, the trees become its outline, for which [`resolve`] or `diagnostics` has an error.
-pub fn write_out(sources: &SourceMap, trees: &mut Vec<Ast>, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
+/// If the program has errors, the trees become its outline, for which [`resolve`] or `diagnostics`
+/// has an error.
+pub fn write_out(
+    sources: &SourceMap,
+    trees: &mut Vec<Ast>,
+    options: &Options,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     if !trees.iter_mut().flat_map(|tree| &mut tree.items).any(|item| quantified(item).is_some()) {
         return;
     }
@@ -39,11 +48,18 @@ pub fn write_out(sources: &SourceMap, trees: &mut Vec<Ast>, options: &Options, d
     for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
         let mut names = Variables::default();
         Visitor(|part| names.see(&part)).rule(rule);
-        // Only locations can be confused, so the other variables keep the names by which errors refer to them.
+        // Only locations can be confused, so the other variables keep the names by which errors
+        // refer to them.
         let mut kept = variables(&rule.body);
         kept = &kept - &locations(&rule.body, first_column);
-        kept.extend(variables([&literal(LiteralKind::Positive(rule.head.clone()), rule.head.span)]));
-        kept.extend(locations(rule.body.iter().filter(|literal| !is_forall(literal)), first_column));
+        kept.extend(variables([&literal(
+            LiteralKind::Positive(rule.head.clone()),
+            rule.head.span,
+        )]));
+        kept.extend(locations(
+            rule.body.iter().filter(|literal| !is_forall(literal)),
+            first_column,
+        ));
         rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
     }
     let outline = outline(trees);
@@ -69,14 +85,22 @@ fn is_forall(literal: &Literal) -> bool {
     matches!(literal.kind, LiteralKind::Forall(..))
 }
 
-/// Renames the variables that are local to each `forall` of a body, so that two of them never count as one location because
-/// they share a name. `outer` has the variables that keep their names, and `taken` the local names that occur elsewhere.
-fn rename_apart(body: &mut [Literal], outer: &BTreeSet<String>, mut taken: BTreeSet<String>, names: &mut Variables) {
+/// Renames the variables that are local to each `forall` of a body, so that two of them never count
+/// as one location because they share a name. `outer` has the variables that keep their names, and
+/// `taken` the local names that occur elsewhere.
+fn rename_apart(
+    body: &mut [Literal],
+    outer: &BTreeSet<String>,
+    mut taken: BTreeSet<String>,
+    names: &mut Variables,
+) {
     let outer = outer | &bound_variables(body);
     // A variable that occurs only under `notin` is local to its atom.
     taken.extend(variables(body.iter().filter(|literal| !is_forall(literal))));
     for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
-        for name in variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone())) {
+        for name in
+            variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone()))
+        {
             rename(std::slice::from_mut(quantifier), name, names);
         }
         if let LiteralKind::Forall(left, right) = &mut quantifier.kind {
@@ -102,12 +126,21 @@ fn rename(literals: &mut [Literal], name: &str, names: &mut Variables) {
 }
 
 /// Returns the variables that some literals use as locations.
-fn locations<'a>(literals: impl IntoIterator<Item = &'a Literal>, first_column: bool) -> BTreeSet<String> {
-    let named = literals.into_iter().flat_map(Literal::atoms).filter_map(|atom| location(atom, first_column));
-    named.filter_map(|at| if let TermKind::Variable(name) = at { Some(name.clone()) } else { None }).collect()
+fn locations<'a>(
+    literals: impl IntoIterator<Item = &'a Literal>,
+    first_column: bool,
+) -> BTreeSet<String> {
+    let named = literals
+        .into_iter()
+        .flat_map(Literal::atoms)
+        .filter_map(|atom| location(atom, first_column));
+    named
+        .filter_map(|at| if let TermKind::Variable(name) = at { Some(name.clone()) } else { None })
+        .collect()
 }
 
-/// Returns the outline of a program. An equation, or an atom that holds everywhere, binds each location that needs it.
+/// Returns the outline of a program. An equation, or an atom that holds everywhere, binds each
+/// location that needs it.
 fn outline(trees: &[Ast]) -> Vec<Ast> {
     let mut relations = Relations::of(trees);
     let first_column = relations.first_column;
@@ -128,16 +161,26 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
             if let Some(node @ TermKind::Variable(name)) = location(atom, first_column)
                 && !bound.contains(name)
             {
-                let equation = LiteralKind::Comparison(expr(node.clone(), span), Comparator::Eq, expr(0.into(), span));
+                let equation = LiteralKind::Comparison(
+                    expr(node.clone(), span),
+                    Comparator::Eq,
+                    expr(0.into(), span),
+                );
                 rule.body.push(literal(equation, span));
             }
         }
         if !first_column {
             rule.body.extend(parsed(&format!("{everywhere}()"), rule.head.span));
             added.extend(plain_at(&format!("{everywhere}();"), rule.head.span));
-            if rule.head.location.is_none() && rule.head.time.is_none() && rule.shorthand.is_none() {
-                // A helper that no rule reads may be left at its nodes, which would hide that it is about the whole network.
-                let head = format!("{}({})", rule.head.name, numbered("X", rule.head.arguments.len()).join(", "));
+            if rule.head.location.is_none() && rule.head.time.is_none() && rule.shorthand.is_none()
+            {
+                // A helper that no rule reads may be left at its nodes, which would hide that it is
+                // about the whole network.
+                let head = format!(
+                    "{}({})",
+                    rule.head.name,
+                    numbered("X", rule.head.arguments.len()).join(", ")
+                );
                 added.extend(plain_at(&format!("{head} :- {head};"), rule.head.span));
             }
         }
@@ -148,10 +191,15 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
 
 /// Returns the location that an atom names.
 fn location(atom: &Atom, first_column: bool) -> Option<&TermKind> {
-    if first_column { atom.arguments.first().and_then(term) } else { atom.location.as_ref().map(|at| &at.kind) }
+    if first_column {
+        atom.arguments.first().and_then(term)
+    } else {
+        atom.location.as_ref().map(|at| &at.kind)
+    }
 }
 
-/// Returns whether a literal is evaluated before the negations of its body, so that its variables have values.
+/// Returns whether a literal is evaluated before the negations of its body, so that its variables
+/// have values.
 fn binds(literal: &&Literal) -> bool {
     !matches!(literal.kind, LiteralKind::Negative(_) | LiteralKind::Forall(..))
 }
@@ -163,7 +211,8 @@ fn bound_variables(body: &[Literal]) -> BTreeSet<String> {
 fn variables<'a>(literals: impl IntoIterator<Item = &'a Literal>) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for literal in literals {
-        Visitor(|part: Part<'_>| names.extend(part.variable().map(str::to_string))).literal(&literal.kind);
+        Visitor(|part: Part<'_>| names.extend(part.variable().map(str::to_string)))
+            .literal(&literal.kind);
     }
     names
 }
@@ -178,6 +227,8 @@ fn literal(kind: LiteralKind, span: Span) -> Literal {
 
 /// Parses the text of a generated literal.
 fn parsed(text: &str, span: Span) -> Option<Literal> {
-    let ItemKind::Rule(mut rule) = plain_at(&format!("head() :- {text};"), span).pop()?.kind else { return None };
+    let ItemKind::Rule(mut rule) = plain_at(&format!("head() :- {text};"), span).pop()?.kind else {
+        return None;
+    };
     rule.body.pop()
 }

@@ -9,7 +9,8 @@ use crate::program::{Aggregate, Destination, Expr, Head, HeadTerm, RuleKind, Spe
 use crate::syntax::ast::{self, Argument};
 
 impl<'a> Body<'_, '_, 'a> {
-    /// Returns the head. Its destination is [`Destination::Here`] until [`Body::destination`] determines it.
+    /// Returns the head. Its destination is [`Destination::Here`] until [`Body::destination`]
+    /// determines it.
     pub fn head(&mut self, draft: &Draft<'a>) -> Option<Head> {
         let mut terms = Vec::with_capacity(draft.head.columns.len() + 1);
         let mut well = true;
@@ -23,7 +24,12 @@ impl<'a> Body<'_, '_, 'a> {
             }
         }
         let head = &draft.head;
-        let made = Head { relation: head.relation, destination: Destination::Here, terms, span: head.span };
+        let made = Head {
+            relation: head.relation,
+            destination: Destination::Here,
+            terms,
+            span: head.span,
+        };
         well.then_some(made)
     }
 
@@ -42,12 +48,15 @@ impl<'a> Body<'_, '_, 'a> {
         }
     }
 
-    /// Returns the location of the body. Only for rules whose atoms have their location as first term.
+    /// Returns the location of the body. Only for rules whose atoms have their location as first
+    /// term.
     fn own_location(&mut self, draft: &Draft<'a>) -> Option<Expr> {
         let variable = match self.place.own {
             LocationTerm::Constant(value) => return Some(Expr::Constant(value)),
             LocationTerm::Variable(name) => self.variable(name),
-            LocationTerm::Unwritten | LocationTerm::Anonymous | LocationTerm::Computed(_) => self.own?,
+            LocationTerm::Unwritten | LocationTerm::Anonymous | LocationTerm::Computed(_) => {
+                self.own?
+            }
         };
         self.uses.push(Use { variable, span: draft.head.place_span });
         Some(Expr::Variable(variable))
@@ -64,7 +73,11 @@ impl<'a> Body<'_, '_, 'a> {
                 };
                 let variable = used(&aggregate.variable);
                 let keys = aggregate.keys.iter().map(used).collect();
-                Some(HeadTerm::Aggregate(Aggregate { function: aggregate.function, variable, keys }))
+                Some(HeadTerm::Aggregate(Aggregate {
+                    function: aggregate.function,
+                    variable,
+                    keys,
+                }))
             }
         }
     }
@@ -76,7 +89,9 @@ impl<'a> Body<'_, '_, 'a> {
         }
         let span = draft.head.place_span;
         match draft.head.place {
-            LocationTerm::Unwritten if self.located => self.own_location(draft).map(Destination::At),
+            LocationTerm::Unwritten if self.located => {
+                self.own_location(draft).map(Destination::At)
+            }
             LocationTerm::Unwritten => Some(Destination::Here),
             place if !self.located && same(place, self.place.own) => Some(Destination::Here),
             LocationTerm::Constant(value) => Some(Destination::At(Expr::Constant(value))),
@@ -101,7 +116,9 @@ impl<'a> Body<'_, '_, 'a> {
                 }
                 Some(Destination::Everywhere)
             }
-            LocationTerm::Anonymous if self.context.spelling == Spelling::Hash => Some(Destination::Everywhere),
+            LocationTerm::Anonymous if self.context.spelling == Spelling::Hash => {
+                Some(Destination::Everywhere)
+            }
             LocationTerm::Anonymous => {
                 self.refuse(
                     Diagnostic::at(

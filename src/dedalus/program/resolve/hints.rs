@@ -5,7 +5,9 @@ use crate::program::cube::{Aspect, Cube, Operand, Table};
 use crate::program::rule::BinaryOperator;
 use crate::program::{Kind, Program, RuleKind, Spelling, Value};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Atom, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Term, TermKind};
+use crate::syntax::ast::{
+    Ast, Atom, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Term, TermKind,
+};
 use crate::syntax::expand::term;
 
 /// The position of a mistake, and its fix.
@@ -18,8 +20,15 @@ pub fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnost
         let is_about_states = body.iter().any(|(aspect, ..)| *aspect > Aspect::Earlier);
         match (Reader { program, is_about_states, variables: Vec::new() }).cube(body) {
             Ok(cube) => program.premises.hints.push((cube, item.span)),
-            Err((span, fix)) => diagnostics
-                .push(Diagnostic::at(codes::WRONG_HINT, span, "the prover cannot read this lemma", "here").help(fix)),
+            Err((span, fix)) => diagnostics.push(
+                Diagnostic::at(
+                    codes::WRONG_HINT,
+                    span,
+                    "the prover cannot read this lemma",
+                    "here",
+                )
+                .help(fix),
+            ),
         }
     }
 }
@@ -41,10 +50,15 @@ impl<'r> Reader<'r> {
         for (aspect, literal, stamp) in body {
             let LiteralKind::Positive(atom) = &literal.kind else { continue };
             let (table, row) = self.atom(*aspect, atom, stamp)?;
-            let is_beside =
-                |((aspect, _), first): &(Table, Vec<_>)| *aspect == Aspect::Plain && first.first() == row.first();
+            let is_beside = |((aspect, _), first): &(Table, Vec<_>)| {
+                *aspect == Aspect::Plain && first.first() == row.first()
+            };
             let fix = "start the lemma with a plain atom of the same node, to whose step `earlier` refers";
-            require(*aspect != Aspect::Earlier || cube.present.first().is_some_and(is_beside), literal.span, fix)?;
+            require(
+                *aspect != Aspect::Earlier || cube.present.first().is_some_and(is_beside),
+                literal.span,
+                fix,
+            )?;
             cube.present.push((table, row));
         }
         let bound = self.variables.len();
@@ -56,13 +70,19 @@ impl<'r> Reader<'r> {
                 }
                 LiteralKind::Comparison(left, comparator, right) => {
                     let mut side = |expr: &'r Expr| {
-                        let operand = self.side(expr).filter(|side| side.variable().is_none_or(|at| at < bound));
+                        let operand = self
+                            .side(expr)
+                            .filter(|side| side.variable().is_none_or(|at| at < bound));
                         let fix = "write a constant, `X`, `X + 1` or `X % 2`, for a variable of a positive atom";
                         operand.ok_or((expr.span, fix.to_string()))
                     };
                     cube.tests.push((*comparator, side(left)?, side(right)?));
                 }
-                _ => require(false, *span, "move this literal into a rule, and read the head of that rule")?,
+                _ => require(
+                    false,
+                    *span,
+                    "move this literal into a rule, and read the head of that rule",
+                )?,
             }
             self.variables[bound..].fill(&TermKind::Anonymous);
         }
@@ -77,29 +97,41 @@ impl<'r> Reader<'r> {
     ) -> Resolved<(Table, Vec<Operand>)> {
         let program = self.program;
         let name = &atom.name.text;
-        let id = program
-            .relation_named(name)
-            .filter(|&id| (program.is_history(id) || !program.relation(id).observer) && !program.relation(id).builtin);
+        let id = program.relation_named(name).filter(|&id| {
+            (program.is_history(id) || !program.relation(id).observer)
+                && !program.relation(id).builtin
+        });
         let fix = match name == "between" || program.relation_named(name).is_some() {
             true => format!("only a lemma without keywords such as `kept` can read `{name}`"),
             false => format!("no node has a relation `{name}`; check its spelling"),
         };
         let id = id.ok_or((atom.name.span, fix))?;
         let is_static = program.static_relations()[id.0 as usize] || program.is_history(id);
-        let is_sent = program.rules.iter().any(|rule| rule.head.relation == id && rule.kind == RuleKind::Async);
+        let is_sent = program
+            .rules
+            .iter()
+            .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Async);
         let (fits, fix) = match aspect {
-            Aspect::Plain if self.is_about_states => (is_static, "write `kept`, `flying` or `happened` before it"),
-            Aspect::Plain | Aspect::Earlier => {
-                (!is_static && !self.is_about_states, "with `earlier`, use only plain atoms of relations that change")
+            Aspect::Plain if self.is_about_states => {
+                (is_static, "write `kept`, `flying` or `happened` before it")
             }
-            Aspect::Kept | Aspect::Latest => (!is_static, "history and static relations need no keyword"),
+            Aspect::Plain | Aspect::Earlier => (
+                !is_static && !self.is_about_states,
+                "with `earlier`, use only plain atoms of relations that change",
+            ),
+            Aspect::Kept | Aspect::Latest => {
+                (!is_static, "history and static relations need no keyword")
+            }
             Aspect::Flying => (is_sent, "`flying` is for messages and timers"),
             Aspect::Sent => (is_sent && !program.is_timer(id), "`sent` is for messages"),
-            Aspect::Happened => (program.relation(id).kind == Kind::Event, "`happened` is for input events"),
+            Aspect::Happened => {
+                (program.relation(id).kind == Kind::Event, "`happened` is for input events")
+            }
         };
         require(fits, atom.span, fix)?;
         let location = atom.location.iter().map(|location| Some(&location.kind));
-        let mut terms: Vec<Option<&TermKind>> = location.chain(atom.arguments.iter().map(term)).collect();
+        let mut terms: Vec<Option<&TermKind>> =
+            location.chain(atom.arguments.iter().map(term)).collect();
         let arity = program.relation(id).arity;
         let is_located = !program.environment.unlocated.contains(&id);
         let is_complete = terms.len() == arity + usize::from(is_located)
@@ -110,9 +142,17 @@ impl<'r> Reader<'r> {
             format!("write the {arity} column(s) of `{name}`, after its location if it has one"),
         )?;
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && program.is_message(id) {
-            terms.extend(stamp.iter().map(|term| Some(term.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind))));
+            terms.extend(
+                stamp.iter().map(|term| {
+                    Some(term.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind))
+                }),
+            );
         } else {
-            require(*stamp == [None, None], atom.span, "`from` and `at` are for messages that are `flying` or `sent`")?;
+            require(
+                *stamp == [None, None],
+                atom.span,
+                "`from` and `at` are for messages that are `flying` or `sent`",
+            )?;
         }
         let row: Option<Vec<Operand>> = terms.into_iter().map(|term| self.operand(term?)).collect();
         let row = row
@@ -125,7 +165,8 @@ impl<'r> Reader<'r> {
         if matches!(term, TermKind::Constant(_) | TermKind::Unknown(_)) {
             return self.program.symbols.value(term.constant()?).map(Operand::Constant);
         }
-        let known = self.variables.iter().position(|known| *known == term && *term != TermKind::Anonymous);
+        let known =
+            self.variables.iter().position(|known| *known == term && *term != TermKind::Anonymous);
         self.variables.extend(known.is_none().then_some(term));
         Some(Operand::Variable(known.unwrap_or(self.variables.len() - 1)))
     }
@@ -134,13 +175,17 @@ impl<'r> Reader<'r> {
         use Operand::{Constant, Variable};
         match &expr.kind {
             ExprKind::Term(term) => self.operand(term),
-            ExprKind::Binary(operator, left, right) => match (operator, self.side(left)?, self.side(right)?) {
-                (BinaryOperator::Add, Variable(at), Constant(Value::Int(offset))) => Some(Operand::Plus(at, offset)),
-                (BinaryOperator::Remainder, Variable(at), Constant(Value::Int(by @ 1..))) => {
-                    Some(Operand::Remainder(at, by))
+            ExprKind::Binary(operator, left, right) => {
+                match (operator, self.side(left)?, self.side(right)?) {
+                    (BinaryOperator::Add, Variable(at), Constant(Value::Int(offset))) => {
+                        Some(Operand::Plus(at, offset))
+                    }
+                    (BinaryOperator::Remainder, Variable(at), Constant(Value::Int(by @ 1..))) => {
+                        Some(Operand::Remainder(at, by))
+                    }
+                    _ => None,
                 }
-                _ => None,
-            },
+            }
             _ => None,
         }
     }

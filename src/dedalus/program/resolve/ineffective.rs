@@ -1,4 +1,5 @@
-//! Warns about `choice`, `fifo` and `durable` declarations that have no effect, since their author probably relies on one.
+//! Warns about `choice`, `fifo` and `durable` declarations that have no effect, since their author
+//! probably relies on one.
 
 use super::relations::Drafts;
 use crate::diagnostic::{Diagnostic, codes};
@@ -24,9 +25,13 @@ pub fn warnings(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Di
             _ => continue,
         };
         for name in names {
-            if let Some(Reason { because, help }) = drafts.named(&name.text).and_then(|id| test(program, id)) {
+            if let Some(Reason { because, help }) =
+                drafts.named(&name.text).and_then(|id| test(program, id))
+            {
                 let message = format!("`{word} {name}` has no effect, because {because}");
-                diagnostics.push(Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored").help(help));
+                diagnostics.push(
+                    Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored").help(help),
+                );
             }
         }
     }
@@ -44,11 +49,17 @@ fn choice(program: &Program, _: RelationId) -> Option<Reason> {
 
 fn fifo(program: &Program, relation: RelationId) -> Option<Reason> {
     if program.is_timer(relation) {
-        Some(Reason { because: "timers fire in any order", help: "to order two timers, set one when the other fires" })
+        Some(Reason {
+            because: "timers fire in any order",
+            help: "to order two timers, set one when the other fires",
+        })
     } else if has_rule(program, relation, RuleKind::Async) {
         None
     } else {
-        Some(Reason { because: "no rule sends this relation", help: "name the head of an `@async` rule" })
+        Some(Reason {
+            because: "no rule sends this relation",
+            help: "name the head of an `@async` rule",
+        })
     }
 }
 
@@ -57,7 +68,8 @@ fn durable(program: &Program, relation: RelationId) -> Option<Reason> {
     // No restart changes these, so the declaration is redundant but true.
     let survives = program.static_relations()[relation.0 as usize] || program.is_history(relation);
     // The declaration keeps these facts from holding again after a restart.
-    let has_initial_facts = program.given_in_any_instance().any(|given| given == (relation, When::Step(1)));
+    let has_initial_facts =
+        program.given_in_any_instance().any(|given| given == (relation, When::Step(1)));
     if is_stored || survives || has_initial_facts {
         return None;
     }
@@ -68,5 +80,9 @@ fn durable(program: &Program, relation: RelationId) -> Option<Reason> {
 }
 
 fn has_rule(program: &Program, relation: RelationId, kind: RuleKind) -> bool {
-    program.rules.iter().chain(&program.synchronous).any(|rule| rule.head.relation == relation && rule.kind == kind)
+    program
+        .rules
+        .iter()
+        .chain(&program.synchronous)
+        .any(|rule| rule.head.relation == relation && rule.kind == kind)
 }

@@ -1,15 +1,16 @@
 //! Infers which columns must hold integers, and so which comparisons can fail (semantics §1).
 //!
-//! There are two reasons. Either a rule computes with a variable that a positive atom binds in this column, by
-//! arithmetic or `sum`. Or a head writes the result of arithmetic, `count` or `sum` there. The property does not
-//! propagate from one relation to another, so that an error is always explained by a single rule. Locations do not
-//! count as columns in either spelling.
+//! There are two reasons. Either a rule computes with a variable that a positive atom binds in this
+//! column, by arithmetic or `sum`. Or a head writes the result of arithmetic, `count` or `sum`
+//! there. The property does not propagate from one relation to another, so that an error is always
+//! explained by a single rule. Locations do not count as columns in either spelling.
 
 use super::Rules;
 use crate::aggregate::Behavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
-    Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Relation, RelationId, Rule, Term, VariableId,
+    Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Relation, RelationId, Rule, Term,
+    VariableId,
 };
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
@@ -29,7 +30,8 @@ impl IntegerColumns {
         columns
     }
 
-    /// Returns the position of the rule or head that requires integers in a column, if there is one.
+    /// Returns the position of the rule or head that requires integers in a column, if there is
+    /// one.
     pub fn place(&self, relation: RelationId, column: usize) -> Option<Span> {
         self.places[relation.0 as usize].get(column).copied().flatten()
     }
@@ -39,7 +41,8 @@ impl IntegerColumns {
         self.places.iter().map(|columns| columns.iter().map(Option::is_some).collect()).collect()
     }
 
-    /// `skip` is 1 if body atoms have their location as first term. `head_skip` is the same for the head.
+    /// `skip` is 1 if body atoms have their location as first term. `head_skip` is the same for the
+    /// head.
     fn read(&mut self, rule: &Rule, skip: usize, head_skip: usize) {
         let operands = operands(rule);
         for atom in &rule.positive {
@@ -54,7 +57,9 @@ impl IntegerColumns {
         for (column, term) in rule.head.terms.iter().skip(head_skip).enumerate() {
             let integer = match term {
                 HeadTerm::Expr(expr) => expr.is_arithmetic(),
-                HeadTerm::Aggregate(aggregate) => !matches!(aggregate.function.behavior(), Behavior::Best(_)),
+                HeadTerm::Aggregate(aggregate) => {
+                    !matches!(aggregate.function.behavior(), Behavior::Best(_))
+                }
             };
             if integer {
                 self.places[rule.head.relation.0 as usize][column].get_or_insert(rule.head.span);
@@ -62,8 +67,8 @@ impl IntegerColumns {
         }
     }
 
-    /// Sets [`Rule::can_err`], and `checked` for the comparisons of the rule. `skip` is 1 if body atoms have their
-    /// location as first term.
+    /// Sets [`Rule::can_err`], and `checked` for the comparisons of the rule. `skip` is 1 if body
+    /// atoms have their location as first term.
     pub fn mark(&self, rule: &mut Rule, skip: usize) {
         let mut integer = vec![false; rule.variables.len()];
         for atom in &rule.positive {
@@ -96,8 +101,10 @@ impl IntegerColumns {
 
 /// The warning about a symbol in a fact where rules require an integer.
 pub fn symbol_in_fact(name: &str, relation: &str, at: Span, place: Span) -> Diagnostic {
-    let message = format!("the symbol `{name}` is in a column of `{relation}` that must hold integers");
-    Diagnostic::at(codes::SYMBOL_AMONG_INTEGERS, at, message, "not an integer").with(place, "this needs integers")
+    let message =
+        format!("the symbol `{name}` is in a column of `{relation}` that must hold integers");
+    Diagnostic::at(codes::SYMBOL_AMONG_INTEGERS, at, message, "not an integer")
+        .with(place, "this needs integers")
 }
 
 fn can_err_outside_conditions(head: &Head, rule: &Rule) -> bool {

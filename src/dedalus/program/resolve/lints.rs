@@ -1,5 +1,6 @@
-//! Warns about rules that are valid, but probably do not mean what the author intended. Examples are misspelled
-//! constants, messages that never leave their node, and invariants that see only one node.
+//! Warns about rules that are valid, but probably do not mean what the author intended. Examples
+//! are misspelled constants, messages that never leave their node, and invariants that see only one
+//! node.
 
 use super::derivable::no_zero;
 use super::suggest::nearest;
@@ -8,8 +9,8 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;
 use crate::program::{
-    Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program, RelationId, Rule,
-    RuleKind, SymbolId, Term, Value, When,
+    Atom, Comparator, Condition, Destination, Expr, HeadTerm, InitialFact, NegatedTerm, Program,
+    RelationId, Rule, RuleKind, SymbolId, Term, Value, When,
 };
 use crate::source::Span;
 use crate::value::Shape;
@@ -28,7 +29,8 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     }
     constants(program, diagnostics);
     diagnostics.extend(quoted_integer(program));
-    diagnostics.extend(program.rules.iter().filter(|_| program.nodes.len() > 1).filter_map(counts_itself));
+    diagnostics
+        .extend(program.rules.iter().filter(|_| program.nodes.len() > 1).filter_map(counts_itself));
     match nothing_leaves(program) {
         Some(finding) => diagnostics.push(finding),
         None => super::receivers::warnings(program, diagnostics),
@@ -40,10 +42,11 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     diagnostics.extend(declared.filter_map(|property| sees_one_node(program, property.relation)));
 }
 
-/// Warns about symbols that a body requires but no fact can have, if they look like a misspelled symbol or a variable.
+/// Warns about symbols that a body requires but no fact can have, if they look like a misspelled
+/// symbol or a variable.
 ///
-/// Rules cannot create symbols. So there are only two ways for a fact to have a symbol. Either a fact of the program
-/// has it, or a rule has it as a constant in its head and can fire without it.
+/// Rules cannot create symbols. So there are only two ways for a fact to have a symbol. Either a
+/// fact of the program has it, or a rule has it as a constant in its head and can fire without it.
 fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut known: FxHashSet<SymbolId> = FxHashSet::default();
     let given = program.facts.iter().flat_map(|InitialFact { fact, .. }| fact.values.iter());
@@ -60,9 +63,13 @@ fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             break;
         }
     }
-    // If only a disabled rule writes a symbol, the mistake is probably in that rule, unless they form a cycle.
-    let introduced =
-        |rule| written(rule).into_iter().filter(move |symbol| asked(rule).iter().all(|(own, _)| own != symbol));
+    // If only a disabled rule writes a symbol, the mistake is probably in that rule, unless they
+    // form a cycle.
+    let introduced = |rule| {
+        written(rule)
+            .into_iter()
+            .filter(move |symbol| asked(rule).iter().all(|(own, _)| own != symbol))
+    };
     let introduced: FxHashSet<SymbolId> = rules().flat_map(introduced).collect();
     let mut reported = FxHashSet::default();
     let mut causes = Vec::new();
@@ -70,7 +77,10 @@ fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     for rule in rules() {
         let heads = written(rule);
         for (symbol, span) in asked(rule).into_iter().chain(denied(rule)) {
-            if known.contains(&symbol) || reported.len() >= MAX_FINDINGS || reported.contains(&symbol) {
+            if known.contains(&symbol)
+                || reported.len() >= MAX_FINDINGS
+                || reported.contains(&symbol)
+            {
                 continue;
             }
             let name = program.symbols.name(symbol);
@@ -83,7 +93,8 @@ fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             }
             reported.insert(symbol);
             let message = format!("no fact of this program can have the symbol `{name}`");
-            let diagnostic = Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "matches nothing");
+            let diagnostic =
+                Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "matches nothing");
             let list = if introduced.contains(&symbol) { &mut consequences } else { &mut causes };
             list.push(match near {
                 Some(near) => diagnostic.help(format!("did you mean `{near}`?")),
@@ -96,7 +107,8 @@ fn constants(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 
 /// Returns the symbols in the positive atoms of a rule.
 fn asked(rule: &Rule) -> Vec<(SymbolId, Span)> {
-    let terms = rule.positive.iter().flat_map(|atom| atom.terms.iter().map(|term| (term, atom.span)));
+    let terms =
+        rule.positive.iter().flat_map(|atom| atom.terms.iter().map(|term| (term, atom.span)));
     let constant = |(term, span): (&Term, Span)| match term {
         Term::Constant(value) => value.symbol().map(|symbol| (symbol, span)),
         Term::Variable(_) | Term::Anonymous => None,
@@ -106,7 +118,8 @@ fn asked(rule: &Rule) -> Vec<(SymbolId, Span)> {
 
 /// Returns the symbols in the negated atoms of a rule.
 fn denied(rule: &Rule) -> Vec<(SymbolId, Span)> {
-    let terms = rule.negative.iter().flat_map(|atom| atom.terms.iter().map(|term| (term, atom.span)));
+    let terms =
+        rule.negative.iter().flat_map(|atom| atom.terms.iter().map(|term| (term, atom.span)));
     let constant = |(term, span): (&NegatedTerm, Span)| match term {
         NegatedTerm::Expr(Expr::Constant(value)) => value.symbol().map(|symbol| (symbol, span)),
         NegatedTerm::Expr(_) | NegatedTerm::Existential(_) => None,
@@ -123,7 +136,8 @@ fn written(rule: &Rule) -> Vec<SymbolId> {
     let bound = rule.conditions.iter().flat_map(|condition| match condition {
         Condition::Bind { value: Expr::Constant(value), .. } => vec![value.symbol()],
         Condition::Compare { left, right, .. } => {
-            let constant = |side: &Expr| if let Expr::Constant(value) = side { value.symbol() } else { None };
+            let constant =
+                |side: &Expr| if let Expr::Constant(value) = side { value.symbol() } else { None };
             vec![constant(left), constant(right)]
         }
         Condition::Bind { .. } | Condition::Member { .. } => Vec::new(),
@@ -139,13 +153,13 @@ fn quoted_integer(program: &Program) -> Option<Diagnostic> {
     }
     for rule in program.rules.iter().chain(&program.observers).chain(&program.synchronous) {
         let terms = rule.positive.iter().flat_map(|atom| &atom.terms);
-        all.extend(
-            terms.filter_map(|term| if let Term::Constant(value) = term { Some((*value, rule.span)) } else { None }),
-        );
+        all.extend(terms.filter_map(|term| {
+            if let Term::Constant(value) = term { Some((*value, rule.span)) } else { None }
+        }));
         let parts = rule.exprs().flat_map(Expr::parts);
-        all.extend(
-            parts.filter_map(|part| if let Expr::Constant(value) = part { Some((*value, rule.span)) } else { None }),
-        );
+        all.extend(parts.filter_map(|part| {
+            if let Expr::Constant(value) = part { Some((*value, rule.span)) } else { None }
+        }));
     }
     let integers: FxHashSet<i64> = all.iter().filter_map(|(value, _)| value.integer()).collect();
     let (name, span) = all.iter().find_map(|&(value, span)| {
@@ -153,13 +167,15 @@ fn quoted_integer(program: &Program) -> Option<Diagnostic> {
         let integer: i64 = name.parse().ok()?;
         (integer.to_string() == name && integers.contains(&integer)).then_some((name, span))
     })?;
-    let message =
-        format!("`\"{name}\"` is a symbol, and not equal to the integer `{name}`, which the program also has");
+    let message = format!(
+        "`\"{name}\"` is a symbol, and not equal to the integer `{name}`, which the program also has"
+    );
     let diagnostic = Diagnostic::at(codes::QUOTED_INTEGER, span, message, "quoted here");
     Some(diagnostic.help("write integers without quotes"))
 }
 
-/// Warns about `<`, `<=`, `>` and `>=` on sets and maps. Comparisons in a lattice have become functions by now.
+/// Warns about `<`, `<=`, `>` and `>=` on sets and maps. Comparisons in a lattice have become
+/// functions by now.
 fn orders_sets(program: &Program) -> Vec<Diagnostic> {
     let rules = || program.rules.iter().chain(&program.observers).chain(&program.synchronous);
     let mut columns = SetColumns::default();
@@ -178,7 +194,9 @@ fn orders_sets(program: &Program) -> Vec<Diagnostic> {
         }
     }
     let warning = |rule: &Rule, condition: &Condition| {
-        let Condition::Compare { comparator, left, right, span, .. } = condition else { return None };
+        let Condition::Compare { comparator, left, right, span, .. } = condition else {
+            return None;
+        };
         let orders = !matches!(comparator, Comparator::Eq | Comparator::Ne);
         (orders && [left, right].into_iter().any(|side| may_be_set(rule, side, &columns))).then(|| {
             let message = "this comparison orders sets lexicographically instead of testing inclusion";
@@ -186,10 +204,13 @@ fn orders_sets(program: &Program) -> Vec<Diagnostic> {
                 .help("test each element with `X in S`, or read a lattice column: `lattice r(S: set);`")
         })
     };
-    rules().flat_map(|rule| rule.conditions.iter().filter_map(|condition| warning(rule, condition))).collect()
+    rules()
+        .flat_map(|rule| rule.conditions.iter().filter_map(|condition| warning(rule, condition)))
+        .collect()
 }
 
-/// The columns that may have sets or maps. They are counted from the end, because observer rules start with the location.
+/// The columns that may have sets or maps. They are counted from the end, because observer rules
+/// start with the location.
 type SetColumns = FxHashSet<(RelationId, usize)>;
 
 fn is_set(value: Value) -> bool {
@@ -201,10 +222,13 @@ fn may_be_set(rule: &Rule, expr: &Expr, columns: &SetColumns) -> bool {
     match expr {
         Expr::Constant(value) => is_set(*value),
         Expr::Variable(variable) => rule.positive.iter().any(|atom| {
-            let column = atom.terms.iter().rev().position(|term| *term == Term::Variable(*variable));
+            let column =
+                atom.terms.iter().rev().position(|term| *term == Term::Variable(*variable));
             column.is_some_and(|column| columns.contains(&(atom.relation, column)))
         }),
-        Expr::Apply(Function::Join(lattice), _) => matches!(lattice, Lattice::Set | Lattice::Map(_)),
+        Expr::Apply(Function::Join(lattice), _) => {
+            matches!(lattice, Lattice::Set | Lattice::Map(_))
+        }
         _ => matches!(expr, Expr::Apply(Function::Set | Function::Map | Function::Values, _)),
     }
 }
@@ -213,10 +237,14 @@ fn may_be_set(rule: &Rule, expr: &Expr, columns: &SetColumns) -> bool {
 fn counts_itself(rule: &Rule) -> Option<Diagnostic> {
     let Some(Term::Variable(location)) = rule.location else { return None };
     let is_aggregated = |term: &HeadTerm| match term {
-        HeadTerm::Aggregate(aggregate) => aggregate.variable == location && aggregate.keys.is_empty(),
+        HeadTerm::Aggregate(aggregate) => {
+            aggregate.variable == location && aggregate.keys.is_empty()
+        }
         HeadTerm::Expr(_) => false,
     };
-    if !matches!(rule.head.destination, Destination::Here) || !rule.head.terms.iter().any(is_aggregated) {
+    if !matches!(rule.head.destination, Destination::Here)
+        || !rule.head.terms.iter().any(is_aggregated)
+    {
         return None;
     }
     let name = &rule.variables[location.0 as usize];
@@ -230,11 +258,14 @@ fn counts_itself(rule: &Rule) -> Option<Diagnostic> {
 
 /// Warns if the program has several nodes and sends messages, but each node sends only to itself.
 fn nothing_leaves(program: &Program) -> Option<Diagnostic> {
-    let mut sends =
-        program.rules.iter().filter(|rule| rule.kind == RuleKind::Async && program.is_message(rule.head.relation));
+    let mut sends = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Async && program.is_message(rule.head.relation));
     let first = sends.next()?;
     let stays = |rule: &Rule| matches!(rule.head.destination, Destination::Here);
-    let names_a_node = first.head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(_))));
+    let names_a_node =
+        first.head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(_))));
     if program.nodes.len() < 2 || !names_a_node || !stays(first) || !sends.all(stays) {
         return None;
     }
@@ -245,11 +276,16 @@ fn nothing_leaves(program: &Program) -> Option<Diagnostic> {
     )
 }
 
-/// Warns about an invariant that joins a relation with itself, as if it could see the facts of all nodes.
+/// Warns about an invariant that joins a relation with itself, as if it could see the facts of all
+/// nodes.
 fn sees_one_node(program: &Program, never: RelationId) -> Option<Diagnostic> {
     let compares = |rule: &&Rule| {
-        let repeats = |at: usize| rule.positive[..at].iter().any(|atom| atom.relation == rule.positive[at].relation);
-        rule.head.relation == never && rule.location.is_none() && (0..rule.positive.len()).any(repeats)
+        let repeats = |at: usize| {
+            rule.positive[..at].iter().any(|atom| atom.relation == rule.positive[at].relation)
+        };
+        rule.head.relation == never
+            && rule.location.is_none()
+            && (0..rule.positive.len()).any(repeats)
     };
     let rule = program.rules.iter().find(compares).filter(|_| program.nodes.len() > 1)?;
     let relation = &program.relation(never).name;
@@ -261,31 +297,39 @@ fn sees_one_node(program: &Program, never: RelationId) -> Option<Diagnostic> {
     )
 }
 
-/// Warns about a static fact that an `@next` rule treats as state: the rule reads the fact, and keeps it only under a
-/// condition or replaces it. Each relation is reported once.
+/// Warns about a static fact that an `@next` rule treats as state: the rule reads the fact, and
+/// keeps it only under a condition or replaces it. Each relation is reported once.
 fn static_state(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut changing: FxHashMap<RelationId, Vec<(&Rule, &Atom)>> = FxHashMap::default();
     // A static fact can be meant as the start of a sequence, as in `c(N + 1)@next :- c(N), N < 7;`.
-    let is_sequence = |rule: &Rule| rule.positive.len() + rule.negative.len() == 1 && rule.repeated_atom().is_none();
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive && !is_sequence(rule)) {
+    let is_sequence = |rule: &Rule| {
+        rule.positive.len() + rule.negative.len() == 1 && rule.repeated_atom().is_none()
+    };
+    for rule in
+        program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive && !is_sequence(rule))
+    {
         for atom in rule.positive.iter().filter(|atom| atom.relation == rule.head.relation) {
             changing.entry(atom.relation).or_default().push((rule, atom));
         }
     }
-    // A relation that only grows loses no facts, so its static facts are like those of the first step.
+    // A relation that only grows loses no facts, so its static facts are like those of the first
+    // step.
     changing.retain(|&relation, rules| {
-        program.relation(relation).lattice.is_none() && !rules.iter().any(|(rule, _)| rule.is_exact_persistence())
+        program.relation(relation).lattice.is_none()
+            && !rules.iter().any(|(rule, _)| rule.is_exact_persistence())
     });
     for given in program.facts.iter().filter(|given| given.when == When::Always) {
         let Some(rules) = changing.get(&given.fact.relation) else { continue };
-        let fits = |term: &Term, value: Value| !matches!(*term, Term::Constant(other) if other != value);
+        let fits =
+            |term: &Term, value: Value| !matches!(*term, Term::Constant(other) if other != value);
         let reads = |(rule, atom): &&(&Rule, &Atom)| {
             rule.location.iter().all(|location| fits(location, program.node_value(given.node)))
                 && atom.terms.iter().zip(&given.fact.values).all(|(term, &value)| fits(term, value))
         };
         let Some((rule, _)) = rules.iter().find(reads) else { continue };
         let fact = program.show_fact(given.node, &given.fact);
-        let message = format!("`{fact}` is true in every step, so no rule can remove or replace it");
+        let message =
+            format!("`{fact}` is true in every step, so no rule can remove or replace it");
         diagnostics.push(
             Diagnostic::at(codes::STATIC_STATE, given.span, message, "missing `@1`")
                 .with(rule.span, "this rule computes the next state")
@@ -298,8 +342,7 @@ fn static_state(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 /// Warns about a body that needs the result 0 from a relation that only one `count` derives.
 fn count_is_zero(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let rules = || program.rules.iter().chain(&program.observers);
-    let is_count =
-        |term: &HeadTerm| matches!(term, HeadTerm::Aggregate(one) if one.function == AggregateFunction::Count);
+    let is_count = |term: &HeadTerm| matches!(term, HeadTerm::Aggregate(one) if one.function == AggregateFunction::Count);
     let mut counts: FxHashMap<RelationId, Option<(&Rule, usize)>> = FxHashMap::default();
     for rule in rules() {
         // Columns are counted from the end, because observer rules start with the location.
@@ -310,7 +353,8 @@ fn count_is_zero(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     for given in &program.facts {
         counts.remove(&given.fact.relation);
     }
-    for (rule, atom) in rules().flat_map(|rule| rule.positive.iter().map(move |atom| (rule, atom))) {
+    for (rule, atom) in rules().flat_map(|rule| rule.positive.iter().map(move |atom| (rule, atom)))
+    {
         let Some(&Some((count, column))) = counts.get(&atom.relation) else { continue };
         if atom.terms.iter().rev().nth(column).is_some_and(|term| needs_zero(rule, *term)) {
             let name = &program.relation(atom.relation).name;

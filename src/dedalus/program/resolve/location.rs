@@ -1,8 +1,9 @@
-//! Finds the location of each rule body, and the rules that involve several locations (semantics §1, *Location*).
+//! Finds the location of each rule body, and the rules that involve several locations (semantics
+//! §1, *Location*).
 //!
-//! A rule is *across nodes* if two of its body atoms have different locations. It is also across nodes if its head
-//! holds in the same or the next step, but at another location than the body. [`super::observers`] decides what happens
-//! to such rules.
+//! A rule is *across nodes* if two of its body atoms have different locations. It is also across
+//! nodes if its head holds in the same or the next step, but at another location than the body.
+//! [`super::observers`] decides what happens to such rules.
 
 use super::relations::{Draft, Drafts, Literal, Located, LocationTerm};
 use crate::diagnostic::{Diagnostic, codes};
@@ -11,14 +12,13 @@ use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 
 /// The help for errors about locations in a program without `#`.
-pub const FIRST_COLUMN: &str =
-    "no atom of this program has a `#`, so the first column is the location; to mark locations, write `p(#n, X)`";
+pub const FIRST_COLUMN: &str = "no atom of this program has a `#`, so the first column is the location; to mark locations, write `p(#n, X)`";
 
 /// The location of a rule body.
 #[derive(Clone, Copy)]
 pub struct BodyLocation<'a> {
-    /// The location of the first atom, or in the hash spelling of the first atom that names one. A body without atoms
-    /// has the location of its head, unless the rule is `@async`.
+    /// The location of the first atom, or in the hash spelling of the first atom that names one. A
+    /// body without atoms has the location of its head, unless the rule is `@async`.
     pub own: LocationTerm<'a>,
     /// The position of this location in the source.
     pub own_span: Span,
@@ -38,7 +38,10 @@ pub struct Across<'a> {
 }
 
 /// Finds the location of each rule. Marks rules with invalid locations as unsound.
-pub fn locate<'a>(drafts: &mut Drafts<'a>, diagnostics: &mut Vec<Diagnostic>) -> Vec<BodyLocation<'a>> {
+pub fn locate<'a>(
+    drafts: &mut Drafts<'a>,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<BodyLocation<'a>> {
     let spelling = drafts.spelling;
     drafts
         .rules
@@ -51,12 +54,23 @@ pub fn locate<'a>(drafts: &mut Drafts<'a>, diagnostics: &mut Vec<Diagnostic>) ->
         .collect()
 }
 
-fn location<'a>(draft: &Draft<'a>, spelling: Spelling, diagnostics: &mut Vec<Diagnostic>) -> (BodyLocation<'a>, bool) {
+fn location<'a>(
+    draft: &Draft<'a>,
+    spelling: Spelling,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> (BodyLocation<'a>, bool) {
     let mut sound = true;
-    let mut found =
-        BodyLocation { own: LocationTerm::Unwritten, own_span: draft.head.place_span, own_literal: None, across: None };
+    let mut found = BodyLocation {
+        own: LocationTerm::Unwritten,
+        own_span: draft.head.place_span,
+        own_literal: None,
+        across: None,
+    };
     let first = draft.body.iter().enumerate().find_map(|(i, literal)| {
-        literal.atom().filter(|atom| !matches!(atom.place, LocationTerm::Unwritten)).map(|atom| (i, atom))
+        literal
+            .atom()
+            .filter(|atom| !matches!(atom.place, LocationTerm::Unwritten))
+            .map(|atom| (i, atom))
     });
     let has_atoms = draft.atoms().next().is_some();
     match first {
@@ -93,8 +107,8 @@ fn location<'a>(draft: &Draft<'a>, spelling: Spelling, diagnostics: &mut Vec<Dia
     (found, sound)
 }
 
-/// Checks the location of a deductive or inductive head against the body. The destination of an `@async` head is not
-/// restricted.
+/// Checks the location of a deductive or inductive head against the body. The destination of an
+/// `@async` head is not restricted.
 fn head<'a>(
     draft: &Draft<'a>,
     spelling: Spelling,

@@ -1,7 +1,9 @@
-//! Lets observer rules read the conditions on one node at the same moment (semantics §3, *The same moment*).
+//! Lets observer rules read the conditions on one node at the same moment (semantics §3, *The same
+//! moment*).
 //!
-//! A snapshot shows an event as the latest step had it, but a table as that step left it. To keep a rule from pairing the two,
-//! nodes derive *hidden relations* ([`Program::is_hidden`]), so that a snapshot remains a plain set of facts:
+//! A snapshot shows an event as the latest step had it, but a table as that step left it. To keep a
+//! rule from pairing the two, nodes derive *hidden relations* ([`Program::is_hidden`]), so that a
+//! snapshot remains a plain set of facts:
 //!
 //! ```text
 //! odd(X) :- token(#N, X), notin owner(#N, _);           split() :- commit(#N), prepared(#N), aborted(#M);
@@ -15,19 +17,28 @@
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::rule::Comparator;
 use crate::program::{
-    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation, RelationId, Rule,
-    RuleKind, Term, VariableId, Visibility, When,
+    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation,
+    RelationId, Rule, RuleKind, Term, VariableId, Visibility, When,
 };
 use crate::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Rewrites the observer rules on which properties depend, and warns about those that may be ahead of history.
+/// Rewrites the observer rules on which properties depend, and warns about those that may be ahead
+/// of history.
 pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
-    let mut observed =
-        sources(&program.observers, program.properties.iter().map(|property| property.relation).collect(), |_| true);
-    let lemmas = program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
-    lemmas.map(|lemma| lemma.relation).chain(program.premises.between).for_each(|head| _ = observed.remove(&head));
-    let is_wanted = |rule: &Rule| rule.kind == RuleKind::Deductive && observed.contains(&rule.head.relation);
+    let mut observed = sources(
+        &program.observers,
+        program.properties.iter().map(|property| property.relation).collect(),
+        |_| true,
+    );
+    let lemmas =
+        program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
+    lemmas
+        .map(|lemma| lemma.relation)
+        .chain(program.premises.between)
+        .for_each(|head| _ = observed.remove(&head));
+    let is_wanted =
+        |rule: &Rule| rule.kind == RuleKind::Deductive && observed.contains(&rule.head.relation);
     if !program.observers.iter().any(is_wanted) {
         return;
     }
@@ -52,8 +63,13 @@ pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Returns the relations in `open`, and those from which deductive rules derive them, as far as `follows` accepts these.
-fn sources(rules: &[Rule], mut open: Vec<RelationId>, follows: impl Fn(&RelationId) -> bool) -> BTreeSet<RelationId> {
+/// Returns the relations in `open`, and those from which deductive rules derive them, as far as
+/// `follows` accepts these.
+fn sources(
+    rules: &[Rule],
+    mut open: Vec<RelationId>,
+    follows: impl Fn(&RelationId) -> bool,
+) -> BTreeSet<RelationId> {
     let mut reads: BTreeMap<RelationId, Vec<RelationId>> = BTreeMap::new();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         reads.entry(rule.head.relation).or_default().extend(rule.reads().filter(&follows));
@@ -72,7 +88,8 @@ pub fn atoms(rule: &Rule) -> Vec<(RelationId, Term)> {
     rule.reads().zip(rule.positive.iter().map(|atom| atom.terms[0]).chain(negated)).collect()
 }
 
-/// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has neither.
+/// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has
+/// neither.
 pub fn plain(term: &NegatedTerm) -> Term {
     match *term {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
@@ -87,7 +104,9 @@ fn columns(head: &Head, node: Term) -> Vec<VariableId> {
     for term in &head.terms {
         match term {
             HeadTerm::Expr(expr) => variables.extend(expr.variables()),
-            HeadTerm::Aggregate(aggregate) => variables.extend(aggregate.keys.iter().chain([&aggregate.variable])),
+            HeadTerm::Aggregate(aggregate) => {
+                variables.extend(aggregate.keys.iter().chain([&aggregate.variable]))
+            }
         }
     }
     variables.into_iter().filter(|&variable| Term::Variable(variable) != node).collect()
@@ -117,7 +136,8 @@ struct Writer<'p> {
 }
 
 impl Writer<'_> {
-    /// Returns whether this is a relation that the program gives its nodes, and whose facts can differ between steps.
+    /// Returns whether this is a relation that the program gives its nodes, and whose facts can
+    /// differ between steps.
     fn changes(&self, relation: RelationId) -> bool {
         !self.program.relation(relation).observer
             && !self.program.is_hidden(relation)
@@ -134,16 +154,20 @@ impl Writer<'_> {
             Term::Variable(_) => !rule.positive.is_empty(),
             Term::Anonymous => atoms.len() == 1 && rule.negative.is_empty(),
         };
-        (is_one && atoms.iter().all(|&(read, at)| at == node && !self.program.relation(read).observer)).then_some(node)
+        (is_one
+            && atoms.iter().all(|&(read, at)| at == node && !self.program.relation(read).observer))
+        .then_some(node)
     }
 
     /// Returns `false` if the body has the same matches in a snapshot as its view would show.
     ///
-    /// That is so if the snapshot shows the view and all its atoms at one moment, or if each fact of the view stands for
-    /// one fact of the only atom that changes. A body without a positive atom differs at a node that `finally` ignores.
+    /// That is so if the snapshot shows the view and all its atoms at one moment, or if each fact
+    /// of the view stands for one fact of the only atom that changes. A body without a positive
+    /// atom differs at a node that `finally` ignores.
     fn needs_view(&self, rule: &Rule, node: Term) -> bool {
         let changing: Vec<RelationId> = rule.reads().filter(|&read| self.changes(read)).collect();
-        let are_all = |moment| changing.iter().all(|read| self.visibility[read.0 as usize] == moment);
+        let are_all =
+            |moment| changing.iter().all(|read| self.visibility[read.0 as usize] == moment);
         let columns = columns(&rule.head, node);
         let is_retained = |term: &Term| match term {
             Term::Variable(variable) => *term == node || columns.contains(variable),
@@ -155,7 +179,8 @@ impl Writer<'_> {
                 && self.program.relation(atom.relation).lattice.is_none()
                 && atom.terms[1..].iter().all(is_retained)
         };
-        let is_same = are_all(Visibility::After) || are_all(Visibility::During) && self.has_event(rule);
+        let is_same =
+            are_all(Visibility::After) || are_all(Visibility::During) && self.has_event(rule);
         rule.positive.is_empty() || !is_same && !rule.positive.iter().any(is_whole)
     }
 
@@ -173,7 +198,8 @@ impl Writer<'_> {
         view.can_err &= view.exprs().any(Expr::computes) || !view.conditions.is_empty();
         for atom in &mut view.positive {
             atom.terms.remove(0);
-            // A value that grows can only flow into a head that merges. The view does not merge, so it takes the final value.
+            // A value that grows can only flow into a head that merges. The view does not merge, so
+            // it takes the final value.
             atom.exact |= merges(atom.relation) && merges(rule.head.relation);
         }
         for atom in &mut view.negative {
@@ -183,19 +209,25 @@ impl Writer<'_> {
         rule.positive = vec![atom(relation, terms, rule.head.span)];
         rule.conditions.clear();
         rule.negative.clear();
-        rule.can_err &= rule.exprs().any(Expr::computes) || rule.head.is_aggregated() || merges(rule.head.relation);
+        rule.can_err &= rule.exprs().any(Expr::computes)
+            || rule.head.is_aggregated()
+            || merges(rule.head.relation);
         if self.has_event(&view) {
             self.program.environment.events.insert(relation);
         }
         self.program.rules.push(view);
     }
 
-    /// Returns whether a relation is defined by `N != N` on its location. Such a *marker* has no facts, and stands in for an event in
-    /// another part of a `forall`. We go by its rule, so that the output of `expand` means the same as its input.
+    /// Returns whether a relation is defined by `N != N` on its location. Such a *marker* has no
+    /// facts, and stands in for an event in another part of a `forall`. We go by its rule, so that
+    /// the output of `expand` means the same as its input.
     fn is_marker(&self, relation: RelationId) -> bool {
         let mut rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
         let is_void = |rule: &Rule| match (&rule.conditions[..], rule.location) {
-            ([Condition::Compare { comparator: Comparator::Ne, left, right, .. }], Some(Term::Variable(node))) => {
+            (
+                [Condition::Compare { comparator: Comparator::Ne, left, right, .. }],
+                Some(Term::Variable(node)),
+            ) => {
                 matches!((left, right), (&Expr::Variable(one), &Expr::Variable(other)) if [one, other] == [node; 2])
             }
             _ => false,
@@ -203,14 +235,18 @@ impl Writer<'_> {
         rules.next().is_some_and(is_void) && rules.next().is_none()
     }
 
-    /// Lets the atoms at the location of an event read the step of that event. Among the negated atoms, only a marker counts.
+    /// Lets the atoms at the location of an event read the step of that event. Among the negated
+    /// atoms, only a marker counts.
     fn read_copies(&mut self, rule: &mut Rule) {
         let atoms = atoms(rule);
         let positives = rule.positive.len();
-        let mut events: Vec<usize> = (0..atoms.len()).filter(|&at| self.program.is_event(atoms[at].0)).collect();
+        let mut events: Vec<usize> =
+            (0..atoms.len()).filter(|&at| self.program.is_event(atoms[at].0)).collect();
         events.retain(|&at| at < positives || self.is_marker(atoms[at].0));
         let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
-        for (read, &(_, node)) in positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)).zip(&atoms) {
+        for (read, &(_, node)) in
+            positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)).zip(&atoms)
+        {
             let Some(&event) = events.iter().find(|&&at| atoms[at].1 == node) else { continue };
             if node != Term::Anonymous && self.changes(*read) && !self.program.is_event(*read) {
                 *read = self.copy(*read, (event < positives).then_some(atoms[event].0), rule.span);
@@ -218,15 +254,23 @@ impl Writer<'_> {
         }
     }
 
-    /// Returns an event relation with the facts of `original`. It is empty in steps without a fact of `guard`, in which the
-    /// rule that reads it has no match anyway, so that fewer snapshots differ.
+    /// Returns an event relation with the facts of `original`. It is empty in steps without a fact
+    /// of `guard`, in which the rule that reads it has no match anyway, so that fewer snapshots
+    /// differ.
     fn copy(&mut self, original: RelationId, guard: Option<RelationId>, span: Span) -> RelationId {
         if let Some(&known) = self.copies.get(&(original, guard)) {
             return known;
         }
-        let columns: Vec<VariableId> = (0..self.program.relation(original).arity as u32).map(VariableId).collect();
+        let columns: Vec<VariableId> =
+            (0..self.program.relation(original).arity as u32).map(VariableId).collect();
         let relation = self.add_relation(columns.len(), Some(original), span);
-        let any = |guard| atom(guard, std::iter::repeat_n(Term::Anonymous, self.program.relation(guard).arity), span);
+        let any = |guard| {
+            atom(
+                guard,
+                std::iter::repeat_n(Term::Anonymous, self.program.relation(guard).arity),
+                span,
+            )
+        };
         let whole = atom(original, columns.iter().copied().map(Term::Variable), span);
         let rule = Rule {
             kind: RuleKind::Deductive,
@@ -245,7 +289,12 @@ impl Writer<'_> {
         relation
     }
 
-    fn add_relation(&mut self, arity: usize, original: Option<RelationId>, span: Span) -> RelationId {
+    fn add_relation(
+        &mut self,
+        arity: usize,
+        original: Option<RelationId>,
+        span: Span,
+    ) -> RelationId {
         let program = &mut *self.program;
         let name = format!("view {}", program.environment.hidden.len() + 1);
         let lattice = original.and_then(|original| program.relation(original).lattice.clone());
@@ -255,31 +304,53 @@ impl Writer<'_> {
         id
     }
 
-    /// Returns whether a snapshot can show a fact that no step has had yet. For an event, this happens only before the first
-    /// step and after a restart, so it must come from a given fact or from `restarted`.
+    /// Returns whether a snapshot can show a fact that no step has had yet. For an event, this
+    /// happens only before the first step and after a restart, so it must come from a given fact or
+    /// from `restarted`.
     fn is_shown_early(&self, relation: RelationId) -> bool {
         let program = &*self.program;
-        let is_given =
-            |id| program.relation(id).is_edb() || program.given_in_any_instance().any(|one| one == (id, When::Step(1)));
+        let is_given = |id| {
+            program.relation(id).is_edb()
+                || program.given_in_any_instance().any(|one| one == (id, When::Step(1)))
+        };
         let causes = || sources(&program.rules, vec![relation], |&read| program.is_event(read));
-        !program.relation(relation).observer && (!program.is_event(relation) || causes().into_iter().any(is_given))
+        !program.relation(relation).observer
+            && (!program.is_event(relation) || causes().into_iter().any(is_given))
     }
 
     /// Warns if a rule compares a relation with the history that records it.
     fn late_history(&self, rule: &Rule) -> Option<Diagnostic> {
         let program = &*self.program;
-        rule.negative.iter().filter(|negated| program.is_history(negated.relation)).find_map(|negated| {
-            let recording = program.history_rules().filter(|recording| recording.head.relation == negated.relation);
-            let is_read = |recorded: &&Atom| rule.positive.iter().any(|atom| may_overlap(atom, recorded));
-            let recorded = recording
-                .flat_map(|one| &one.positive)
-                .filter(is_read)
-                .find(|one| self.is_shown_early(one.relation))?;
-            let [name, history] = [recorded.relation, negated.relation].map(|id| &program.relation(id).name);
-            let message = format!("this rule can see a fact of `{name}` one step before `{history}` records it");
-            let finding = Diagnostic::at(codes::HISTORY_IS_LATE, negated.span, message, "may be one step behind");
-            let help = "record the event that causes the fact, or ask this question in a history rule";
-            Some(finding.with(recorded.span, "recorded only once a step has the fact").help(help))
-        })
+        rule.negative.iter().filter(|negated| program.is_history(negated.relation)).find_map(
+            |negated| {
+                let recording = program
+                    .history_rules()
+                    .filter(|recording| recording.head.relation == negated.relation);
+                let is_read =
+                    |recorded: &&Atom| rule.positive.iter().any(|atom| may_overlap(atom, recorded));
+                let recorded = recording
+                    .flat_map(|one| &one.positive)
+                    .filter(is_read)
+                    .find(|one| self.is_shown_early(one.relation))?;
+                let [name, history] =
+                    [recorded.relation, negated.relation].map(|id| &program.relation(id).name);
+                let message = format!(
+                    "this rule can see a fact of `{name}` one step before `{history}` records it"
+                );
+                let finding = Diagnostic::at(
+                    codes::HISTORY_IS_LATE,
+                    negated.span,
+                    message,
+                    "may be one step behind",
+                );
+                let help =
+                    "record the event that causes the fact, or ask this question in a history rule";
+                Some(
+                    finding
+                        .with(recorded.span, "recorded only once a step has the fact")
+                        .help(help),
+                )
+            },
+        )
     }
 }

@@ -1,4 +1,5 @@
-//! Finds the types of columns that merge, and functions on values, by their names (lattices §1 and §2).
+//! Finds the types of columns that merge, and functions on values, by their names (lattices §1 and
+//! §2).
 
 use super::suggest::nearest;
 use crate::aggregate::AggregateFunction;
@@ -9,8 +10,8 @@ use crate::program::Value;
 use crate::syntax::ast::{self, MergeType};
 use std::collections::BTreeMap;
 
-/// Returns the lattice with this name. `truth` is the symbol `true`, and `own` finds the types that the program
-/// declares.
+/// Returns the lattice with this name. `truth` is the symbol `true`, and `own` finds the types that
+/// the program declares.
 ///
 /// # Errors
 /// Returns a diagnostic if there is no such type.
@@ -26,7 +27,9 @@ pub fn lattice(
     let lattice = match (name.as_str(), &merge.arguments[..]) {
         ("max", []) => Lattice::Max,
         ("min", []) => Lattice::Min,
-        ("bool", []) => Lattice::Bool(truth.expect("internal error: the symbol `true` was not collected")),
+        ("bool", []) => {
+            Lattice::Bool(truth.expect("internal error: the symbol `true` was not collected"))
+        }
         ("set", []) => Lattice::Set,
         ("map", [values]) => Lattice::Map(lattice(values, truth, own)?.into()),
         ("dom", [versions, values]) => {
@@ -38,11 +41,20 @@ pub fn lattice(
         }
         ("map", _) => {
             let help = "say how the values of a key merge: `map<max>`";
-            return Err(wrong(codes::UNKNOWN_LATTICE, "`map` needs the type of its values".to_string(), help));
+            return Err(wrong(
+                codes::UNKNOWN_LATTICE,
+                "`map` needs the type of its values".to_string(),
+                help,
+            ));
         }
         _ if Lattice::NAMES.contains(&name.as_str()) => {
-            let help = "a set contains plain values, not lattice values; use `map<…>` to nest types";
-            return Err(wrong(codes::MALFORMED_LATTICE, format!("`{name}` takes no type in angle brackets"), help));
+            let help =
+                "a set contains plain values, not lattice values; use `map<…>` to nest types";
+            return Err(wrong(
+                codes::MALFORMED_LATTICE,
+                format!("`{name}` takes no type in angle brackets"),
+                help,
+            ));
         }
         _ => {
             if let Some(lattice) = own(name).filter(|_| merge.arguments.is_empty()) {
@@ -59,7 +71,8 @@ pub fn lattice(
     Ok(lattice)
 }
 
-/// Returns the function that an expression applies to this number of parts. `own` has those that the program declares.
+/// Returns the function that an expression applies to this number of parts. `own` has those that
+/// the program declares.
 ///
 /// # Errors
 /// Returns a diagnostic if there is no such function.
@@ -76,26 +89,38 @@ pub fn function(
         ast::Function::Named(name) => name,
     };
     let declared = own.get(&name.text).map(|function| {
-        let arguments = if let Function::Own(own) = function { own.meaning.parameters.len() } else { 0 };
+        let arguments =
+            if let Function::Own(own) = function { own.meaning.parameters.len() } else { 0 };
         (function.clone(), arguments)
     });
     let (message, help) = match declared.or_else(|| Function::named(&name.text)) {
         Some((function, arguments)) if arguments == parts => return Ok(function),
         Some((_, arguments)) => {
             let message = format!("`{}` takes {arguments} argument(s), found {parts}", name.text);
-            let is_aggregate = AggregateFunction::ALL.into_iter().any(|aggregate| aggregate.name() == name.text);
-            let help = if is_aggregate { "aggregates use angle brackets" } else { "write `size(S)` for a set S" };
+            let is_aggregate =
+                AggregateFunction::ALL.into_iter().any(|aggregate| aggregate.name() == name.text);
+            let help = if is_aggregate {
+                "aggregates use angle brackets"
+            } else {
+                "write `size(S)` for a set S"
+            };
             (message, help.to_string())
         }
         None => {
             let known: Vec<&str> = Function::names().map(|name| -> &str { name }).collect();
             let near = nearest(&name.text, known.into_iter().chain(own.keys().map(String::as_str)));
             let help = near.map_or_else(
-                || "a relation cannot be an argument: write `p(X), q(X)` instead of `q(p(X))`".to_string(),
+                || {
+                    "a relation cannot be an argument: write `p(X), q(X)` instead of `q(p(X))`"
+                        .to_string()
+                },
                 |near| format!("did you mean `{near}`?"),
             );
             (format!("cannot find function `{}`", name.text), help)
         }
     };
-    Err(Box::new(Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "not a function call").help(help)))
+    Err(Box::new(
+        Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "not a function call")
+            .help(help),
+    ))
 }

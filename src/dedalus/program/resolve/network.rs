@@ -1,8 +1,8 @@
 //! Determines the nodes of the network (semantics §1).
 //!
-//! The sources are, in this order: `--nodes`, the `nodes` declaration, the `node(n)` facts of the hash spelling. If all
-//! are missing, the network is inferred from the locations of facts and from all addresses to which messages can be
-//! sent.
+//! The sources are, in this order: `--nodes`, the `nodes` declaration, the `node(n)` facts of the
+//! hash spelling. If all are missing, the network is inferred from the locations of facts and from
+//! all addresses to which messages can be sent.
 
 use super::Options;
 use super::addresses::{Address, addresses, unguarded};
@@ -20,8 +20,8 @@ use rustc_hash::FxHashSet;
 /// Maximum number of node names that are compared in the search for spelling errors.
 const MAX_COMPARED: usize = 64;
 
-/// Reads the names of `--nodes`: integers, and symbols with or without quotes. A node cannot be a variable, so `C` is a
-/// symbol.
+/// Reads the names of `--nodes`: integers, and symbols with or without quotes. A node cannot be a
+/// variable, so `C` is a symbol.
 ///
 /// Returns `None` if a name is malformed. Then the program is checked with its own network.
 pub fn read_names(
@@ -61,7 +61,9 @@ pub fn read_name(text: &str, definitions: &Definitions) -> Option<TermKind> {
             let is_string = read.diagnostics.is_empty() && read.tokens.len() == 2;
             is_string.then(|| Constant::Symbol(unescape(text)))?
         }
-        Err(_) => (!text.is_empty() && !text.contains('"')).then(|| Constant::Symbol(text.to_string()))?,
+        Err(_) => {
+            (!text.is_empty() && !text.contains('"')).then(|| Constant::Symbol(text.to_string()))?
+        }
     };
     let mut name = TermKind::Constant(constant);
     definitions.replace_term(&mut name);
@@ -86,7 +88,8 @@ pub struct Network {
     pub inferred: bool,
 }
 
-/// Determines the network. `--nodes` replaces the declared one, even if its names are malformed and so none are `given`.
+/// Determines the network. `--nodes` replaces the declared one, even if its names are malformed and
+/// so none are `given`.
 pub fn network(
     drafts: &Drafts<'_>,
     given: Option<&[TermKind]>,
@@ -99,8 +102,9 @@ pub fn network(
     let declared = declared(drafts, constants, diagnostics, !replaced);
     let inferred = declared.is_none() && !replaced;
     let mut is_misspelt = false;
-    let mut nodes = declared
-        .unwrap_or_else(|| drafts.facts.iter().filter_map(|fact| location(&fact.atom.place, constants)).collect());
+    let mut nodes = declared.unwrap_or_else(|| {
+        drafts.facts.iter().filter_map(|fact| location(&fact.atom.place, constants)).collect()
+    });
     if let Some(names) = given {
         let given: Vec<Value> = names.iter().filter_map(|name| constants.value(name)).collect();
         let findings = diagnostics.len();
@@ -112,39 +116,58 @@ pub fn network(
     nodes.dedup();
     // Without any node, there is no sender, so the search for addresses cannot start.
     if !nodes.is_empty() {
-        let found = addresses(drafts, constants, senders.operational, senders.synchronous, &nodes, inferred);
+        let found = addresses(
+            drafts,
+            constants,
+            senders.operational,
+            senders.synchronous,
+            &nodes,
+            inferred,
+        );
         if inferred {
             nodes.extend(found.outside.iter().map(|address| address.value));
             nodes.sort_unstable();
-            // If two names are similar, either can be the wrong one. So only one warning is reported.
-            diagnostics.extend(found.outside.iter().find_map(|address| misspelt_address(address, &nodes, constants)));
+            // If two names are similar, either can be the wrong one. So only one warning is
+            // reported.
+            diagnostics.extend(
+                found
+                    .outside
+                    .iter()
+                    .find_map(|address| misspelt_address(address, &nodes, constants)),
+            );
             diagnostics.extend(found.endless.map(endless));
             diagnostics.extend(surprise(drafts, &nodes, constants));
         } else if !is_misspelt {
-            let is_placeholder =
-                |address: &Address| address.is_placeholder && similar_node(address, &nodes, constants).is_none();
-            let (placeholders, mut outside): (Vec<_>, Vec<_>) = found.outside.into_iter().partition(is_placeholder);
+            let is_placeholder = |address: &Address| {
+                address.is_placeholder && similar_node(address, &nodes, constants).is_none()
+            };
+            let (placeholders, mut outside): (Vec<_>, Vec<_>) =
+                found.outside.into_iter().partition(is_placeholder);
             if !placeholders.is_empty() {
                 // A value such as `none` is a mistake only if nothing guards against sending to it.
                 let rules = unguarded(senders.operational);
-                let reached = addresses(drafts, constants, &rules, senders.synchronous, &nodes, false).outside;
+                let reached =
+                    addresses(drafts, constants, &rules, senders.synchronous, &nodes, false)
+                        .outside;
                 outside.extend(
-                    reached.into_iter().filter(|one| placeholders.iter().any(|other| other.value == one.value)),
+                    reached
+                        .into_iter()
+                        .filter(|one| placeholders.iter().any(|other| other.value == one.value)),
                 );
             }
             diagnostics.extend(outside.iter().map(|address| lost(address, &nodes, constants)));
         }
         unreachable_places(&nodes, senders, constants, diagnostics);
     } else if !replaced {
-        diagnostics.push(
-            Diagnostic::new(codes::EMPTY_NETWORK, "the network has no nodes")
-                .help("declare them: `nodes n1, n2;`, or name them on the command line: `--nodes n1,n2`"),
-        );
+        diagnostics.push(Diagnostic::new(codes::EMPTY_NETWORK, "the network has no nodes").help(
+            "declare them: `nodes n1, n2;`, or name them on the command line: `--nodes n1,n2`",
+        ));
     }
     Network { nodes, inferred }
 }
 
-/// Returns an error if the program has roles, and `--nodes` names another network than the declared one.
+/// Returns an error if the program has roles, and `--nodes` names another network than the declared
+/// one.
 pub fn replaced_roles(
     drafts: &Drafts<'_>,
     given: Option<&[TermKind]>,
@@ -153,18 +176,32 @@ pub fn replaced_roles(
 ) -> Option<Diagnostic> {
     let role = &definitions.roles.first()?.name;
     let given: FxHashSet<Value> = given?.iter().filter_map(|name| constants.value(name)).collect();
-    let declared: FxHashSet<Value> = declaration(drafts, constants, &mut Vec::new())?.into_iter().collect();
+    let declared: FxHashSet<Value> =
+        declaration(drafts, constants, &mut Vec::new())?.into_iter().collect();
     (given != declared).then(|| {
-        Diagnostic::at(codes::ROLES_REPLACED, role.span, "`--nodes` cannot replace a network with roles", "a role")
-            .help(format!("write `const n = 3; nodes {role}[n];`, and change the size with `--const n=5`"))
+        Diagnostic::at(
+            codes::ROLES_REPLACED,
+            role.span,
+            "`--nodes` cannot replace a network with roles",
+            "a role",
+        )
+        .help(format!(
+            "write `const n = 3; nodes {role}[n];`, and change the size with `--const n=5`"
+        ))
     })
 }
 
-/// Warns about an address without facts whose name is almost that of a node: a letter is missing, added or moved.
-fn misspelt_address(address: &Address, nodes: &[Value], constants: &Constants<'_>) -> Option<Diagnostic> {
+/// Warns about an address without facts whose name is almost that of a node: a letter is missing,
+/// added or moved.
+fn misspelt_address(
+    address: &Address,
+    nodes: &[Value],
+    constants: &Constants<'_>,
+) -> Option<Diagnostic> {
     let name = |value: &Value| value.symbol().map(|id| constants.symbols.name(id));
     let letters = |name: &str| -> Vec<char> {
-        let mut letters: Vec<char> = name.chars().filter(|letter| !letter.is_ascii_digit()).collect();
+        let mut letters: Vec<char> =
+            name.chars().filter(|letter| !letter.is_ascii_digit()).collect();
         letters.sort_unstable();
         letters
     };
@@ -174,9 +211,11 @@ fn misspelt_address(address: &Address, nodes: &[Value], constants: &Constants<'_
         let (own, other) = (letters(written), letters(near));
         own.len() != other.len() || (own == other && !has_digit(near))
     };
-    let near = nearest(written, nodes.iter().take(MAX_COMPARED).filter_map(name).filter(looks_alike))?;
-    let message =
-        format!("messages can go to `{written}`, which has no facts, and whose name is similar to the node `{near}`");
+    let near =
+        nearest(written, nodes.iter().take(MAX_COMPARED).filter_map(name).filter(looks_alike))?;
+    let message = format!(
+        "messages can go to `{written}`, which has no facts, and whose name is similar to the node `{near}`"
+    );
     Some(
         Diagnostic::at(codes::NODE_UNKNOWN, address.origin, message, "the address comes from here")
             .help(format!("did you mean `{near}`? if not, declare the network: `nodes …;`")),
@@ -187,7 +226,8 @@ fn misspelt_address(address: &Address, nodes: &[Value], constants: &Constants<'_
 fn lost(address: &Address, nodes: &[Value], constants: &Constants<'_>) -> Diagnostic {
     let name = super::location::show(LocationTerm::Constant(address.value), &constants.symbols);
     let message = format!("a rule can send to {name}, which is not in the network");
-    let diagnostic = Diagnostic::at(codes::RULE_OUTSIDE, address.sender, message, "messages to it are lost");
+    let diagnostic =
+        Diagnostic::at(codes::RULE_OUTSIDE, address.sender, message, "messages to it are lost");
     let diagnostic = if address.origin == address.sender {
         diagnostic
     } else {
@@ -195,55 +235,84 @@ fn lost(address: &Address, nodes: &[Value], constants: &Constants<'_>) -> Diagno
     };
     let near = similar_node(address, nodes, constants);
     let typo = near.map(|near| format!("did you mean `{near}`? ")).unwrap_or_default();
-    diagnostic.help(format!("{typo}if {name} is a node, add it to the `nodes` declaration or to `--nodes`"))
+    diagnostic.help(format!(
+        "{typo}if {name} is a node, add it to the `nodes` declaration or to `--nodes`"
+    ))
 }
 
 /// Returns the name of the node that an address may be a misspelling of.
-fn similar_node<'c>(address: &Address, nodes: &[Value], constants: &'c Constants<'_>) -> Option<&'c str> {
+fn similar_node<'c>(
+    address: &Address,
+    nodes: &[Value],
+    constants: &'c Constants<'_>,
+) -> Option<&'c str> {
     let name_of = |value: &Value| Some(constants.symbols.name(value.symbol()?));
     nearest(name_of(&address.value)?, nodes.iter().take(MAX_COMPARED).filter_map(name_of))
 }
 
 fn endless(sender: Span) -> Diagnostic {
-    let message = "the network is not declared, and this rule may compute infinitely many addresses";
+    let message =
+        "the network is not declared, and this rule may compute infinitely many addresses";
     Diagnostic::at(codes::ENDLESS_NETWORK, sender, message, "which nodes are these?")
         .help("declare the network, such as `nodes 1, 2, 3;`, or name it on the command line: `--nodes 1,2,3`")
 }
 
 /// Warns about the first fact whose first column is probably not meant as a location.
 ///
-/// There are two cases. Either the program lists its nodes in `node(n)` facts, and the value is not one of them. Or the
-/// value is an integer, and other nodes are symbols.
+/// There are two cases. Either the program lists its nodes in `node(n)` facts, and the value is not
+/// one of them. Or the value is an integer, and other nodes are symbols.
 fn surprise(drafts: &Drafts<'_>, nodes: &[Value], constants: &Constants<'_>) -> Option<Diagnostic> {
     if drafts.spelling != Spelling::FirstColumn {
         return None;
     }
     let place = |fact: &FactDraft<'_>| location(&fact.atom.place, constants);
     let lists = drafts.named("node").filter(|&id| drafts.entry(id).arity == 0);
-    let listed: FxHashSet<Value> =
-        drafts.facts.iter().filter(|fact| Some(fact.atom.relation) == lists).filter_map(place).collect();
+    let listed: FxHashSet<Value> = drafts
+        .facts
+        .iter()
+        .filter(|fact| Some(fact.atom.relation) == lists)
+        .filter_map(place)
+        .collect();
     let mixed = nodes.iter().any(|node| node.symbol().is_some());
     let is_surprise = |value: &Value| match lists {
         Some(_) if !listed.is_empty() => !listed.contains(value),
         _ => mixed && value.integer().is_some(),
     };
-    let (fact, value) =
-        drafts.facts.iter().filter_map(|fact| Some((fact, place(fact)?))).find(|(_, value)| is_surprise(value))?;
+    let (fact, value) = drafts
+        .facts
+        .iter()
+        .filter_map(|fact| Some((fact, place(fact)?)))
+        .find(|(_, value)| is_surprise(value))?;
     let name = super::location::show(LocationTerm::Constant(value), &constants.symbols);
-    let message = format!("{name} is treated as a node, because the first column is the location if there is no `#`");
+    let message = format!(
+        "{name} is treated as a node, because the first column is the location if there is no `#`"
+    );
     Some(
-        Diagnostic::at(codes::SURPRISING_NODE, fact.atom.place_span, message, "the location of this fact")
-            .help("mark locations with `#`: `p(#n, X)`; then a fact without `#` is true at every node")
-            .help("if this is a node, declare the network: `nodes …;`"),
+        Diagnostic::at(
+            codes::SURPRISING_NODE,
+            fact.atom.place_span,
+            message,
+            "the location of this fact",
+        )
+        .help("mark locations with `#`: `p(#n, X)`; then a fact without `#` is true at every node")
+        .help("if this is a node, declare the network: `nodes …;`"),
     )
 }
 
-/// Warns about a name in `--nodes` that the program does not know. It must be similar to a node of the program that
-/// `--nodes` leaves out.
-fn misspelt(given: &[Value], own: &[Value], constants: &Constants<'_>, diagnostics: &mut Vec<Diagnostic>) {
+/// Warns about a name in `--nodes` that the program does not know. It must be similar to a node of
+/// the program that `--nodes` leaves out.
+fn misspelt(
+    given: &[Value],
+    own: &[Value],
+    constants: &Constants<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     let names = |values: &[Value], but: &[Value]| -> Vec<String> {
         let others = values.iter().take(MAX_COMPARED).filter(|value| !but.contains(value));
-        others.filter_map(|value| value.symbol()).map(|id| constants.symbols.name(id).to_string()).collect()
+        others
+            .filter_map(|value| value.symbol())
+            .map(|id| constants.symbols.name(id).to_string())
+            .collect()
     };
     let missing = names(own, given);
     for name in names(given, own) {
@@ -259,7 +328,8 @@ fn misspelt(given: &[Value], own: &[Value], constants: &Constants<'_>, diagnosti
     }
 }
 
-/// Returns the declared network: from `nodes` declarations, or else from the `node(n)` facts of the hash spelling.
+/// Returns the declared network: from `nodes` declarations, or else from the `node(n)` facts of the
+/// hash spelling.
 fn declared(
     drafts: &Drafts<'_>,
     constants: &Constants<'_>,
@@ -285,7 +355,8 @@ fn declared(
     Some(nodes)
 }
 
-/// Warns about rules that never fire, because their location is not in the network. Each location is reported once.
+/// Warns about rules that never fire, because their location is not in the network. Each location
+/// is reported once.
 fn unreachable_places(
     nodes: &[Value],
     senders: Senders<'_>,
@@ -307,14 +378,16 @@ fn unreachable_places(
             let name = super::location::show(LocationTerm::Constant(value), &constants.symbols);
             let message = format!("a rule is at {name}, which is not in the network");
             diagnostics.push(
-                Diagnostic::at(codes::RULE_OUTSIDE, rule.span, message, "never fires")
-                    .help(format!("if {name} is a node, add it to the network: `nodes …;` or `--nodes`")),
+                Diagnostic::at(codes::RULE_OUTSIDE, rule.span, message, "never fires").help(
+                    format!("if {name} is a node, add it to the network: `nodes …;` or `--nodes`"),
+                ),
             );
         }
     }
 }
 
-/// Returns the location of a fact. Returns `None` if the fact holds at every node or if its location is invalid.
+/// Returns the location of a fact. Returns `None` if the fact holds at every node or if its
+/// location is invalid.
 pub fn location(place: &LocationTerm<'_>, constants: &Constants<'_>) -> Option<Value> {
     match place {
         LocationTerm::Constant(value) => Some(*value),
@@ -340,7 +413,12 @@ fn declaration(
                 nodes.push(value);
             } else {
                 let message = "a node is declared twice";
-                diagnostics.push(Diagnostic::at(codes::DECLARED_TWICE, term.span, message, "declared earlier"));
+                diagnostics.push(Diagnostic::at(
+                    codes::DECLARED_TWICE,
+                    term.span,
+                    message,
+                    "declared earlier",
+                ));
             }
         }
     }

@@ -1,4 +1,5 @@
-//! Finds the named variables of a rule. A variable that occurs only in one negated atom is existential there.
+//! Finds the named variables of a rule. A variable that occurs only in one negated atom is
+//! existential there.
 
 use super::location::BodyLocation;
 use super::relations::{Draft, Literal, Located, LocationTerm};
@@ -63,7 +64,11 @@ impl<'a> Occurrences<'a> {
     }
 
     fn note(&mut self, name: &'a str, negated: Option<usize>) {
-        let occurrence = self.of.entry(name).or_insert(Occurrence { number: None, negated: None, confined: negated });
+        let occurrence = self.of.entry(name).or_insert(Occurrence {
+            number: None,
+            negated: None,
+            confined: negated,
+        });
         if occurrence.confined != negated {
             occurrence.confined = None;
         }

@@ -1,17 +1,19 @@
 //! Removes repeated rules, and finds relations that are effectively static (semantics §1).
 //!
-//! A repeated rule has no effect, so only the first copy is kept. A relation is effectively static under two
-//! conditions:
+//! A repeated rule has no effect, so only the first copy is kept. A relation is effectively static
+//! under two conditions:
 //!
-//! - All its facts are `@1`. A relation without facts meets this, because "all instances" includes instances that give
-//!   it some.
+//! - All its facts are `@1`. A relation without facts meets this, because "all instances" includes
+//!   instances that give it some.
 //! - Its only rule is its own exact persistence `r(X̄)@next :- r(X̄)`, with distinct variables.
 //!
-//! Such a relation has the same facts at every step. So its rule is removed, and its facts become static.
+//! Such a relation has the same facts at every step. So its rule is removed, and its facts become
+//! static.
 
 use super::relations::Drafts;
 use crate::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, RelationId, Rule, RuleKind, Term, Value, VariableId,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, RelationId, Rule, RuleKind, Term,
+    Value, VariableId,
 };
 use rustc_hash::FxHashSet;
 use std::hash::{Hash as _, Hasher as _};
@@ -22,8 +24,8 @@ pub fn remove_repeated(rules: Vec<Rule>) -> Vec<Rule> {
     rules.into_iter().filter(|rule| known.insert(encode(rule))).collect()
 }
 
-/// Returns for each relation whether it is effectively static. Rules with errors count: a relation does not become
-/// static because its other rule was rejected.
+/// Returns for each relation whether it is effectively static. Rules with errors count: a relation
+/// does not become static because its other rule was rejected.
 pub fn normalised(drafts: &Drafts<'_>, rules: &[Rule]) -> Vec<bool> {
     let mut persistent = vec![false; drafts.relations.len()];
     let mut derived = vec![false; drafts.relations.len()];
@@ -36,12 +38,14 @@ pub fn normalised(drafts: &Drafts<'_>, rules: &[Rule]) -> Vec<bool> {
         persistent[draft.head.relation.0 as usize] = false;
     }
     for (entry, persistent) in drafts.relations.iter().zip(&mut persistent) {
-        *persistent &= !entry.static_fact && entry.event.is_none() && entry.declared_event.is_none();
+        *persistent &=
+            !entry.static_fact && entry.event.is_none() && entry.declared_event.is_none();
     }
     persistent
 }
 
-/// Whether the rule is `r(X̄)@next :- r(X̄)` with distinct variables, and without a constant location.
+/// Whether the rule is `r(X̄)@next :- r(X̄)` with distinct variables, and without a constant
+/// location.
 pub fn is_exact_persistence(rule: &Rule, relation: RelationId) -> bool {
     let [atom] = &rule.positive[..] else { return false };
     let own = match rule.location {
@@ -61,7 +65,8 @@ pub fn is_exact_persistence(rule: &Rule, relation: RelationId) -> bool {
         })
 }
 
-/// Encodes a rule as numbers. Two rules have the same code if they differ only in spans and variable names.
+/// Encodes a rule as numbers. Two rules have the same code if they differ only in spans and
+/// variable names.
 fn encode(rule: &Rule) -> Vec<u64> {
     let mut code = Vec::with_capacity(32);
     code.push(rule.kind as u64);

@@ -1,15 +1,16 @@
 //! Warns about sums that ignore equal amounts.
 //!
-//! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the head drops the
-//! variables that distinguish them (semantics §1, *Aggregates*).
+//! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the
+//! head drops the variables that distinguish them (semantics §1, *Aggregates*).
 
 use crate::aggregate::Behavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Condition, Destination, Expr, HeadTerm, Rule, Term, VariableId};
 use crate::syntax::ast::Comparator;
 
-/// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable is determined if it
-/// belongs to the group, if it is X, or if an equation over such variables gives its value.
+/// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
+/// is determined if it belongs to the group, if it is X, or if an equation over such variables
+/// gives its value.
 pub fn warn(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
     for term in &rule.head.terms {
         let HeadTerm::Aggregate(aggregate) = term else { continue };
@@ -17,13 +18,15 @@ pub fn warn(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
             continue;
         }
         let known = known(rule, aggregate.variable);
-        let lost = rule.positive.iter().flat_map(|atom| atom.terms.iter().map(move |term| (term, atom.span))).find(
-            |(term, _)| match term {
+        let lost = rule
+            .positive
+            .iter()
+            .flat_map(|atom| atom.terms.iter().map(move |term| (term, atom.span)))
+            .find(|(term, _)| match term {
                 Term::Anonymous => true,
                 Term::Variable(variable) => !known[variable.0 as usize],
                 Term::Constant(_) => false,
-            },
-        );
+            });
         let Some((lost, span)) = lost else { continue };
         let function = aggregate.function.name();
         let summed = &rule.variables[aggregate.variable.0 as usize];
@@ -68,7 +71,9 @@ fn known(rule: &Rule, summed: VariableId) -> Vec<bool> {
         group(expr);
     }
     for condition in &rule.conditions {
-        let Condition::Compare { comparator: Comparator::Eq, left, right, .. } = condition else { continue };
+        let Condition::Compare { comparator: Comparator::Eq, left, right, .. } = condition else {
+            continue;
+        };
         for (side, other) in [(left, right), (right, left)] {
             if let Expr::Variable(variable) = side
                 && determined(other, &known)

@@ -1,10 +1,13 @@
-//! Warns about messages to nodes at which no rule can read them, and about messages that are probably timers.
+//! Warns about messages to nodes at which no rule can read them, and about messages that are
+//! probably timers.
 //!
-//! For each relation, it computes the nodes at which the relation may have a fact. A set of nodes is a bit mask, so
-//! larger networks get no warning.
+//! For each relation, it computes the nodes at which the relation may have a fact. A set of nodes
+//! is a bit mask, so larger networks get no warning.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Destination, Expr, Feature, NodeId, Program, RelationId, Rule, RuleKind, Term, Value};
+use crate::program::{
+    Destination, Expr, Feature, NodeId, Program, RelationId, Rule, RuleKind, Term, Value,
+};
 use std::collections::BTreeMap;
 
 /// A set of nodes, with one bit for each.
@@ -22,19 +25,30 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let places = Locations::of(program);
     // Properties, observers and declared outputs read their relations at every node.
     let mut observed = vec![false; program.relations.len()];
-    let declared = program.outputs.iter().filter(|_| program.outputs_declared).chain(&program.choices).copied();
+    let declared = program
+        .outputs
+        .iter()
+        .filter(|_| program.outputs_declared)
+        .chain(&program.choices)
+        .copied();
     let properties = program.properties.iter().map(|property| property.relation);
-    for relation in declared.chain(properties).chain(program.observers.iter().flat_map(Rule::reads)) {
+    for relation in declared.chain(properties).chain(program.observers.iter().flat_map(Rule::reads))
+    {
         observed[index(relation)] = true;
     }
     let mut readers: Vec<Option<(&Rule, Nodes)>> = vec![None; program.relations.len()];
     for rule in &program.rules {
-        let is_kept = |relation: &RelationId| rule.kind == RuleKind::Inductive && rule.head.relation == *relation;
+        let is_kept = |relation: &RelationId| {
+            rule.kind == RuleKind::Inductive && rule.head.relation == *relation
+        };
         for relation in rule.reads().filter(|relation| !is_kept(relation)) {
-            readers[index(relation)].get_or_insert((rule, 0)).1 |= places.fires(rule, Some(relation));
+            readers[index(relation)].get_or_insert((rule, 0)).1 |=
+                places.fires(rule, Some(relation));
         }
     }
-    for rule in program.rules.iter().filter(sends).filter(|rule| !observed[index(rule.head.relation)]) {
+    for rule in
+        program.rules.iter().filter(sends).filter(|rule| !observed[index(rule.head.relation)])
+    {
         let Some((reader, read_at)) = readers[index(rule.head.relation)] else { continue };
         let receivers = places.derives(rule);
         if receivers == 0 || read_at == 0 || receivers & read_at != 0 {
@@ -42,13 +56,22 @@ pub fn warnings(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
         }
         let (name, to) = (&program.relation(rule.head.relation).name, places.show(receivers));
         let message = format!("`{name}` is sent to {to}, but no rule can read it there");
-        let finding = Diagnostic::at(codes::NO_RECEIVER, rule.head.span, message, "expected a reader at the receiver");
-        let help = format!("rules read `{name}` at {}: send it there, or read it at {to}", places.show(read_at));
+        let finding = Diagnostic::at(
+            codes::NO_RECEIVER,
+            rule.head.span,
+            message,
+            "expected a reader at the receiver",
+        );
+        let help = format!(
+            "rules read `{name}` at {}: send it there, or read it at {to}",
+            places.show(read_at)
+        );
         diagnostics.push(finding.with(reader.span, "this rule reads it").help(help));
     }
 }
 
-/// Reports each relation whose messages all go to their sender, if a restart or `fifo` would treat a timer differently.
+/// Reports each relation whose messages all go to their sender, if a restart or `fifo` would treat
+/// a timer differently.
 pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let restarts = program.has(Feature::Restarts);
     if !(restarts || program.has(Feature::Fifo)) || program.nodes.len() > Nodes::BITS as usize {
@@ -57,7 +80,8 @@ pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let places = Locations::of(program);
     let stays = |rule: &&Rule| {
         let from = places.fires(rule, None);
-        matches!(rule.head.destination, Destination::Here) || from.count_ones() == 1 && places.derives(rule) == from
+        matches!(rule.head.destination, Destination::Here)
+            || from.count_ones() == 1 && places.derives(rule) == from
     };
     let mut senders: BTreeMap<RelationId, Vec<&Rule>> = BTreeMap::new();
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
@@ -66,7 +90,8 @@ pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     senders.retain(|&relation, rules| program.is_message(relation) && rules.iter().all(stays));
     for (relation, rules) in senders {
         let at = rules.iter().fold(0, |nodes, rule| nodes | places.fires(rule, None));
-        let can_fail = program.node_ids().any(|node| at >> node.0 & 1 == 1 && program.faults.allow(node));
+        let can_fail =
+            program.node_ids().any(|node| at >> node.0 & 1 == 1 && program.faults.allow(node));
         let difference = if restarts && can_fail && !program.is_durable(relation) {
             "survives a restart"
         } else if program.connection(relation).is_some() && at != 0 {
@@ -75,13 +100,20 @@ pub fn undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             continue;
         };
         let name = &program.relation(relation).name;
-        let message = format!("`{name}` is only sent to its sender, and as a message it {difference}");
-        let finding = Diagnostic::at(codes::UNDECLARED_TIMER, rules[0].head.span, message, "looks like a timer");
+        let message =
+            format!("`{name}` is only sent to its sender, and as a message it {difference}");
+        let finding = Diagnostic::at(
+            codes::UNDECLARED_TIMER,
+            rules[0].head.span,
+            message,
+            "looks like a timer",
+        );
         diagnostics.push(finding.help(format!("if it is a timer, declare it: `timer {name};`")));
     }
 }
 
-/// Returns the nodes at which the rules may derive a relation, or the instance gives it. No run has it at any other node.
+/// Returns the nodes at which the rules may derive a relation, or the instance gives it. No run has
+/// it at any other node.
 pub fn possible_locations(program: &Program, relation: RelationId) -> Vec<NodeId> {
     if program.nodes.len() > Nodes::BITS as usize || !program.synchronous.is_empty() {
         return program.node_ids().collect();
@@ -101,14 +133,18 @@ struct Locations<'p> {
 impl<'p> Locations<'p> {
     fn of(program: &'p Program) -> Self {
         let count = program.relations.len();
-        let mut places = Locations { program, holds: vec![0; count], addresses: vec![Vec::new(); count] };
+        let mut places =
+            Locations { program, holds: vec![0; count], addresses: vec![Vec::new(); count] };
         for given in &program.facts {
             let relation = given.fact.relation;
             places.holds[index(relation)] |= 1 << given.node.0;
             if program.relation(relation).is_edb() {
                 let columns = &mut places.addresses[index(relation)];
                 columns.resize(given.fact.values.len(), 0);
-                columns.iter_mut().zip(&given.fact.values).for_each(|(nodes, &value)| *nodes |= node(program, value));
+                columns
+                    .iter_mut()
+                    .zip(&given.fact.values)
+                    .for_each(|(nodes, &value)| *nodes |= node(program, value));
             }
         }
         for (holds, relation) in places.holds.iter_mut().zip(&program.relations) {
@@ -149,8 +185,10 @@ impl<'p> Locations<'p> {
             Destination::Here => fires,
             Destination::At(Expr::Constant(value)) => node(self.program, *value),
             Destination::At(Expr::Variable(variable)) => {
-                let columns =
-                    rule.positive.iter().flat_map(|atom| atom.terms.iter().zip(&self.addresses[index(atom.relation)]));
+                let columns = rule
+                    .positive
+                    .iter()
+                    .flat_map(|atom| atom.terms.iter().zip(&self.addresses[index(atom.relation)]));
                 columns
                     .filter(|(term, _)| **term == Term::Variable(*variable))
                     .fold(Nodes::MAX, |all, (_, nodes)| all & nodes)
@@ -161,7 +199,10 @@ impl<'p> Locations<'p> {
 
     fn show(&self, nodes: Nodes) -> String {
         let members = self.program.node_ids().filter(|node| nodes >> node.0 & 1 == 1);
-        members.map(|node| format!("`{}`", self.program.show_node(node))).collect::<Vec<_>>().join(", ")
+        members
+            .map(|node| format!("`{}`", self.program.show_node(node)))
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 }
 

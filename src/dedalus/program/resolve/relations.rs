@@ -1,6 +1,7 @@
 //! Numbers the relations, and separates the location of each atom from its columns.
 //!
-//! The spelling of locations (semantics §1, *Location*) is determined first: one `#` anywhere means the hash spelling.
+//! The spelling of locations (semantics §1, *Location*) is determined first: one `#` anywhere means
+//! the hash spelling.
 
 use super::constants::Constants;
 use super::user_types::UserTypes;
@@ -9,7 +10,8 @@ use crate::lattice::Lattice;
 use crate::program::{RelationId, RuleKind, Spelling, Value};
 use crate::source::Span;
 use crate::syntax::ast::{
-    self, Argument, Ast, Comparator, Declaration, Expr, ExprKind, ItemKind, LiteralKind, TermKind, Time,
+    self, Argument, Ast, Comparator, Declaration, Expr, ExprKind, ItemKind, LiteralKind, TermKind,
+    Time,
 };
 use rustc_hash::FxHashMap;
 
@@ -114,8 +116,8 @@ pub struct Drafts<'a> {
 }
 
 impl<'a> Drafts<'a> {
-    /// Numbers the relations in order of first appearance, and checks that each has the same number of columns
-    /// everywhere.
+    /// Numbers the relations in order of first appearance, and checks that each has the same number
+    /// of columns everywhere.
     pub fn collect(
         trees: &'a [Ast],
         constants: &Constants<'a>,
@@ -150,16 +152,27 @@ impl<'a> Drafts<'a> {
                 ItemKind::Fact(fact) => {
                     if fact.maybe {
                         let message = "a `maybe` fact is not supported here";
-                        diagnostics.push(Diagnostic::at(codes::VALUES_NEEDED, item.span, message, "may be absent"));
+                        diagnostics.push(Diagnostic::at(
+                            codes::VALUES_NEEDED,
+                            item.span,
+                            message,
+                            "may be absent",
+                        ));
                     }
                     drafts.fact(&fact.atom, constants, diagnostics);
                 }
                 ItemKind::Rule(rule) => drafts.rule(rule, item.span, constants, diagnostics),
             }
         }
-        // A derived relation with a fact is no helper of a property, and that must not depend on the instance.
-        for atom in trees.iter().flat_map(|tree| tree.computed.iter().map(|rule| &rule.head).chain(&tree.absent)) {
-            if let Some(id) = drafts.named(&atom.name.text).filter(|&id| drafts.entry(id).derived.is_some()) {
+        // A derived relation with a fact is no helper of a property, and that must not depend on
+        // the instance.
+        for atom in trees
+            .iter()
+            .flat_map(|tree| tree.computed.iter().map(|rule| &rule.head).chain(&tree.absent))
+        {
+            if let Some(id) =
+                drafts.named(&atom.name.text).filter(|&id| drafts.entry(id).derived.is_some())
+            {
                 drafts.entry_mut(id).fact.get_or_insert(atom.span);
             }
         }
@@ -202,8 +215,12 @@ impl<'a> Drafts<'a> {
         };
         if arity == 0 {
             let message = format!("the location of `{}` cannot merge", name.text);
-            let finding =
-                Diagnostic::at(codes::MERGING_LOCATION, declared.column.span, message, "this is the location");
+            let finding = Diagnostic::at(
+                codes::MERGING_LOCATION,
+                declared.column.span,
+                message,
+                "this is the location",
+            );
             diagnostics.push(finding.help(super::location::FIRST_COLUMN));
             return;
         }
@@ -213,14 +230,24 @@ impl<'a> Drafts<'a> {
             (Err(diagnostic), _) => diagnostics.push(*diagnostic),
             (Ok(_), Some((_, before))) => {
                 let message = format!("`{}` is declared as a lattice twice", name.text);
-                let finding = Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "the second declaration");
+                let finding = Diagnostic::at(
+                    codes::UNKNOWN_LATTICE,
+                    name.span,
+                    message,
+                    "the second declaration",
+                );
                 diagnostics.push(finding.with(*before, "the first declaration"));
             }
             (Ok(lattice), None) => self.entry_mut(id).lattice = Some((lattice, name.span)),
         }
     }
 
-    fn fact(&mut self, atom: &'a ast::Atom, constants: &Constants<'a>, diagnostics: &mut Vec<Diagnostic>) {
+    fn fact(
+        &mut self,
+        atom: &'a ast::Atom,
+        constants: &Constants<'a>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
         let (atom, sound) = self.locate(atom, constants, diagnostics);
         let entry = self.entry_mut(atom.relation);
         entry.fact.get_or_insert(atom.span);
@@ -234,7 +261,13 @@ impl<'a> Drafts<'a> {
         self.facts.push(FactDraft { atom, sound });
     }
 
-    fn rule(&mut self, rule: &'a ast::Rule, span: Span, constants: &Constants<'a>, diagnostics: &mut Vec<Diagnostic>) {
+    fn rule(
+        &mut self,
+        rule: &'a ast::Rule,
+        span: Span,
+        constants: &Constants<'a>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
         let (head, mut sound) = self.locate(&rule.head, constants, diagnostics);
         if self.entry(head.relation).builtin {
             sound = false;
@@ -307,7 +340,12 @@ impl<'a> Drafts<'a> {
         self.rules.push(Draft { kind, head, body, span, sound });
     }
 
-    fn check_time(&self, atom: &Located<'a>, kind: RuleKind, diagnostics: &mut Vec<Diagnostic>) -> bool {
+    fn check_time(
+        &self,
+        atom: &Located<'a>,
+        kind: RuleKind,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> bool {
         match atom.time {
             None => true,
             Some((Time::At(step), at)) => {
@@ -363,18 +401,26 @@ impl<'a> Drafts<'a> {
         diagnostics: &mut Vec<Diagnostic>,
     ) -> (Located<'a>, bool) {
         let (place, place_span, columns, arity) = match (self.spelling, &atom.location) {
-            (Spelling::Hash, Some(term)) => {
-                (place_of(&term.kind, constants), term.span, &atom.arguments[..], Some(atom.arguments.len()))
-            }
-            (Spelling::Hash, None) => {
-                (LocationTerm::Unwritten, atom.name.span, &atom.arguments[..], Some(atom.arguments.len()))
-            }
+            (Spelling::Hash, Some(term)) => (
+                place_of(&term.kind, constants),
+                term.span,
+                &atom.arguments[..],
+                Some(atom.arguments.len()),
+            ),
+            (Spelling::Hash, None) => (
+                LocationTerm::Unwritten,
+                atom.name.span,
+                &atom.arguments[..],
+                Some(atom.arguments.len()),
+            ),
             (Spelling::FirstColumn, _) => match atom.arguments.split_first() {
                 Some((first, rest)) => match first {
                     Argument::Expr(Expr { kind: ExprKind::Term(term), span }) => {
                         (place_of(term, constants), *span, rest, Some(rest.len()))
                     }
-                    Argument::Expr(expr) => (LocationTerm::Computed(first), expr.span, rest, Some(rest.len())),
+                    Argument::Expr(expr) => {
+                        (LocationTerm::Computed(first), expr.span, rest, Some(rest.len()))
+                    }
                     Argument::Aggregate(aggregate) => {
                         (LocationTerm::Computed(first), aggregate.span, rest, Some(rest.len()))
                     }
@@ -392,14 +438,27 @@ impl<'a> Drafts<'a> {
             && columns.len() == self.entry(relation).arity + 1
             && let Some(finding) = diagnostics.last_mut()
         {
-            finding.help.push("if its first argument is its location, write `#` before it".to_string());
+            finding
+                .help
+                .push("if its first argument is its location, write `#` before it".to_string());
         }
         let time = atom.time.as_ref().map(|(time, at)| (time, *at));
-        (Located { relation, place, place_span, columns, time, exact: atom.exact, span: atom.span }, sound)
+        (
+            Located {
+                relation,
+                place,
+                place_span,
+                columns,
+                time,
+                exact: atom.exact,
+                span: atom.span,
+            },
+            sound,
+        )
     }
 
-    /// Finds or creates a relation. Also returns whether the number of columns is correct. `arity` is `None` if the
-    /// location column is missing.
+    /// Finds or creates a relation. Also returns whether the number of columns is correct. `arity`
+    /// is `None` if the location column is missing.
     fn relation(
         &mut self,
         name: &'a ast::Name,
@@ -410,7 +469,9 @@ impl<'a> Drafts<'a> {
         let key = (name.text.as_str(), builtin);
         let known = self.ids.get(&key).copied();
         let id = known.unwrap_or_else(|| {
-            let id = RelationId(u32::try_from(self.relations.len()).expect("a program shorter than 4 GiB"));
+            let id = RelationId(
+                u32::try_from(self.relations.len()).expect("a program shorter than 4 GiB"),
+            );
             self.ids.insert(key, id);
             self.relations.push(Entry {
                 name: &name.text,
@@ -453,12 +514,15 @@ impl<'a> Drafts<'a> {
             (Spelling::FirstColumn, columns) => count(columns + 1),
             (Spelling::Hash, columns) => count(columns),
         };
-        let message = format!("`{}` has {} here and {} before", name.text, shown(arity), shown(entry.arity));
-        let mut diagnostic = Diagnostic::at(codes::NUMBER_OF_COLUMNS, name.span, message, shown(arity))
-            .with(entry.span, shown(entry.arity))
-            .help("every atom of a relation has the same number of columns");
+        let message =
+            format!("`{}` has {} here and {} before", name.text, shown(arity), shown(entry.arity));
+        let mut diagnostic =
+            Diagnostic::at(codes::NUMBER_OF_COLUMNS, name.span, message, shown(arity))
+                .with(entry.span, shown(entry.arity))
+                .help("every atom of a relation has the same number of columns");
         if self.spelling == Spelling::Hash {
-            diagnostic = diagnostic.help("a location is not counted, and has a `#` before it: `p(#n, X)`");
+            diagnostic =
+                diagnostic.help("a location is not counted, and has a `#` before it: `p(#n, X)`");
         }
         diagnostics.push(diagnostic);
         (id, false)

@@ -1,8 +1,10 @@
-//! Sorts the comparisons and equations of a body so that each can be evaluated after those before it.
+//! Sorts the comparisons and equations of a body so that each can be evaluated after those before
+//! it.
 //!
-//! Semantics §1 evaluates them from left to right. A condition whose variables are not bound yet has to wait. The next
-//! condition is always the first one in source order that can be evaluated. So the source order stays where it is
-//! possible. `X == e` binds `X` if it is unbound, and `(X, Y) == e` binds both. With a heap and a count of unbound variables for each condition, this
+//! Semantics §1 evaluates them from left to right. A condition whose variables are not bound yet
+//! has to wait. The next condition is always the first one in source order that can be evaluated.
+//! So the source order stays where it is possible. `X == e` binds `X` if it is unbound, and
+//! `(X, Y) == e` binds both. With a heap and a count of unbound variables for each condition, this
 //! takes O(n log n) for conditions of total size n.
 
 use crate::function::Function;
@@ -92,7 +94,11 @@ impl Order {
             let bindable = match &pending[i] {
                 Pending::Compare { comparator: Comparator::Eq, left, right, .. } => {
                     let sides = [left, right].into_iter();
-                    sides.filter_map(|side| if let Expr::Variable(one) = side { Some(*one) } else { None }).collect()
+                    sides
+                        .filter_map(
+                            |side| if let Expr::Variable(one) = side { Some(*one) } else { None },
+                        )
+                        .collect()
                 }
                 Pending::Compare { .. } => Vec::new(),
                 Pending::Member { pattern, .. } => pattern.binds(),
@@ -115,12 +121,14 @@ impl Order {
         self.bound.get(index(variable)).copied().unwrap_or(false)
     }
 
-    /// Whether the variable lacks a value only because another variable does. Then only the other variable is reported.
+    /// Whether the variable lacks a value only because another variable does. Then only the other
+    /// variable is reported.
     pub fn waits(&self, variable: VariableId) -> bool {
         self.waiting.get(index(variable)).copied().unwrap_or(false)
     }
 
-    /// Returns the unbound variables of conditions that can never be evaluated, with the positions of these conditions.
+    /// Returns the unbound variables of conditions that can never be evaluated, with the positions
+    /// of these conditions.
     pub fn stuck(&self, pending: &[Pending]) -> Vec<(VariableId, Span)> {
         let mut stuck = Vec::new();
         for &i in &self.left_over {
@@ -139,29 +147,33 @@ impl Order {
             return None;
         }
         let mut pending: Vec<Option<Pending>> = pending.into_iter().map(Some).collect();
-        let condition =
-            |(i, binds): &(usize, Vec<VariableId>)| match pending[*i].take().expect("each condition comes once") {
-                Pending::Compare { comparator, left, right, span } => match binds[..] {
-                    [] => Condition::Compare { comparator, left, right, checked: false, span },
-                    [variable] if matches!(left, Expr::Variable(own) if own == variable) => {
-                        Condition::Bind { variable, value: right, span }
-                    }
-                    [variable] if matches!(right, Expr::Variable(own) if own == variable) => {
-                        Condition::Bind { variable, value: left, span }
-                    }
-                    _ => {
-                        let is_bound = |side: &Expr| side.variables().all(|variable| !binds.contains(&variable));
-                        let (tuple, value) = if is_bound(&right) { (left, right) } else { (right, left) };
-                        let mut pattern = pattern(&tuple);
-                        bind_first(&mut pattern, &mut binds.clone());
-                        Condition::Member { pattern, value, each: false, span }
-                    }
-                },
-                Pending::Member { mut pattern, value, each, span } => {
-                    bind_first(&mut pattern, &mut binds.clone());
-                    Condition::Member { pattern, value, each, span }
+        let condition = |(i, binds): &(usize, Vec<VariableId>)| match pending[*i]
+            .take()
+            .expect("each condition comes once")
+        {
+            Pending::Compare { comparator, left, right, span } => match binds[..] {
+                [] => Condition::Compare { comparator, left, right, checked: false, span },
+                [variable] if matches!(left, Expr::Variable(own) if own == variable) => {
+                    Condition::Bind { variable, value: right, span }
                 }
-            };
+                [variable] if matches!(right, Expr::Variable(own) if own == variable) => {
+                    Condition::Bind { variable, value: left, span }
+                }
+                _ => {
+                    let is_bound =
+                        |side: &Expr| side.variables().all(|variable| !binds.contains(&variable));
+                    let (tuple, value) =
+                        if is_bound(&right) { (left, right) } else { (right, left) };
+                    let mut pattern = pattern(&tuple);
+                    bind_first(&mut pattern, &mut binds.clone());
+                    Condition::Member { pattern, value, each: false, span }
+                }
+            },
+            Pending::Member { mut pattern, value, each, span } => {
+                bind_first(&mut pattern, &mut binds.clone());
+                Condition::Member { pattern, value, each, span }
+            }
+        };
         Some(self.steps.iter().map(condition).collect())
     }
 }
@@ -170,7 +182,8 @@ fn index(variable: VariableId) -> usize {
     variable.0 as usize
 }
 
-/// Replaces each variable of a pattern that is not in `unbound`, or that occurs again, by a comparison.
+/// Replaces each variable of a pattern that is not in `unbound`, or that occurs again, by a
+/// comparison.
 fn bind_first(pattern: &mut Pattern, unbound: &mut Vec<VariableId>) {
     match pattern {
         Pattern::Any | Pattern::Equal(_) => {}
@@ -182,13 +195,18 @@ fn bind_first(pattern: &mut Pattern, unbound: &mut Vec<VariableId>) {
     }
 }
 
-/// Returns the distinct variables of a condition, without those that it can bind because they are in a pattern.
+/// Returns the distinct variables of a condition, without those that it can bind because they are
+/// in a pattern.
 fn variables(condition: &Pending) -> Vec<VariableId> {
     let mut found: Vec<VariableId> = match condition {
         Pending::Compare { left, right, .. } => left.variables().chain(right.variables()).collect(),
         Pending::Member { pattern, value, .. } => {
             let own = pattern.binds();
-            let inside = pattern.exprs().into_iter().flat_map(Expr::variables).filter(|one| !own.contains(one));
+            let inside = pattern
+                .exprs()
+                .into_iter()
+                .flat_map(Expr::variables)
+                .filter(|one| !own.contains(one));
             inside.chain(value.variables()).collect()
         }
     };
@@ -211,7 +229,8 @@ fn pattern(expr: &Expr) -> Pattern {
     }
 }
 
-/// Returns the variables that a condition binds. An equation binds one of its sides, or the variables in a tuple.
+/// Returns the variables that a condition binds. An equation binds one of its sides, or the
+/// variables in a tuple.
 fn binding(condition: &Pending, bound: &[bool]) -> Vec<VariableId> {
     let (left, right) = match condition {
         Pending::Compare { comparator: Comparator::Eq, left, right, .. } => (left, right),
@@ -239,7 +258,8 @@ fn binding(condition: &Pending, bound: &[bool]) -> Vec<VariableId> {
         free.retain(|variable| !bound[index(*variable)]);
         free.sort_unstable();
         free.dedup();
-        (is_known && matches!(tuple, Expr::Apply(Function::Tuple, _)) && !free.is_empty()).then_some(free)
+        (is_known && matches!(tuple, Expr::Apply(Function::Tuple, _)) && !free.is_empty())
+            .then_some(free)
     };
     apart(left, right).or_else(|| apart(right, left)).unwrap_or_default()
 }

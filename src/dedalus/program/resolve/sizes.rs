@@ -1,7 +1,7 @@
 //! Limits the size of declared types and functions.
 //!
-//! A declaration can use another one several times. So a few lines can stand for a type or a computation of exponential
-//! size.
+//! A declaration can use another one several times. So a few lines can stand for a type or a
+//! computation of exponential size.
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
@@ -27,7 +27,9 @@ pub fn type_parts(lattice: &Lattice) -> usize {
 
 fn inner(lattice: &Lattice) -> Vec<&Lattice> {
     match lattice {
-        Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set | Lattice::Order(_) => Vec::new(),
+        Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set | Lattice::Order(_) => {
+            Vec::new()
+        }
         Lattice::Map(values) => vec![values],
         Lattice::Dom(types) => vec![&types.0, &types.1],
         Lattice::Record(fields) => fields.iter().collect(),
@@ -37,7 +39,8 @@ fn inner(lattice: &Lattice) -> Vec<&Lattice> {
 
 /// The error for a type with too many parts.
 pub fn large_type(name: &Name) -> Diagnostic {
-    let message = format!("the type `{}` is too large: expected at most {MAX_TYPE_PARTS} parts", name.text);
+    let message =
+        format!("the type `{}` is too large: expected at most {MAX_TYPE_PARTS} parts", name.text);
     Diagnostic::at(codes::TOO_LARGE, name.span, message, "nested types count in full at each use")
         .help("use a map instead of many fields, or split the value into several relations")
 }
@@ -58,7 +61,10 @@ struct Cost {
 /// Returns the error for the first join or function that is computed by itself or is too large.
 pub fn check_calls(callees: &Callees<'_>) -> Option<Diagnostic> {
     let mut known = BTreeMap::new();
-    callees.keys().find_map(|&callee| cost(callee, callees, &mut Vec::new(), &mut known).err()).map(|finding| *finding)
+    callees
+        .keys()
+        .find_map(|&callee| cost(callee, callees, &mut Vec::new(), &mut known).err())
+        .map(|finding| *finding)
 }
 
 /// Returns the cost of a call. `path` has the calls that lead to it.
@@ -83,7 +89,9 @@ fn cost<'a>(
         let mut called = Vec::new();
         match part {
             Expr::Apply(Function::Own(own), _) => called.push((false, &*own.name)),
-            Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => joins(lattice, &mut called),
+            Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => {
+                joins(lattice, &mut called)
+            }
             Expr::Apply(Function::Versions(Some(lattice)), _) => joins(lattice, &mut called),
             _ => {}
         }
@@ -111,8 +119,12 @@ fn joins<'a>(lattice: &'a Lattice, found: &mut Vec<Callee<'a>>) {
 }
 
 fn recursive((is_join, name): Callee<'_>, span: Span) -> Diagnostic {
-    let finding =
-        Diagnostic::at(codes::MALFORMED_LATTICE, span, format!("`{name}` is defined recursively"), "calls itself");
+    let finding = Diagnostic::at(
+        codes::MALFORMED_LATTICE,
+        span,
+        format!("`{name}` is defined recursively"),
+        "calls itself",
+    );
     finding.help(if is_join {
         "`|` joins two values of the whole type here: join their fields"
     } else {

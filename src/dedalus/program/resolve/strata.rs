@@ -1,12 +1,13 @@
-//! Computes the strata of the deductive rules, which must not be recursive through negation or aggregation (semantics
-//! §1, *Safety*).
+//! Computes the strata of the deductive rules, which must not be recursive through negation or
+//! aggregation (semantics §1, *Safety*).
 //!
-//! The dependency graph has an edge from each relation of a body to the head. The edge is *strict* if the atom is
-//! negated or if the head has an aggregate. A strict edge inside a strongly connected component is an error. Otherwise,
-//! the stratum of a relation is the maximum number of strict edges on a path to it.
+//! The dependency graph has an edge from each relation of a body to the head. The edge is *strict*
+//! if the atom is negated or if the head has an aggregate. A strict edge inside a strongly
+//! connected component is an error. Otherwise, the stratum of a relation is the maximum number of
+//! strict edges on a path to it.
 //!
-//! Components are computed with Kosaraju's algorithm, because its implementation is not recursive and programs may have
-//! chains of 10,000 rules. The time is linear in the size of the rules.
+//! Components are computed with Kosaraju's algorithm, because its implementation is not recursive
+//! and programs may have chains of 10,000 rules. The time is linear in the size of the rules.
 
 use super::relations::Entry;
 use crate::diagnostic::{Diagnostic, codes};
@@ -34,15 +35,16 @@ enum Strict {
     Exactness,
 }
 
-/// Returns the stratum of each relation for the deductive rules among `rules`. The lowest stratum is 0. Each component
-/// with recursion through negation or aggregation is an error.
+/// Returns the stratum of each relation for the deductive rules among `rules`. The lowest stratum
+/// is 0. Each component with recursion through negation or aggregation is an error.
 pub fn strata<'r>(
     relations: &[Entry<'_>],
     rules: impl IntoIterator<Item = &'r Rule>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<usize> {
     let graph = graph(relations.len(), rules);
-    // `kosaraju_scc` returns components in reverse topological order. Reversed, bodies come before heads.
+    // `kosaraju_scc` returns components in reverse topological order. Reversed, bodies come before
+    // heads.
     let mut components = kosaraju_scc(&graph);
     components.reverse();
     let mut component = vec![0; relations.len()];
@@ -60,7 +62,9 @@ pub fn strata<'r>(
         };
         let mut stratum = 0;
         let mut broken: Option<EdgeIndex> = None;
-        for edge in members.iter().flat_map(|member| graph.edges_directed(*member, petgraph::Incoming)) {
+        for edge in
+            members.iter().flat_map(|member| graph.edges_directed(*member, petgraph::Incoming))
+        {
             let strict = edge.weight().strict.is_some();
             if !within(edge.id()) {
                 stratum = stratum.max(strata[edge.source().index()] + usize::from(strict));
@@ -94,14 +98,23 @@ fn graph<'r>(relations: usize, rules: impl IntoIterator<Item = &'r Rule>) -> DiG
             graph.add_edge(node(atom.relation), head, Edge { strict, literal: atom.span });
         }
         for atom in &rule.negative {
-            graph.add_edge(node(atom.relation), head, Edge { strict: Some(Strict::Negation), literal: atom.span });
+            graph.add_edge(
+                node(atom.relation),
+                head,
+                Edge { strict: Some(Strict::Negation), literal: atom.span },
+            );
         }
     }
     graph
 }
 
 /// Returns a shortest cycle through `edge`, which comes first.
-fn cycle(graph: &DiGraph<(), Edge>, component: &[usize], number: usize, edge: EdgeIndex) -> Vec<EdgeIndex> {
+fn cycle(
+    graph: &DiGraph<(), Edge>,
+    component: &[usize],
+    number: usize,
+    edge: EdgeIndex,
+) -> Vec<EdgeIndex> {
     let (goal, start) = graph.edge_endpoints(edge).expect("an edge of this graph");
     let mut reached: rustc_hash::FxHashMap<NodeIndex, EdgeIndex> = rustc_hash::FxHashMap::default();
     let mut queue = VecDeque::from([start]);
@@ -152,12 +165,14 @@ fn report(graph: &DiGraph<(), Edge>, relations: &[Entry<'_>], path: &[EdgeIndex]
         _ => "negation",
     };
     let message = format!("`{}` depends on itself through {how} in one step", names(first).1);
-    let mut diagnostic = Diagnostic::at(codes::NOT_STRATIFIABLE, graph[first].literal, message, label(first));
+    let mut diagnostic =
+        Diagnostic::at(codes::NOT_STRATIFIABLE, graph[first].literal, message, label(first));
     for &edge in path[1..].iter().take(SHOWN - 1) {
         diagnostic = diagnostic.with(graph[edge].literal, label(edge));
     }
     if path.len() > SHOWN {
-        diagnostic = diagnostic.help(format!("the cycle has {} rules; the first {SHOWN} are shown", path.len()));
+        diagnostic = diagnostic
+            .help(format!("the cycle has {} rules; the first {SHOWN} are shown", path.len()));
     }
     diagnostic.help("let one rule of the cycle take effect later, with `@next` or `@async`")
 }

@@ -3,7 +3,8 @@
 use super::relations::{Drafts, Entry};
 use crate::diagnostic::Diagnostic;
 
-/// Maximum number of names that get a suggestion. It keeps the search linear in the size of the program.
+/// Maximum number of names that get a suggestion. It keeps the search linear in the size of the
+/// program.
 const MOST: usize = 16;
 
 /// Maximum length in bytes of names that are compared.
@@ -15,14 +16,20 @@ pub struct Suggestions {
 }
 
 impl Suggestions {
-    /// Adds a suggestion to the diagnostic of an unknown name, if a similar relation has facts, rules or an `input`
-    /// declaration.
-    pub fn unknown(&mut self, drafts: &Drafts<'_>, name: &str, diagnostic: Diagnostic) -> Diagnostic {
+    /// Adds a suggestion to the diagnostic of an unknown name, if a similar relation has facts,
+    /// rules or an `input` declaration.
+    pub fn unknown(
+        &mut self,
+        drafts: &Drafts<'_>,
+        name: &str,
+        diagnostic: Diagnostic,
+    ) -> Diagnostic {
         if self.made == MOST || name.len() > LONGEST {
             return diagnostic;
         }
         self.made += 1;
-        let known = |entry: &&Entry<'_>| entry.derived.or(entry.fact).or(entry.declared_input).is_some();
+        let known =
+            |entry: &&Entry<'_>| entry.derived.or(entry.fact).or(entry.declared_input).is_some();
         match nearest(name, drafts.relations.iter().filter(known).map(|entry| entry.name)) {
             Some(near) => diagnostic.help(format!("did you mean `{near}`?")),
             None => diagnostic,
@@ -32,8 +39,8 @@ impl Suggestions {
 
 /// Returns the name that is most similar to `name`, or `None` if all differ too much.
 ///
-/// The limit is a third of the letters, but at least one and at most three. Insertions, deletions, replacements and
-/// swaps of neighboring letters count.
+/// The limit is a third of the letters, but at least one and at most three. Insertions, deletions,
+/// replacements and swaps of neighboring letters count.
 pub fn nearest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Option<&'n str> {
     // All names with one letter are equally similar, so they get no suggestion.
     let most = match name.chars().count() {
@@ -41,7 +48,9 @@ pub fn nearest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Option<&
         letters => (letters / 3).clamp(1, 3),
     };
     known
-        .filter(|near| *near != name && near.len() <= LONGEST && near.len().abs_diff(name.len()) <= 4 * most)
+        .filter(|near| {
+            *near != name && near.len() <= LONGEST && near.len().abs_diff(name.len()) <= 4 * most
+        })
         .map(|near| (distance(near, name), near))
         .filter(|(distance, _)| *distance <= most)
         .min()
@@ -53,8 +62,8 @@ pub fn is_one_typo_apart(name: &str, other: &str) -> bool {
     name.len() <= LONGEST && name.len().abs_diff(other.len()) <= 1 && distance(name, other) == 1
 }
 
-/// Returns the restricted Damerau–Levenshtein distance of two names: the number of insertions, deletions, replacements
-/// and swaps of neighboring letters.
+/// Returns the restricted Damerau–Levenshtein distance of two names: the number of insertions,
+/// deletions, replacements and swaps of neighboring letters.
 fn distance(a: &str, b: &str) -> usize {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let mut before: Vec<usize> = vec![0; b.len() + 1];

@@ -1,5 +1,6 @@
-//! Warns about derived relations that nothing reads or asks about, which suggests a misspelled head or a forgotten `never`.
-//! Their rules fire as usual, so no search notices that they have no effect.
+//! Warns about derived relations that nothing reads or asks about, which suggests a misspelled head
+//! or a forgotten `never`. Their rules fire as usual, so no search notices that they have no
+//! effect.
 
 use super::Options;
 use super::suggest::is_one_typo_apart;
@@ -8,7 +9,8 @@ use crate::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use crate::syntax::ready_made::is_ready_made;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The maximum number of unread relations that are examined, since each name is compared with all others.
+/// The maximum number of unread relations that are examined, since each name is compared with all
+/// others.
 const MAX_UNREAD: usize = 64;
 
 /// Returns a warning for each unread relation, at its first rule. The program must have no errors.
@@ -17,8 +19,12 @@ pub fn warnings(program: &Program, options: &Options) -> Vec<Diagnostic> {
     let mut seen = uses.generated.clone();
     let unread = rules(program)
         .filter(|rule| !rule.is_exact_persistence() && seen.insert(rule.head.relation))
-        .filter(|rule| !uses.is_used(rule.head.relation) && !is_ready_made(&program.files[rule.span.file.0 as usize]));
-    // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs aside on purpose.
+        .filter(|rule| {
+            !uses.is_used(rule.head.relation)
+                && !is_ready_made(&program.files[rule.span.file.0 as usize])
+        });
+    // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs
+    // aside on purpose.
     let reports_only_typos = program.spelling == Spelling::FirstColumn || options.outputs.is_some();
 
     let mut warnings = Vec::new();
@@ -27,14 +33,17 @@ pub fn warnings(program: &Program, options: &Options) -> Vec<Diagnostic> {
         let help = match similar_name(program, &uses, rule) {
             Some(similar) => format!("did you mean `{similar}`?"),
             None if reports_only_typos => continue,
-            None => format!("ask about it with a declaration such as `never {name};`, read it in a rule, or remove it"),
+            None => format!(
+                "ask about it with a declaration such as `never {name};`, read it in a rule, or remove it"
+            ),
         };
         let message = if uses.readers.contains_key(&rule.head.relation) {
             format!("nothing reads `{name}`, apart from its own rules")
         } else {
             format!("nothing reads `{name}`")
         };
-        warnings.push(Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused").help(help));
+        warnings
+            .push(Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused").help(help));
     }
     warnings
 }
@@ -45,7 +54,8 @@ fn rules(program: &Program) -> impl Iterator<Item = &Rule> {
 
 /// Where the facts of each relation go.
 struct Uses {
-    /// The relations that matter even if no rule reads them, such as outputs and those of properties.
+    /// The relations that matter even if no rule reads them, such as outputs and those of
+    /// properties.
     roots: FxHashSet<RelationId>,
     /// The relations that the user did not write.
     generated: FxHashSet<RelationId>,
@@ -56,7 +66,8 @@ struct Uses {
 impl Uses {
     fn of(program: &Program) -> Self {
         let mut roots: FxHashSet<RelationId> = program.premises.reads().into_iter().collect();
-        let stated = program.properties.iter().filter(|property| !program.is_implicit_key(property));
+        let stated =
+            program.properties.iter().filter(|property| !program.is_implicit_key(property));
         roots.extend(stated.map(|property| property.relation));
         if program.asks_for_outcome() {
             roots.extend(&program.outputs);
@@ -66,7 +77,8 @@ impl Uses {
         // `faults` reads these without a declaration.
         roots.extend(["pre", "post"].into_iter().filter_map(|name| program.relation_named(name)));
 
-        let generated = program.helpers.iter().chain(program.environment.hidden.keys()).copied().collect();
+        let generated =
+            program.helpers.iter().chain(program.environment.hidden.keys()).copied().collect();
         let mut readers: FxHashMap<RelationId, Vec<RelationId>> = FxHashMap::default();
         for rule in rules(program) {
             for read in rule.reads() {
@@ -76,16 +88,21 @@ impl Uses {
         Uses { roots, generated, readers }
     }
 
-    /// Returns whether the facts of a relation reach a root or another of the user's relations. A table does not count as
-    /// used just because its generated rules carry the rows to the next step.
+    /// Returns whether the facts of a relation reach a root or another of the user's relations. A
+    /// table does not count as used just because its generated rules carry the rows to the next
+    /// step.
     fn is_used(&self, relation: RelationId) -> bool {
         let mut seen = FxHashSet::from_iter([relation]);
         let mut open = vec![relation];
         while let Some(reached) = open.pop() {
-            if self.roots.contains(&reached) || reached != relation && !self.generated.contains(&reached) {
+            if self.roots.contains(&reached)
+                || reached != relation && !self.generated.contains(&reached)
+            {
                 return true;
             }
-            open.extend(self.readers.get(&reached).into_iter().flatten().filter(|&&head| seen.insert(head)));
+            open.extend(
+                self.readers.get(&reached).into_iter().flatten().filter(|&&head| seen.insert(head)),
+            );
         }
         false
     }
@@ -94,8 +111,11 @@ impl Uses {
 /// Returns the name of a used, derived relation that the head of a rule may be a misspelling of.
 fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'p str> {
     let Relation { name, arity, .. } = program.relation(rule.head.relation);
-    // Numbered names resemble each other by design, and a name that a body repeats is hardly a typo.
-    if name.ends_with(|c: char| c.is_ascii_digit()) || uses.readers.contains_key(&rule.head.relation) {
+    // Numbered names resemble each other by design, and a name that a body repeats is hardly a
+    // typo.
+    if name.ends_with(|c: char| c.is_ascii_digit())
+        || uses.readers.contains_key(&rule.head.relation)
+    {
         return None;
     }
     let is_candidate = |&(id, other): &(RelationId, &Relation)| {
@@ -103,7 +123,16 @@ fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'
         let is_source = rule.kind != RuleKind::Inductive && rule.reads().any(|read| read == id);
         let is_short = name.len().max(other.name.len()) <= 3;
         let is_alike = other.arity == *arity && !is_short && is_one_typo_apart(name, &other.name);
-        is_alike && !is_source && !other.is_edb() && !uses.generated.contains(&id) && uses.is_used(id)
+        is_alike
+            && !is_source
+            && !other.is_edb()
+            && !uses.generated.contains(&id)
+            && uses.is_used(id)
     };
-    (0..).map(RelationId).zip(&program.relations).filter(is_candidate).map(|(_, other)| other.name.as_str()).min()
+    (0..)
+        .map(RelationId)
+        .zip(&program.relations)
+        .filter(is_candidate)
+        .map(|(_, other)| other.name.as_str())
+        .min()
 }

@@ -1,7 +1,7 @@
 //! Types and functions that the program declares (lattices §6).
 //!
-//! A type gets its name first, and its join later: clauses can use other types and functions. A clause is resolved like
-//! a rule whose only atom has the parameters.
+//! A type gets its name first, and its join later: clauses can use other types and functions. A
+//! clause is resolved like a rule whose only atom has the parameters.
 
 use super::body::{self, Context};
 use super::constants::Constants;
@@ -18,7 +18,9 @@ use crate::lattice::{Lattice, NoOrder, Order, OwnLattice};
 use crate::program::clauses::Clauses;
 use crate::program::{RelationId, RuleKind, Value};
 use crate::source::{FileId, Span};
-use crate::syntax::ast::{Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term};
+use crate::syntax::ast::{
+    Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -40,7 +42,11 @@ pub struct UserTypes<'a> {
 
 impl<'a> UserTypes<'a> {
     /// Finds all declared types and functions.
-    pub fn collect(trees: &'a [Ast], constants: &Constants<'a>, diagnostics: &mut Vec<Diagnostic>) -> Self {
+    pub fn collect(
+        trees: &'a [Ast],
+        constants: &Constants<'a>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Self {
         let mut own = UserTypes::default();
         for item in trees.iter().flat_map(|tree| &tree.items) {
             let ItemKind::Declaration(declaration) = &item.kind else { continue };
@@ -48,13 +54,23 @@ impl<'a> UserTypes<'a> {
                 Declaration::Order(name, _) | Declaration::Record(name, _) => {
                     if Lattice::NAMES.contains(&name.text.as_str()) {
                         let message = format!("`{name}` is a built-in type");
-                        let finding = Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "expected a new name");
+                        let finding = Diagnostic::at(
+                            codes::UNKNOWN_LATTICE,
+                            name.span,
+                            message,
+                            "expected a new name",
+                        );
                         diagnostics.push(finding.help("rename your type"));
                     }
                     let before = own.declared.insert(&name.text, declaration);
                     if before.is_some() {
                         let message = format!("the type `{}` is declared twice", name.text);
-                        let finding = Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, "declared again");
+                        let finding = Diagnostic::at(
+                            codes::UNKNOWN_LATTICE,
+                            name.span,
+                            message,
+                            "declared again",
+                        );
                         diagnostics.push(finding);
                     }
                 }
@@ -72,11 +88,21 @@ impl<'a> UserTypes<'a> {
         for (&(is_join, name), clauses) in &own.clauses.clone() {
             if !is_join {
                 own.function(name, clauses[0], constants, diagnostics);
-                diagnostics.extend(clauses[1..].iter().filter_map(|later| other_signature(clauses[0], later)));
+                diagnostics.extend(
+                    clauses[1..].iter().filter_map(|later| other_signature(clauses[0], later)),
+                );
             } else if !matches!(own.declared.get(name), Some(Declaration::Record(..))) {
-                let message = format!("`join` names `{name}`, but the program has no such tuple type");
-                let finding = Diagnostic::at(codes::MISSING_JOIN, clauses[0].name.span, message, "no such type");
-                diagnostics.push(finding.help(format!("declare it: `lattice {name} = (Time, Values: set);`")));
+                let message =
+                    format!("`join` names `{name}`, but the program has no such tuple type");
+                let finding = Diagnostic::at(
+                    codes::MISSING_JOIN,
+                    clauses[0].name.span,
+                    message,
+                    "no such type",
+                );
+                diagnostics.push(
+                    finding.help(format!("declare it: `lattice {name} = (Time, Values: set);`")),
+                );
             }
         }
         own
@@ -121,19 +147,28 @@ impl<'a> UserTypes<'a> {
         self.depth += 1;
         let made = match declaration {
             Declaration::Order(written, chains) => {
-                let of = |chain: &Vec<Term>| chain.iter().filter_map(|term| constants.value(&term.kind)).collect();
+                let of = |chain: &Vec<Term>| {
+                    chain.iter().filter_map(|term| constants.value(&term.kind)).collect()
+                };
                 let chains: Vec<Vec<Value>> = chains.iter().map(of).collect();
-                let pairs = chains.iter().flat_map(|chain| chain.windows(2)).map(|pair| (pair[0], pair[1]));
+                let pairs =
+                    chains.iter().flat_map(|chain| chain.windows(2)).map(|pair| (pair[0], pair[1]));
                 let order = Order::new(chains.concat(), &pairs.collect::<Vec<_>>());
                 order
                     .map(|order| Lattice::Order(declared(name, order)))
                     .map_err(|wrong| no_order(written, &wrong, constants))
             }
-            Declaration::Record(written, _) if self.depth > MAX_TYPE_PARTS => Err(sizes::large_type(written).into()),
-            Declaration::Record(written, fields) => match self.record(written, fields, constants, diagnostics) {
-                Ok(made) if sizes::type_parts(&made) > MAX_TYPE_PARTS => Err(sizes::large_type(written).into()),
-                made => made,
-            },
+            Declaration::Record(written, _) if self.depth > MAX_TYPE_PARTS => {
+                Err(sizes::large_type(written).into())
+            }
+            Declaration::Record(written, fields) => {
+                match self.record(written, fields, constants, diagnostics) {
+                    Ok(made) if sizes::type_parts(&made) > MAX_TYPE_PARTS => {
+                        Err(sizes::large_type(written).into())
+                    }
+                    made => made,
+                }
+            }
             _ => unreachable!("internal error: a type that is neither an order nor a record"),
         };
         self.depth -= 1;
@@ -157,7 +192,10 @@ impl<'a> UserTypes<'a> {
     ) -> Result<Lattice, Box<Diagnostic>> {
         let mut types = Vec::with_capacity(fields.len());
         for (_, merge) in fields {
-            let lattice = merge.as_ref().map(|merge| self.lattice(merge, constants, diagnostics)).transpose()?;
+            let lattice = merge
+                .as_ref()
+                .map(|merge| self.lattice(merge, constants, diagnostics))
+                .transpose()?;
             types.push(lattice);
         }
         if let Some(join) = self.bodies.get(&(true, name.text.as_str())) {
@@ -172,8 +210,12 @@ impl<'a> UserTypes<'a> {
         match types.iter().position(Option::is_none) {
             None => Ok(Lattice::Record(types.into_iter().flatten().collect())),
             Some(at) => {
-                let message = format!("the field `{}` of `{}` has no lattice type", fields[at].0.text, name.text);
-                let finding = Diagnostic::at(codes::MISSING_JOIN, fields[at].0.span, message, "has no type");
+                let message = format!(
+                    "the field `{}` of `{}` has no lattice type",
+                    fields[at].0.text, name.text
+                );
+                let finding =
+                    Diagnostic::at(codes::MISSING_JOIN, fields[at].0.span, message, "has no type");
                 let help = format!("give each field a type, or write `join {}(…) = …;`", name.text);
                 Err(Box::new(finding.help(help)))
             }
@@ -189,7 +231,9 @@ impl<'a> UserTypes<'a> {
     ) {
         let mut of = |merge: &Option<MergeType>| {
             let merge = merge.as_ref().filter(|merge| !self.is_reported(merge))?;
-            self.lattice(merge, constants, diagnostics).map_err(|diagnostic| diagnostics.push(*diagnostic)).ok()
+            self.lattice(merge, constants, diagnostics)
+                .map_err(|diagnostic| diagnostics.push(*diagnostic))
+                .ok()
         };
         let meaning = OwnFunction {
             parameters: first.types.iter().map(&mut of).collect(),
@@ -209,7 +253,11 @@ impl<'a> UserTypes<'a> {
     /// Returns the joins and functions whose clauses are resolved.
     fn callees(&self) -> sizes::Callees<'_> {
         let bodies = self.bodies.iter();
-        bodies.filter_map(|(key, body)| Some((*key, (self.clauses[key][0].name.span, &body.0.get()?[..])))).collect()
+        bodies
+            .filter_map(|(key, body)| {
+                Some((*key, (self.clauses[key][0].name.span, &body.0.get()?[..])))
+            })
+            .collect()
     }
 
     /// Resolves all clauses, and checks that joins and functions keep their promises.
@@ -227,11 +275,18 @@ impl<'a> UserTypes<'a> {
             for clause in clauses {
                 if clause.parameters.len() != parameters.len() {
                     let message = format!("`{name}` needs {} parameters", parameters.len());
-                    diagnostics.push(Diagnostic::at(codes::UNKNOWN_LATTICE, clause.name.span, message, "wrong arity"));
+                    diagnostics.push(Diagnostic::at(
+                        codes::UNKNOWN_LATTICE,
+                        clause.name.span,
+                        message,
+                        "wrong arity",
+                    ));
                     continue;
                 }
                 let draft = draft(clause, diagnostics);
-                let Some(mut rule) = body::rule(context, &draft, &NOWHERE, Role::Operational, diagnostics) else {
+                let Some(mut rule) =
+                    body::rule(context, &draft, &NOWHERE, Role::Operational, diagnostics)
+                else {
                     continue;
                 };
                 check_clause(&mut rule, &parameters, result.as_ref(), diagnostics);
@@ -243,14 +298,18 @@ impl<'a> UserTypes<'a> {
         if diagnostics.len() == before && self.failed.is_empty() {
             let laws = Laws::new(context.constants);
             for (name, lattice) in &self.types {
-                if let (Some(Lattice::Own(own)), Some(clauses)) = (lattice, self.clauses.get(&(true, *name))) {
+                if let (Some(Lattice::Own(own)), Some(clauses)) =
+                    (lattice, self.clauses.get(&(true, *name)))
+                {
                     diagnostics.extend(laws.of_join(own, clauses[0].name.span));
                 }
             }
             let functions: Vec<(&Declared<OwnFunction>, &Clause)> = (self.functions.iter())
-                .filter_map(|(name, function)| match (function, self.clauses.get(&(false, name.as_str()))) {
-                    (Function::Own(own), Some(clauses)) => Some((own, clauses[0])),
-                    _ => None,
+                .filter_map(|(name, function)| {
+                    match (function, self.clauses.get(&(false, name.as_str()))) {
+                        (Function::Own(own), Some(clauses)) => Some((own, clauses[0])),
+                        _ => None,
+                    }
                 })
                 .collect();
             // A function can be proved after the functions that it calls.
@@ -259,7 +318,9 @@ impl<'a> UserTypes<'a> {
                 let clauses = self.bodies[&(false, &*own.name)].0.get();
                 matches!(clauses.map_or(&[][..], Vec::as_slice), [only] if keeps_promise(only, &own.meaning))
             };
-            while let Some((own, _)) = functions.iter().find(|(own, _)| !is_proved(own) && keeps(own)) {
+            while let Some((own, _)) =
+                functions.iter().find(|(own, _)| !is_proved(own) && keeps(own))
+            {
                 let _ = own.meaning.proved.set(());
             }
             for (own, clause) in functions {
@@ -302,7 +363,12 @@ fn draft<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> Draft<'a>
             }
             _ => {
                 let message = "the condition of a clause must be a comparison";
-                diagnostics.push(Diagnostic::at(codes::UNKNOWN_LATTICE, condition.span, message, "not a comparison"));
+                diagnostics.push(Diagnostic::at(
+                    codes::UNKNOWN_LATTICE,
+                    condition.span,
+                    message,
+                    "not a comparison",
+                ));
             }
         }
     }
@@ -311,33 +377,51 @@ fn draft<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> Draft<'a>
 
 fn no_order(name: &Name, wrong: &NoOrder, constants: &Constants<'_>) -> Box<Diagnostic> {
     let show = |value: &Value| constants.symbols.show(*value);
-    let listed = |values: &[Value], separator| values.iter().map(show).collect::<Vec<_>>().join(separator);
+    let listed =
+        |values: &[Value], separator| values.iter().map(show).collect::<Vec<_>>().join(separator);
     let (message, label) = match wrong {
-        NoOrder::Cycle(cycle) => (format!("{}: {}", name.text, listed(cycle, " < ")), "not a partial order"),
+        NoOrder::Cycle(cycle) => {
+            (format!("{}: {}", name.text, listed(cycle, " < ")), "not a partial order")
+        }
         NoOrder::Bounds(a, b, above) => {
             let found = match &above[..] {
                 [] => "have none".to_string(),
                 above => format!("have {}, none of them below the others", listed(above, " and ")),
             };
-            let message = format!("{}: {} and {} need one least upper bound, but {found}", name.text, show(a), show(b));
+            let message = format!(
+                "{}: {} and {} need one least upper bound, but {found}",
+                name.text,
+                show(a),
+                show(b)
+            );
             (message, "not a lattice")
         }
     };
     Box::new(Diagnostic::at(codes::LAW_VIOLATED, name.span, message, label))
 }
 
-/// Returns an error if a later clause of a function has a promise or a type that its first clause lacks, because only the
-/// first one declares these.
+/// Returns an error if a later clause of a function has a promise or a type that its first clause
+/// lacks, because only the first one declares these.
 fn other_signature(first: &Clause, later: &Clause) -> Option<Diagnostic> {
     let text = |merge: &Option<MergeType>| merge.as_ref().map(MergeType::to_string);
     let mut types = first.types.iter().zip(&later.types).chain([(&first.result, &later.result)]);
-    let has_other_type = types.any(|(declared, written)| written.is_some() && text(written) != text(declared));
+    let has_other_type =
+        types.any(|(declared, written)| written.is_some() && text(written) != text(declared));
     let has_other_promise = later.kind != ClauseKind::Function && later.kind != first.kind;
     if !has_other_type && !has_other_promise {
         return None;
     }
 
     let message = format!("the clauses of `{}` have different signatures", later.name);
-    let finding = Diagnostic::at(codes::MALFORMED_LATTICE, later.name.span, message, "differs from the first clause");
-    Some(finding.with(first.name.span, "the first clause").help("write the same keyword and types in each clause"))
+    let finding = Diagnostic::at(
+        codes::MALFORMED_LATTICE,
+        later.name.span,
+        message,
+        "differs from the first clause",
+    );
+    Some(
+        finding
+            .with(first.name.span, "the first clause")
+            .help("write the same keyword and types in each clause"),
+    )
 }

@@ -23,8 +23,14 @@ pub struct Definitions {
 }
 
 impl Definitions {
-    /// Reads the declarations of a program. `ranks` has the rank of each tree, and `given` the texts after `--const`.
-    pub(super) fn declared(trees: &[Ast], ranks: &[Rank], given: &[&str], diagnostics: &mut Vec<Diagnostic>) -> Self {
+    /// Reads the declarations of a program. `ranks` has the rank of each tree, and `given` the
+    /// texts after `--const`.
+    pub(super) fn declared(
+        trees: &[Ast],
+        ranks: &[Rank],
+        given: &[&str],
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Self {
         let mut written: BTreeMap<&str, (Rank, Span, &TermKind)> = BTreeMap::new();
         for (tree, &rank) in trees.iter().zip(ranks) {
             for item in &tree.items {
@@ -33,9 +39,13 @@ impl Definitions {
                     match written.get(name.text.as_str()) {
                         Some((known, before, _)) if *known == rank => {
                             let message = format!("`{}` has two values", name.text);
-                            let finding = Diagnostic::at(codes::TWO_VALUES, name.span, message, "the second value");
-                            let help =
-                                "remove one of the two, or give the value in a file that you name after this one";
+                            let finding = Diagnostic::at(
+                                codes::TWO_VALUES,
+                                name.span,
+                                message,
+                                "the second value",
+                            );
+                            let help = "remove one of the two, or give the value in a file that you name after this one";
                             diagnostics.push(finding.with(*before, "the first value").help(help));
                         }
                         Some((known, ..)) if *known > rank => {}
@@ -51,14 +61,22 @@ impl Definitions {
         }
         let mut values = BTreeMap::new();
         for (&name, &(_, span, first)) in &written {
-            // A constant may stand for another one. Only a cycle makes a chain longer than the list.
+            // A constant may stand for another one. Only a cycle makes a chain longer than the
+            // list.
             let next = |value: &&TermKind| written.get(value.symbol()?).map(|&(.., next)| next);
-            match std::iter::successors(Some(first), next).take(written.len()).find(|value| next(value).is_none()) {
+            match std::iter::successors(Some(first), next)
+                .take(written.len())
+                .find(|value| next(value).is_none())
+            {
                 Some(value) => drop(values.insert(name.to_string(), value.clone())),
                 None => {
-                    let message = format!("`{name}` has no value, because its definition is cyclic");
-                    let finding = Diagnostic::at(codes::NO_VALUE, span, message, "expected a value");
-                    diagnostics.push(finding.help("give one of these names an integer or a non-`const` symbol"));
+                    let message =
+                        format!("`{name}` has no value, because its definition is cyclic");
+                    let finding =
+                        Diagnostic::at(codes::NO_VALUE, span, message, "expected a value");
+                    diagnostics.push(
+                        finding.help("give one of these names an integer or a non-`const` symbol"),
+                    );
                 }
             }
         }
@@ -106,7 +124,8 @@ impl Definitions {
     }
 }
 
-/// Returns [`Definitions::used`]. The size of a role and the limit of a `may` rule do not count, because proofs vary them.
+/// Returns [`Definitions::used`]. The size of a role and the limit of a `may` rule do not count,
+/// because proofs vary them.
 fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
     let mut used = BTreeSet::new();
     let mut note = |part: read::Part<'_>| {
@@ -123,7 +142,9 @@ fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
                 read::Visitor(&mut note).literals(&rule.body);
             }
             ItemKind::Fact(_)
-            | ItemKind::Declaration(Declaration::Const(_) | Declaration::Nodes(_) | Declaration::Roles(_)) => {}
+            | ItemKind::Declaration(
+                Declaration::Const(_) | Declaration::Nodes(_) | Declaration::Roles(_),
+            ) => {}
             _ => read::parts([item], &mut note),
         }
     }
@@ -131,7 +152,11 @@ fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
 }
 
 /// Reads the texts after `--const`. Each must give a value to one of the `declared` names.
-fn given_values(texts: &[&str], declared: &[&str], diagnostics: &mut Vec<Diagnostic>) -> BTreeMap<String, TermKind> {
+fn given_values(
+    texts: &[&str],
+    declared: &[&str],
+    diagnostics: &mut Vec<Diagnostic>,
+) -> BTreeMap<String, TermKind> {
     let mut values = BTreeMap::new();
     for text in texts {
         let (message, help) = match given_value(text) {

@@ -1,16 +1,20 @@
-//! Gives each `may` or `must` rule, and each `delete` rule of a timer, a helper relation ([`crate::program::environment`]):
+//! Gives each `may` or `must` rule, and each `delete` rule of a timer, a helper relation
+//! ([`crate::program::environment`]):
 //!
 //! ```text
 //! may 2 put(X) :- item(X);             may put(X)@next :- item(X);    put(X) :- may put(X);
 //! delete retry(V, _)@next :- ack(V);   delete retry(V)@next :- ack(V);
 //! ```
 //!
-//! The name of a helper contains a space, so no program can write it. The rules have `@next`, because their heads must be
-//! at the node of their bodies. The resolver turns them into `@async` rules.
+//! The name of a helper contains a space, so no program can write it. The rules have `@next`,
+//! because their heads must be at the node of their bodies. The resolver turns them into `@async`
+//! rules.
 
 use super::{numbered, plain_at, term};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time};
+use crate::syntax::ast::{
+    Ast, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time,
+};
 
 /// A helper relation.
 pub struct Helper {
@@ -32,7 +36,8 @@ pub enum HelperKind {
     Cancellation(Vec<bool>),
 }
 
-/// Returns the trees with helper relations, or `None` if they need none. Their shorthands must be written out.
+/// Returns the trees with helper relations, or `None` if they need none. Their shorthands must be
+/// written out.
 pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
     let is_marked = |item: &Item| matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must | Shorthand::Delete)));
     trees.iter().flat_map(|tree| &tree.items).find(|item| is_marked(item))?;
@@ -44,7 +49,9 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
             let mut copy = None;
             if let (ItemKind::Rule(rule), true) = (&mut item.kind, is_marked) {
                 let helper = rename(rule, span, first_column, &helpers);
-                copy = matches!(helper.kind, HelperKind::Offer(..)).then(|| copying(&helper, rule)).flatten();
+                copy = matches!(helper.kind, HelperKind::Offer(..))
+                    .then(|| copying(&helper, rule))
+                    .flatten();
                 helpers.push(helper);
             }
             tree.items.extend(std::iter::once(item).chain(copy));
@@ -61,7 +68,9 @@ fn rename(rule: &mut Rule, span: Span, first_column: bool, earlier: &[Helper]) -
         Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(limit, false)),
         Some(Shorthand::Must) => ("must", HelperKind::Offer(None, true)),
         _ => {
-            let is_named = |(at, argument)| term(argument) != Some(&TermKind::Anonymous) || first_column && at == 0;
+            let is_named = |(at, argument)| {
+                term(argument) != Some(&TermKind::Anonymous) || first_column && at == 0
+            };
             let named: Vec<bool> = head.arguments.iter().enumerate().map(is_named).collect();
             let mut keeps = named.iter();
             head.arguments.retain(|_| keeps.next() == Some(&true));
@@ -80,7 +89,8 @@ fn rename(rule: &mut Rule, span: Span, first_column: bool, earlier: &[Helper]) -
 /// Returns the rule that copies the offers of a `may` rule to its head.
 fn copying(helper: &Helper, rule: &Rule) -> Option<Item> {
     let columns = numbered("X", rule.head.arguments.len()).join(", ");
-    let mut item = plain_at(&format!("{0}({columns}) :- {0}({columns});", helper.about), helper.span).pop()?;
+    let mut item =
+        plain_at(&format!("{0}({columns}) :- {0}({columns});", helper.about), helper.span).pop()?;
     let ItemKind::Rule(copy) = &mut item.kind else { return None };
     let LiteralKind::Positive(offer) = &mut copy.body[0].kind else { return None };
     offer.name.text.clone_from(&helper.name);

@@ -6,7 +6,8 @@
 //! m(X)@async :- m_due(X), notin m_sent(X);
 //! ```
 //!
-//! A destination that the body binds is a column of `m_due`. In the first-column spelling, so is the sender.
+//! A destination that the body binds is a column of `m_due`. In the first-column spelling, so is
+//! the sender.
 
 use super::{Relations, Variables, item, plain_at, term};
 use crate::diagnostic::{Diagnostic, codes};
@@ -18,12 +19,17 @@ use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
 
 /// Returns the rules that a rule with `once` stands for. `span` is its position.
-pub fn rules(rule: &Rule, span: Span, relations: &mut Relations) -> Result<Vec<Item>, Box<Diagnostic>> {
+pub fn rules(
+    rule: &Rule,
+    span: Span,
+    relations: &mut Relations,
+) -> Result<Vec<Item>, Box<Diagnostic>> {
     let head = &rule.head;
     let name = &head.name.text;
     if !matches!(head.time, Some((Time::Async, _))) {
         let message = format!("`once` sends a message, but this rule for `{name}` has no `@async`");
-        let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected `@async`");
+        let finding =
+            Diagnostic::at(codes::MISPLACED_SHORTHAND, head.span, message, "expected `@async`");
         return Err(Box::new(finding.help("write `@async` after the head, or remove `once`")));
     }
     let mut variables = Variables::default();
@@ -37,11 +43,14 @@ pub fn rules(rule: &Rule, span: Span, relations: &mut Relations) -> Result<Vec<I
             }
         }
     }
-    let sender = if relations.first_column { Some(sender(&mut rule, &mut variables)?) } else { None };
+    let sender =
+        if relations.first_column { Some(sender(&mut rule, &mut variables)?) } else { None };
     let bound = head.location.as_ref().filter(|location| is_bound(location, &rule));
-    let destination = bound.map(|to| Argument::Expr(Expr { kind: ExprKind::Term(to.kind.clone()), span: to.span }));
+    let destination = bound
+        .map(|to| Argument::Expr(Expr { kind: ExprKind::Term(to.kind.clone()), span: to.span }));
     let mut used = BTreeSet::new();
-    let values: Vec<Argument> = sender.iter().chain(&destination).chain(&head.arguments).cloned().collect();
+    let values: Vec<Argument> =
+        sender.iter().chain(&destination).chain(&head.arguments).cloned().collect();
     let column = |(number, value): (usize, &Argument)| match term(value) {
         Some(TermKind::Variable(name)) if used.insert(name.clone()) => name.clone(),
         Some(TermKind::Constant(constant)) => constant.to_string(),
@@ -61,12 +70,15 @@ pub fn rules(rule: &Rule, span: Span, relations: &mut Relations) -> Result<Vec<I
          {name}({message})@async :- {due}({columns}), notin {sent}({columns});"
     );
     let name = Name { text: due, span: head.name.span };
-    rule.head = Atom { exact: false, name, location: None, arguments: values, time: None, span: head.span };
-    Ok(std::iter::once(item(ItemKind::Rule(Box::new(rule)), span)).chain(plain_at(&text, span)).collect())
+    rule.head =
+        Atom { exact: false, name, location: None, arguments: values, time: None, span: head.span };
+    Ok(std::iter::once(item(ItemKind::Rule(Box::new(rule)), span))
+        .chain(plain_at(&text, span))
+        .collect())
 }
 
-/// Returns whether the body binds a destination. This is so for each variable that occurs in it: if the body does not
-/// bind such a variable, the rule is unsafe with and without `once`.
+/// Returns whether the body binds a destination. This is so for each variable that occurs in it: if
+/// the body does not bind such a variable, the rule is unsafe with and without `once`.
 fn is_bound(destination: &Term, rule: &Rule) -> bool {
     let TermKind::Variable(name) = &destination.kind else { return false };
     let mut occurs = false;
@@ -81,11 +93,17 @@ fn sender(rule: &mut Rule, variables: &mut Variables) -> Result<Argument, Box<Di
         LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => None,
     });
     let Some(first) = first else {
-        let message = "`once` needs to know which node sends, but no atom of this body has a location";
-        let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, rule.head.span, message, "unknown sender");
-        return Err(Box::new(finding.help("add an atom whose first column is the sender, or mark locations with `#`")));
+        let message =
+            "`once` needs to know which node sends, but no atom of this body has a location";
+        let finding =
+            Diagnostic::at(codes::MISPLACED_SHORTHAND, rule.head.span, message, "unknown sender");
+        return Err(Box::new(
+            finding
+                .help("add an atom whose first column is the sender, or mark locations with `#`"),
+        ));
     };
-    if let Argument::Expr(Expr { kind: ExprKind::Term(location @ TermKind::Anonymous), .. }) = first {
+    if let Argument::Expr(Expr { kind: ExprKind::Term(location @ TermKind::Anonymous), .. }) = first
+    {
         *location = TermKind::Variable(variables.fresh("Sender"));
     }
     Ok(first.clone())

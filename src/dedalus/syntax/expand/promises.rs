@@ -1,11 +1,14 @@
 //! Rules that find broken promises: `key` and `seal` declarations (semantics §1, *Shorthands*).
 //!
-//! For each promise there is a relation that has a fact as soon as the promise is broken. So a promise is checked like
-//! `never`. The resolver adds these rules to a program, and `watershed expand` prints them.
+//! For each promise there is a relation that has a fact as soon as the promise is broken. So a
+//! promise is checked like `never`. The resolver adds these rules to a program, and
+//! `watershed expand` prints them.
 
 use super::{Relations, Variables, not_declared, numbered, plain_at, replace, term};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::syntax::ast::{Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, Name, Term, TermKind};
+use crate::syntax::ast::{
+    Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, Name, Term, TermKind,
+};
 use crate::syntax::visit::{change, read};
 use std::collections::BTreeSet;
 
@@ -24,7 +27,8 @@ pub struct Promise {
 /// What a promise says.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PromiseKind {
-    /// Facts that agree in these columns are equal. A location in the first column counts as a column.
+    /// Facts that agree in these columns are equal. A location in the first column counts as a
+    /// column.
     Key(Vec<usize>),
     /// Once the named relation has a matching fact, no new facts come.
     Seal(Name),
@@ -34,7 +38,9 @@ pub enum PromiseKind {
 pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promise>, Vec<String>) {
     let declared = || {
         trees.iter().flat_map(|tree| &tree.items).filter_map(|item| match &item.kind {
-            ItemKind::Declaration(declaration @ (Declaration::Key(_) | Declaration::Seal(..))) => Some(declaration),
+            ItemKind::Declaration(declaration @ (Declaration::Key(_) | Declaration::Seal(..))) => {
+                Some(declaration)
+            }
             _ => None,
         })
     };
@@ -51,9 +57,14 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
                         continue;
                     }
                     let Some(columns) = key_columns(atom, relations.first_column) else {
-                        let message = format!("this does not identify a fact of `{}`", atom.name.text);
-                        let finding = Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "not a key");
-                        let is_whole = !atom.arguments.iter().any(|one| term(one) == Some(&TermKind::Anonymous));
+                        let message =
+                            format!("this does not identify a fact of `{}`", atom.name.text);
+                        let finding =
+                            Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "not a key");
+                        let is_whole = !atom
+                            .arguments
+                            .iter()
+                            .any(|one| term(one) == Some(&TermKind::Anonymous));
                         let help = if is_whole {
                             "facts that agree in all columns are always equal: write `_` for the columns outside the key, \
                              such as `key r(K, _);`"
@@ -64,12 +75,20 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
                         continue;
                     };
                     let broken = relations.fresh(&format!("{}_key", atom.name.text));
-                    let rules = plain_at(&key_rules(atom, &columns, &broken, &relations), atom.span);
-                    promises.push(Promise { about: atom.name.clone(), broken, kind: PromiseKind::Key(columns), rules });
+                    let rules =
+                        plain_at(&key_rules(atom, &columns, &broken, &relations), atom.span);
+                    promises.push(Promise {
+                        about: atom.name.clone(),
+                        broken,
+                        kind: PromiseKind::Key(columns),
+                        rules,
+                    });
                 }
             }
             Declaration::Seal(left, right) => {
-                let known = [left, right].into_iter().all(|atom| is_known("seal", atom, &relations, diagnostics));
+                let known = [left, right]
+                    .into_iter()
+                    .all(|atom| is_known("seal", atom, &relations, diagnostics));
                 if !known {
                     continue;
                 }
@@ -91,8 +110,8 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
     (promises, relations.added)
 }
 
-/// Replaces promises by the rules that check them, and by `never` declarations. A key of an input relation stays,
-/// because it is an assumption about the input.
+/// Replaces promises by the rules that check them, and by `never` declarations. A key of an input
+/// relation stays, because it is an assumption about the input.
 pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> {
     let (promises, _) = promises(trees, &mut Vec::new());
     let mut items = Vec::new();
@@ -100,9 +119,13 @@ pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> 
         let mut generated = Vec::new();
         match &item.kind {
             ItemKind::Declaration(Declaration::Key(atoms)) => {
-                let assumed: Vec<Atom> = atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
+                let assumed: Vec<Atom> =
+                    atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
                 if !assumed.is_empty() {
-                    generated.push(super::item(ItemKind::Declaration(Declaration::Key(assumed)), item.span));
+                    generated.push(super::item(
+                        ItemKind::Declaration(Declaration::Key(assumed)),
+                        item.span,
+                    ));
                 }
             }
             ItemKind::Declaration(Declaration::Seal(..)) => {}
@@ -112,10 +135,15 @@ pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> 
             }
         }
         let span = item.span;
-        let inside = |name: &Name| name.span.file == span.file && (span.start..span.end).contains(&name.span.start);
-        let is_assumed =
-            |promise: &Promise| matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text);
-        for promise in promises.iter().filter(|promise| inside(&promise.about) && !is_assumed(promise)) {
+        let inside = |name: &Name| {
+            name.span.file == span.file && (span.start..span.end).contains(&name.span.start)
+        };
+        let is_assumed = |promise: &Promise| {
+            matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text)
+        };
+        for promise in
+            promises.iter().filter(|promise| inside(&promise.about) && !is_assumed(promise))
+        {
             generated.extend(promise.rules.clone());
             generated.extend(plain_at(&format!("never {};", promise.broken), span));
         }
@@ -124,12 +152,19 @@ pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> 
     items
 }
 
-fn is_known(word: &str, atom: &Atom, relations: &Relations, diagnostics: &mut Vec<Diagnostic>) -> bool {
+fn is_known(
+    word: &str,
+    atom: &Atom,
+    relations: &Relations,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> bool {
     match relations.arguments(&atom.name.text) {
         None => diagnostics.push(not_declared(word, &atom.name)),
         Some(count) if count != atom.arguments.len() => {
-            let message = format!("`{}` has {count} columns, not {}", atom.name.text, atom.arguments.len());
-            let finding = Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "wrong number of columns");
+            let message =
+                format!("`{}` has {count} columns, not {}", atom.name.text, atom.arguments.len());
+            let finding =
+                Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "wrong number of columns");
             diagnostics.push(finding.help("write one variable or `_` for each column"));
         }
         Some(_) => return true,
@@ -137,7 +172,8 @@ fn is_known(word: &str, atom: &Atom, relations: &Relations, diagnostics: &mut Ve
     false
 }
 
-/// Returns the columns of a key, or `None` if the atom does not describe one. A location always belongs to the key.
+/// Returns the columns of a key, or `None` if the atom does not describe one. A location always
+/// belongs to the key.
 fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
     let mut names = BTreeSet::new();
     let mut columns = Vec::new();
@@ -149,7 +185,8 @@ fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
             _ => return None,
         }
     }
-    (atom.location.is_none() && atom.time.is_none() && columns.len() < atom.arguments.len()).then_some(columns)
+    (atom.location.is_none() && atom.time.is_none() && columns.len() < atom.arguments.len())
+        .then_some(columns)
 }
 
 /// Returns the distinct variables of an atom, in source order.
@@ -171,11 +208,12 @@ fn key_rules(atom: &Atom, columns: &[usize], broken: &str, relations: &Relations
     let rule = |other: usize| {
         let side = |value: &str| {
             let mut key = names.iter();
-            let arguments = (0..atom.arguments.len()).map(|column| match columns.contains(&column) {
-                true => key.next().map_or("_", String::as_str),
-                false if column == other => value,
-                false => "_",
-            });
+            let arguments =
+                (0..atom.arguments.len()).map(|column| match columns.contains(&column) {
+                    true => key.next().map_or("_", String::as_str),
+                    false if column == other => value,
+                    false => "_",
+                });
             format!(
                 "{}{}({})",
                 relations.final_value(&atom.name.text),
@@ -188,7 +226,8 @@ fn key_rules(atom: &Atom, columns: &[usize], broken: &str, relations: &Relations
     others.map(rule).collect()
 }
 
-/// Returns both sides of a seal with the same location, and with a new variable for each `_` on the left.
+/// Returns both sides of a seal with the same location, and with a new variable for each `_` on the
+/// left.
 fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2], Box<Diagnostic>> {
     let wrong = |message: &str, label: &str, help: &str| {
         Err(Box::new(Diagnostic::at(codes::WRONG_COLUMNS, right.span, message, label).help(help)))
@@ -210,14 +249,22 @@ fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2]
     let location = match (place(left), place(right)) {
         (Some(one), Some(other)) if one != other => {
             let help = "a seal applies to one node: write the same location on both sides";
-            return wrong("the sides of this seal have different locations", &format!("expected `{one}`"), help);
+            return wrong(
+                "the sides of this seal have different locations",
+                &format!("expected `{one}`"),
+                help,
+            );
         }
-        (one, other) => one.or(other).or_else(|| first_column.then(|| TermKind::Variable(names.fresh("Node")))),
+        (one, other) => {
+            one.or(other).or_else(|| first_column.then(|| TermKind::Variable(names.fresh("Node"))))
+        }
     };
     let [mut left, right] = [left, right].map(|side| {
         let mut side = side.clone();
         match (side.arguments.first_mut(), &location) {
-            (Some(Argument::Expr(Expr { kind: ExprKind::Term(first), .. })), Some(location)) if first_column => {
+            (Some(Argument::Expr(Expr { kind: ExprKind::Term(first), .. })), Some(location))
+                if first_column =>
+            {
                 *first = location.clone();
             }
             _ if first_column => {}
@@ -226,9 +273,16 @@ fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2]
         side
     });
     let bound = variables(&left);
-    if variables(&right).iter().any(|name| !bound.contains(name)) || left.time.is_some() || right.time.is_some() {
+    if variables(&right).iter().any(|name| !bound.contains(name))
+        || left.time.is_some()
+        || right.time.is_some()
+    {
         let message = "the right side of this seal does not say which facts are complete";
-        return wrong(message, "not bound on the left", "use only variables of the left side, without `@`");
+        return wrong(
+            message,
+            "not bound on the left",
+            "use only variables of the left side, without `@`",
+        );
     }
     let mut number = usize::from(left.location.is_none());
     let name = |part: change::Part<'_>| {
@@ -242,18 +296,24 @@ fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2]
     Ok([left, right])
 }
 
-/// Remembers both sides, even if the node restarts. A fact is late if the seal held in an earlier step and the fact did
-/// not.
+/// Remembers both sides, even if the node restarts. A fact is late if the seal held in an earlier
+/// step and the fact did not.
 fn seal_rules([left, right]: [Atom; 2], broken: &str, relations: &mut Relations) -> String {
     let before = relations.fresh(&format!("{}_before", left.name.text));
     let sealed = relations.fresh(&format!("{}_sealed", left.name.text));
     let columns: Vec<String> = left.arguments.iter().map(Argument::to_string).collect();
-    let location = right.arguments.first().filter(|_| relations.first_column).map(Argument::to_string);
-    let others = variables(&right).into_iter().map(str::to_string).filter(|name| Some(name) != location.as_ref());
+    let location =
+        right.arguments.first().filter(|_| relations.first_column).map(Argument::to_string);
+    let others = variables(&right)
+        .into_iter()
+        .map(str::to_string)
+        .filter(|name| Some(name) != location.as_ref());
     let shared: Vec<String> = location.iter().cloned().chain(others).collect();
-    let [any_columns, any_shared] = [&columns, &shared].map(|list| numbered("X", list.len()).join(", "));
+    let [any_columns, any_shared] =
+        [&columns, &shared].map(|list| numbered("X", list.len()).join(", "));
     let (columns, shared) = (columns.join(", "), shared.join(", "));
-    let [left, right] = [left, right].map(|side| format!("{}{side}", relations.final_value(&side.name.text)));
+    let [left, right] =
+        [left, right].map(|side| format!("{}{side}", relations.final_value(&side.name.text)));
     format!(
         "durable {before}, {sealed};\n\
          {before}({any_columns})@next :- {before}({any_columns});\n\

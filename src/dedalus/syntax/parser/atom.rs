@@ -7,14 +7,19 @@ use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::source::Span;
-use crate::syntax::ast::{Aggregate, Argument, Atom, Comment, Comparator, ExprKind, Literal, LiteralKind, Name, Time};
+use crate::syntax::ast::{
+    Aggregate, Argument, Atom, Comment, Comparator, ExprKind, Literal, LiteralKind, Name, Time,
+};
 use crate::syntax::token::{Token, TokenKind};
 
 const ATOM_HELP: &str = "an atom is a name with its arguments: `p(X, a)`, or `p()` without any";
-const NEGATION_HELP: &str = "only atoms can be negated: `notin p(X)`; to negate a comparison, write `X != Y`";
-const FORALL_HELP: &str = "write what to range over, and what must hold for it: `forall (peer(M) => acked(M))`";
+const NEGATION_HELP: &str =
+    "only atoms can be negated: `notin p(X)`; to negate a comparison, write `X != Y`";
+const FORALL_HELP: &str =
+    "write what to range over, and what must hold for it: `forall (peer(M) => acked(M))`";
 const TIME_HELP: &str = "a head takes `@next` or `@async`, a fact `@k` with a local step k";
-const SET_HELP: &str = "to collect values, declare `lattice all(S: set);` and write `all({X}) :- p(X);`";
+const SET_HELP: &str =
+    "to collect values, declare `lattice all(S: set);` and write `all({X}) :- p(X);`";
 const AGGREGATE_HELP: &str = "an aggregate has variables only, such as `count<X>` or `sum<X; K>`";
 
 pub(super) fn aggregate_function(word: &str) -> Option<AggregateFunction> {
@@ -27,14 +32,23 @@ impl Parser<'_> {
         match changes.first() {
             None => Ok(atom),
             Some((column, _)) => {
-                let message = format!("`{}:` names a column, which is allowed only in the head of a rule", column.text);
-                let finding = Diagnostic::at(codes::UNEXPECTED_TOKEN, column.span, message, "not in a head");
-                Err(self.report(finding.help("write the arguments in the order of the columns: `account(A, B, _)`")))
+                let message = format!(
+                    "`{}:` names a column, which is allowed only in the head of a rule",
+                    column.text
+                );
+                let finding =
+                    Diagnostic::at(codes::UNEXPECTED_TOKEN, column.span, message, "not in a head");
+                Err(self.report(
+                    finding.help(
+                        "write the arguments in the order of the columns: `account(A, B, _)`",
+                    ),
+                ))
             }
         }
     }
 
-    /// Parses an atom whose last arguments can have the names of columns: `account(A, balance: B - X)`.
+    /// Parses an atom whose last arguments can have the names of columns:
+    /// `account(A, balance: B - X)`.
     pub(super) fn head(&mut self) -> Parsed<(Atom, Vec<(Name, Argument)>)> {
         let name = self.name("an atom", ATOM_HELP)?;
         if name.text == "_" {
@@ -56,8 +70,10 @@ impl Parser<'_> {
         let (mut arguments, mut changes) = (Vec::new(), Vec::new());
         if self.kind() != TokenKind::RightParen {
             if self.accept(TokenKind::Hash) {
-                location =
-                    Some(self.term("a node or a variable after `#`", "write `#X`, `#n1` or `#\"a node\"` after `(`")?);
+                location = Some(self.term(
+                    "a node or a variable after `#`",
+                    "write `#X`, `#n1` or `#\"a node\"` after `(`",
+                )?);
             } else {
                 self.column(&mut arguments, &mut changes)?;
             }
@@ -65,14 +81,22 @@ impl Parser<'_> {
                 self.column(&mut arguments, &mut changes)?;
             }
         }
-        self.expect(TokenKind::RightParen, "`,` or `)`", "arguments are separated by `,` and closed by `)`")?;
+        self.expect(
+            TokenKind::RightParen,
+            "`,` or `)`",
+            "arguments are separated by `,` and closed by `)`",
+        )?;
         arguments.shrink_to_fit();
         let time = if self.kind() == TokenKind::At { Some(self.time()?) } else { None };
         let span = name.span.to(self.previous_span());
         Ok((Atom { exact: false, name, location, arguments, time, span }, changes))
     }
 
-    fn column(&mut self, arguments: &mut Vec<Argument>, changes: &mut Vec<(Name, Argument)>) -> Parsed<()> {
+    fn column(
+        &mut self,
+        arguments: &mut Vec<Argument>,
+        changes: &mut Vec<(Name, Argument)>,
+    ) -> Parsed<()> {
         if self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::Colon {
             let name = self.name("the name of a column", ATOM_HELP)?;
             self.advance();
@@ -94,7 +118,9 @@ impl Parser<'_> {
         let help = match name.text.as_str() {
             "include" => "write `include \"file.ded\";`".to_string(),
             "invariant" | "always" | "assert" => INVARIANT.to_string(),
-            "eventually" => "write `finally good;`, which says that `good` becomes permanently true".to_string(),
+            "eventually" => {
+                "write `finally good;`, which says that `good` becomes permanently true".to_string()
+            }
             word if self.kind() == TokenKind::LeftBracket => {
                 format!("read a row with an atom, such as `{word}(#Node, Key, Value)`")
             }
@@ -114,7 +140,10 @@ impl Parser<'_> {
             Diagnostic::at(
                 codes::ATOM_WITHOUT_PARENTHESES,
                 name.span,
-                format!("expected `(` after the name `{}`, found {found}", crate::syntax::lexer::clip(&name.text)),
+                format!(
+                    "expected `(` after the name `{}`, found {found}",
+                    crate::syntax::lexer::clip(&name.text)
+                ),
                 "this name has no arguments",
             )
             .help(help),
@@ -130,10 +159,15 @@ impl Parser<'_> {
             ));
         }
         if self.kind() == TokenKind::Identifier
-            && matches!(self.kind_ahead(1), TokenKind::Less | TokenKind::LeftArrow | TokenKind::LessEqual)
+            && matches!(
+                self.kind_ahead(1),
+                TokenKind::Less | TokenKind::LeftArrow | TokenKind::LessEqual
+            )
         {
             return match aggregate_function(self.word()) {
-                Some(function) => self.aggregate(function).map(|aggregate| Argument::Aggregate(Box::new(aggregate))),
+                Some(function) => self
+                    .aggregate(function)
+                    .map(|aggregate| Argument::Aggregate(Box::new(aggregate))),
                 None => {
                     let names = AggregateFunction::ALL.map(AggregateFunction::name).join(", ");
                     let expected = format!("an expression or one of the aggregates {names}");
@@ -152,7 +186,11 @@ impl Parser<'_> {
     fn aggregate(&mut self, function: AggregateFunction) -> Parsed<Aggregate> {
         let start = self.advance().span(self.file);
         if !self.accept(TokenKind::Less) {
-            return Err(self.wrong(codes::MALFORMED_AGGREGATE, "`<` and a variable", AGGREGATE_HELP));
+            return Err(self.wrong(
+                codes::MALFORMED_AGGREGATE,
+                "`<` and a variable",
+                AGGREGATE_HELP,
+            ));
         }
         let variable = self.aggregate_variable()?;
         let mut keys = Vec::new();
@@ -179,19 +217,34 @@ impl Parser<'_> {
         let time = match (self.kind(), self.word()) {
             (TokenKind::Identifier, "next") => Time::Next,
             (TokenKind::Identifier, "async") => Time::Async,
-            (TokenKind::Identifier, word) if is_variable(word) && word != "_" => Time::Variable(word.to_string()),
-            (TokenKind::Identifier, word) if !is_variable(word) && !is_head => Time::Named(word.to_string()),
+            (TokenKind::Identifier, word) if is_variable(word) && word != "_" => {
+                Time::Variable(word.to_string())
+            }
+            (TokenKind::Identifier, word) if !is_variable(word) && !is_head => {
+                Time::Named(word.to_string())
+            }
             (TokenKind::Integer, digits) => match digits.parse::<u64>() {
                 Ok(step) => Time::At(step),
-                Err(_) => return Err(self.too_large(self.span(), "a local step is at most 18446744073709551615")),
+                Err(_) => {
+                    return Err(
+                        self.too_large(self.span(), "a local step is at most 18446744073709551615")
+                    );
+                }
             },
-            _ => return Err(self.wrong(codes::BAD_SUFFIX, "`next`, `async` or a number after `@`", TIME_HELP)),
+            _ => {
+                return Err(self.wrong(
+                    codes::BAD_SUFFIX,
+                    "`next`, `async` or a number after `@`",
+                    TIME_HELP,
+                ));
+            }
         };
         self.advance();
         Ok((time, start.to(self.previous_span())))
     }
 
-    /// Parses the literals after an arrow. Also returns the comments between the last literal and the end mark.
+    /// Parses the literals after an arrow. Also returns the comments between the last literal and
+    /// the end mark.
     pub(super) fn body(&mut self) -> Parsed<(Vec<Literal>, Vec<Comment>)> {
         if self.at_end_mark() || self.kind() == TokenKind::End {
             let help = "a fact has no body: remove the arrow";
@@ -202,7 +255,9 @@ impl Parser<'_> {
             body.push(self.literal()?);
             if self.accept(TokenKind::Comma) {
                 if self.at_end_mark() {
-                    return Err(self.unexpected("a literal after `,`", "remove the last `,` of the body"));
+                    return Err(
+                        self.unexpected("a literal after `,`", "remove the last `,` of the body")
+                    );
                 }
             } else if !self.missing_comma() {
                 break;
@@ -214,7 +269,8 @@ impl Parser<'_> {
     /// Reports a missing `,` and returns true if another literal of the same body follows.
     fn missing_comma(&mut self) -> bool {
         let negated = self.kind() == TokenKind::Bang || self.is_negation_word();
-        let atom = self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::LeftParen;
+        let atom =
+            self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::LeftParen;
         if !(negated || atom && !self.atom_starts_item()) {
             return false;
         }
@@ -231,8 +287,8 @@ impl Parser<'_> {
         true
     }
 
-    /// Whether the atom at the cursor belongs to the next item: an arrow follows it, or it starts a line in the first
-    /// column.
+    /// Whether the atom at the cursor belongs to the next item: an arrow follows it, or it starts a
+    /// line in the first column.
     fn atom_starts_item(&self) -> bool {
         if self.starts_fresh_line() {
             return true;
@@ -247,8 +303,9 @@ impl Parser<'_> {
                 _ => {}
             }
             if depth == 0 {
-                let arrow =
-                    |t: Option<&Token>| t.is_some_and(|t| matches!(t.kind, TokenKind::Arrow | TokenKind::LeftArrow));
+                let arrow = |t: Option<&Token>| {
+                    t.is_some_and(|t| matches!(t.kind, TokenKind::Arrow | TokenKind::LeftArrow))
+                };
                 let suffixed = rest.get(i + 1).is_some_and(|t| t.kind == TokenKind::At);
                 return arrow(rest.get(if suffixed { i + 3 } else { i + 1 }));
             }
@@ -284,7 +341,8 @@ impl Parser<'_> {
         Ok(Literal { kind, span: start.to(self.previous_span()), leading })
     }
 
-    /// Whether a quantifier follows. `forall` is the name of a relation in `forall(X)`, and a symbol in `forall == X`.
+    /// Whether a quantifier follows. `forall` is the name of a relation in `forall(X)`, and a
+    /// symbol in `forall == X`.
     fn is_forall(&self) -> bool {
         if self.word() != "forall" {
             return false;
@@ -297,7 +355,9 @@ impl Parser<'_> {
                 TokenKind::LeftParen => depth += 1,
                 kind if depth == 0 => return kind == TokenKind::Identifier && word != "in",
                 TokenKind::Implies => return true,
-                TokenKind::Identifier if is_relation && pair[1].kind == TokenKind::LeftParen => return true,
+                TokenKind::Identifier if is_relation && pair[1].kind == TokenKind::LeftParen => {
+                    return true;
+                }
                 TokenKind::RightParen if depth > 1 => depth -= 1,
                 TokenKind::RightParen | TokenKind::Semicolon | TokenKind::Dot => break,
                 _ => {}
@@ -314,7 +374,8 @@ impl Parser<'_> {
             return Err(self.too_deep(start));
         }
         let first_comment = self.next_comment;
-        let uncommented = |parser: &mut Self| Ok(Literal { leading: Vec::new(), ..parser.literal()? });
+        let uncommented =
+            |parser: &mut Self| Ok(Literal { leading: Vec::new(), ..parser.literal()? });
         self.expect(TokenKind::LeftParen, "`(`", FORALL_HELP)?;
         let left = self.list(uncommented)?;
         self.expect(TokenKind::Implies, "`,` or `=>`", FORALL_HELP)?;
@@ -325,7 +386,8 @@ impl Parser<'_> {
         Ok(LiteralKind::Forall(left, right))
     }
 
-    /// Whether the name at the cursor is that of a function. Programs can declare functions in the file that uses them.
+    /// Whether the name at the cursor is that of a function. Programs can declare functions in the
+    /// file that uses them.
     pub(super) fn is_function(&self) -> bool {
         Function::is_name(self.word()) || self.functions.contains(self.word())
     }
@@ -345,21 +407,34 @@ impl Parser<'_> {
         }
         // `notin X in S` and `notin (X, Y) in S`.
         let pattern = match self.kind() {
-            TokenKind::LeftParen => (1..).find(|&at| self.kind_ahead(at) == TokenKind::RightParen || self.ends_at(at)),
+            TokenKind::LeftParen => {
+                (1..).find(|&at| self.kind_ahead(at) == TokenKind::RightParen || self.ends_at(at))
+            }
             _ => Some(0),
         };
         let after = pattern.and_then(|end| self.tokens.get(self.at + end + 1));
         if after.is_some_and(|&token| self.text_of(token) == "in") {
-            let help = "`in` cannot be negated: write `had(X) :- s(S), X in S;` and then `notin had(X)`";
+            let help =
+                "`in` cannot be negated: write `had(X) :- s(S), X in S;` and then `notin had(X)`";
             return Err(self.wrong(codes::NEGATED_NO_ATOM, "an atom after the negation", help));
         }
         if self.kind() != TokenKind::Identifier {
-            return Err(self.wrong(codes::NEGATED_NO_ATOM, "an atom after the negation", NEGATION_HELP));
+            return Err(self.wrong(
+                codes::NEGATED_NO_ATOM,
+                "an atom after the negation",
+                NEGATION_HELP,
+            ));
         }
-        if self.kind_ahead(1) != TokenKind::LeftParen && !matches!(self.kind_ahead(1), TokenKind::Reported) {
+        if self.kind_ahead(1) != TokenKind::LeftParen
+            && !matches!(self.kind_ahead(1), TokenKind::Reported)
+        {
             let no_atom = self.kind_ahead(1) != TokenKind::Comma && !self.ends_at(1);
             if no_atom || is_variable(self.word()) {
-                return Err(self.wrong(codes::NEGATED_NO_ATOM, "an atom after the negation", NEGATION_HELP));
+                return Err(self.wrong(
+                    codes::NEGATED_NO_ATOM,
+                    "an atom after the negation",
+                    NEGATION_HELP,
+                ));
             }
         }
         self.atom().map(LiteralKind::Negative)
@@ -372,7 +447,8 @@ impl Parser<'_> {
     fn positive(&mut self) -> Parsed<LiteralKind> {
         let atom = self.atom()?;
         if self.comparator_ahead().is_some() || self.operator().is_some() {
-            let help = "a relation has no value: compare the variables in its columns: `p(X), X > 1`";
+            let help =
+                "a relation has no value: compare the variables in its columns: `p(X), X > 1`";
             return Err(self.unexpected("`,` or `;` after an atom", help));
         }
         Ok(LiteralKind::Positive(atom))
@@ -389,10 +465,14 @@ impl Parser<'_> {
             if matches!(&left.kind, ExprKind::Term(term) if term.symbol().is_some())
                 && self.tokens[start].kind == TokenKind::Identifier
             {
-                let name = Name { text: self.text_of(self.tokens[start]).to_string(), span: left.span };
+                let name =
+                    Name { text: self.text_of(self.tokens[start]).to_string(), span: left.span };
                 return Err(self.without_parentheses(&name));
             }
-            return Err(self.unexpected("a comparison", "a literal is an atom, a negated atom or a comparison"));
+            return Err(self.unexpected(
+                "a comparison",
+                "a literal is an atom, a negated atom or a comparison",
+            ));
         };
         self.pass_comparator();
         let right = self.expression()?;
@@ -403,8 +483,8 @@ impl Parser<'_> {
         Ok(LiteralKind::Comparison(left, comparator, right))
     }
 
-    /// Moves past a comparison operator. In `X <-5`, only the `<` is the operator. An arrow after a head never gets
-    /// here.
+    /// Moves past a comparison operator. In `X <-5`, only the `<` is the operator. An arrow after a
+    /// head never gets here.
     pub(super) fn pass_comparator(&mut self) {
         if self.kind() == TokenKind::LeftArrow {
             let minus = &mut self.tokens[self.at];

@@ -1,5 +1,5 @@
-//! Parses expressions and terms. Unary minus binds tightest, then `*`, `/` and `%`, then `+` and `-`. Binary operators
-//! associate to the left.
+//! Parses expressions and terms. Unary minus binds tightest, then `*`, `/` and `%`, then `+` and
+//! `-`. Binary operators associate to the left.
 
 use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser, Reported};
@@ -12,8 +12,8 @@ use crate::syntax::token::TokenKind;
 const TERM: &str = "a term";
 const TERM_HELP: &str = "a term is a variable, a number, a symbol, a string in quotes or `_`";
 
-/// An expression and the height of its tree. The height is limited, because later stages traverse and drop trees
-/// recursively.
+/// An expression and the height of its tree. The height is limited, because later stages traverse
+/// and drop trees recursively.
 struct Measured {
     expr: Expr,
     height: usize,
@@ -39,7 +39,8 @@ impl Parser<'_> {
         let mut left = self.sum()?;
         while self.accept(TokenKind::Bar) {
             let right = self.sum()?;
-            let (height, span) = (left.height.max(right.height) + 1, left.expr.span.to(right.expr.span));
+            let (height, span) =
+                (left.height.max(right.height) + 1, left.expr.span.to(right.expr.span));
             if height > MAX_NESTING {
                 return Err(self.too_deep(span));
             }
@@ -51,7 +52,9 @@ impl Parser<'_> {
 
     fn sum(&mut self) -> Parsed<Measured> {
         let mut left = self.product()?;
-        while let Some(operator @ (BinaryOperator::Add | BinaryOperator::Subtract)) = self.operator() {
+        while let Some(operator @ (BinaryOperator::Add | BinaryOperator::Subtract)) =
+            self.operator()
+        {
             self.advance();
             let right = self.product()?;
             left = self.binary(operator, left, right)?;
@@ -61,8 +64,11 @@ impl Parser<'_> {
 
     fn product(&mut self) -> Parsed<Measured> {
         let mut left = self.factor()?;
-        while let Some(operator @ (BinaryOperator::Multiply | BinaryOperator::Divide | BinaryOperator::Remainder)) =
-            self.operator()
+        while let Some(
+            operator @ (BinaryOperator::Multiply
+            | BinaryOperator::Divide
+            | BinaryOperator::Remainder),
+        ) = self.operator()
         {
             self.advance();
             let right = self.factor()?;
@@ -71,7 +77,12 @@ impl Parser<'_> {
         Ok(left)
     }
 
-    fn binary(&mut self, operator: BinaryOperator, left: Measured, right: Measured) -> Parsed<Measured> {
+    fn binary(
+        &mut self,
+        operator: BinaryOperator,
+        left: Measured,
+        right: Measured,
+    ) -> Parsed<Measured> {
         let height = left.height.max(right.height) + 1;
         let span = left.expr.span.to(right.expr.span);
         if height > MAX_NESTING {
@@ -81,12 +92,13 @@ impl Parser<'_> {
         Ok(Measured { expr: Expr { kind, span }, height })
     }
 
-    /// Parses a term or an expression in parentheses, with any number of minus signs before it. A minus sign directly
-    /// before a number is part of the number.
+    /// Parses a term or an expression in parentheses, with any number of minus signs before it. A
+    /// minus sign directly before a number is part of the number.
     fn factor(&mut self) -> Parsed<Measured> {
         let start = self.span();
         let minus = self.kind() == TokenKind::Minus && self.kind_ahead(1) != TokenKind::Integer;
-        let call = self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::LeftParen;
+        let call =
+            self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::LeftParen;
         if call && self.is_function() {
             let function = Function::Named(self.name("a function", TERM_HELP)?);
             return self.parts(function, start);
@@ -96,7 +108,10 @@ impl Parser<'_> {
         }
         if !minus && self.kind() != TokenKind::LeftParen {
             let term = self.term(TERM, TERM_HELP)?;
-            return Ok(Measured { expr: Expr { kind: ExprKind::Term(term.kind), span: term.span }, height: 1 });
+            return Ok(Measured {
+                expr: Expr { kind: ExprKind::Term(term.kind), span: term.span },
+                height: 1,
+            });
         }
         self.advance();
         self.nesting += 1;
@@ -117,7 +132,11 @@ impl Parser<'_> {
                 self.nesting -= 1;
                 return self.further_parts(Function::Tuple, vec![inner], start);
             }
-            self.expect(TokenKind::RightParen, "an operator or `)`", "close the parenthesis with `)`")?;
+            self.expect(
+                TokenKind::RightParen,
+                "an operator or `)`",
+                "close the parenthesis with `)`",
+            )?;
             inner.expr.span = start.to(self.previous_span());
             inner
         };
@@ -125,7 +144,8 @@ impl Parser<'_> {
         Ok(measured)
     }
 
-    /// Parses the parts of a function call, a set or a map. The cursor is at the opening parenthesis or brace.
+    /// Parses the parts of a function call, a set or a map. The cursor is at the opening
+    /// parenthesis or brace.
     fn parts(&mut self, function: Function, start: Span) -> Parsed<Measured> {
         self.advance();
         self.nesting += 1;
@@ -146,12 +166,21 @@ impl Parser<'_> {
     }
 
     /// Parses the remaining parts, and the closing parenthesis or brace.
-    fn further_parts(&mut self, function: Function, mut parts: Vec<Measured>, start: Span) -> Parsed<Measured> {
+    fn further_parts(
+        &mut self,
+        function: Function,
+        mut parts: Vec<Measured>,
+        start: Span,
+    ) -> Parsed<Measured> {
         self.nesting += 1;
         while self.accept(TokenKind::Comma) {
             parts.push(self.join()?);
             if function == Function::Map {
-                self.expect(TokenKind::Colon, "`:` and a value", "a map has a value for each key: `{a: 1, b: 2}`")?;
+                self.expect(
+                    TokenKind::Colon,
+                    "`:` and a value",
+                    "a map has a value for each key: `{a: 1, b: 2}`",
+                )?;
                 parts.push(self.join()?);
             }
         }

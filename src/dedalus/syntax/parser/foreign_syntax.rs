@@ -11,12 +11,15 @@ const NEGATION: &str = "negation is written `notin p(X)`, in one word";
 const EQUATION: &str = "an equation is written `Y == X + 1`";
 const AT_MOST: &str = "`at most` is written `<=` and `at least` `>=`";
 const ARROW: &str = "the arrow of a rule is `:-`: `p(X) :- q(X);`";
-const CONJUNCTION: &str = "the literals of a body are separated by `,`; for `or`, write a rule for each case";
+const CONJUNCTION: &str =
+    "the literals of a body are separated by `,`; for `or`, write a rule for each case";
 const NAMES: &str = "the names are separated by `,` and the declaration ends with `;`";
 const UNEQUAL: &str = "inequality is written `X != Y`";
-const ONLY_NAME: &str = "write only a name after `never`, such as `bad`, and define it with a rule: `bad() :- …;`";
+const ONLY_NAME: &str =
+    "write only a name after `never`, such as `bad`, and define it with a rule: `bad() :- …;`";
 const NOT_MEMBER: &str = "`notin` goes before an atom; to exclude values, write `X != a, X != b`";
-pub(super) const INVARIANT: &str = "state an invariant by naming its violation: `never bad; bad() :- …;`";
+pub(super) const INVARIANT: &str =
+    "state an invariant by naming its violation: `never bad; bad() :- …;`";
 
 impl Parser<'_> {
     /// Returns a suggestion if the text at the cursor is syntax of another language.
@@ -25,11 +28,19 @@ impl Parser<'_> {
         let rest = &self.text[self.token().start as usize..];
         let follows_variable = before.starts_with(char::is_uppercase);
         match self.kind() {
-            TokenKind::LeftParen if self.at > 0 && atom::aggregate_function(before).is_some() => Some(AGGREGATE),
+            TokenKind::LeftParen if self.at > 0 && atom::aggregate_function(before).is_some() => {
+                Some(AGGREGATE)
+            }
             TokenKind::Equal if before == "/" => Some(UNEQUAL),
             TokenKind::Hash if follows_variable && rest.starts_with("# ") => Some(UNEQUAL),
-            TokenKind::Identifier if follows_variable && rest.starts_with("notin {") => Some(NOT_MEMBER),
-            TokenKind::LeftParen if self.at > 1 && self.text_of(self.tokens[self.at - 2]) == "never" => Some(ONLY_NAME),
+            TokenKind::Identifier if follows_variable && rest.starts_with("notin {") => {
+                Some(NOT_MEMBER)
+            }
+            TokenKind::LeftParen
+                if self.at > 1 && self.text_of(self.tokens[self.at - 2]) == "never" =>
+            {
+                Some(ONLY_NAME)
+            }
             TokenKind::Bar => Some(CONJUNCTION),
             TokenKind::Identifier if before == "not" && self.word() == "in" => Some(NEGATION),
             TokenKind::Colon if rest.starts_with(":=") => Some(EQUATION),
@@ -49,7 +60,11 @@ impl Parser<'_> {
     pub(super) fn habit_at_end(&self, kind: &ItemKind) -> Option<&'static str> {
         let arrow = matches!(
             self.kind(),
-            TokenKind::Colon | TokenKind::Equal | TokenKind::LessEqual | TokenKind::Minus | TokenKind::Less
+            TokenKind::Colon
+                | TokenKind::Equal
+                | TokenKind::LessEqual
+                | TokenKind::Minus
+                | TokenKind::Less
         );
         match kind {
             ItemKind::Fact(_) if arrow || self.word() == "if" => Some(ARROW),
@@ -60,8 +75,8 @@ impl Parser<'_> {
     }
 }
 
-/// Finds the declaration keyword that a word resembles. Case, a final `s` and one missing or additional letter are
-/// ignored.
+/// Finds the declaration keyword that a word resembles. Case, a final `s` and one missing or
+/// additional letter are ignored.
 pub(super) fn declaration_like(word: &str) -> Option<&'static str> {
     let stem = |word: &str| word.to_ascii_lowercase().trim_end_matches('s').to_string();
     let lacks_one = |short: &str, long: &str| {

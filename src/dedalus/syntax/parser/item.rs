@@ -4,8 +4,8 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, Member, MergeType, Name,
-    PropertyKind, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
+    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Fact, ItemKind, Lattice, Member,
+    MergeType, Name, PropertyKind, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
 };
 use crate::syntax::lexer::unescape;
 use crate::syntax::token::TokenKind;
@@ -55,7 +55,8 @@ const END_HELP: &str = "each item ends with `;` or `.`";
 impl Parser<'_> {
     pub(super) fn item_kind(&mut self) -> Parsed<ItemKind> {
         if self.kind() != TokenKind::Identifier {
-            let help = self.habit_at_item().unwrap_or("an item starts with a name: `p(X) :- q(X);`");
+            let help =
+                self.habit_at_item().unwrap_or("an item starts with a name: `p(X) :- q(X);`");
             return Err(self.unexpected(ITEM, help));
         }
         if self.starts_declaration() {
@@ -71,7 +72,9 @@ impl Parser<'_> {
                 "history" => self.names().map(Declaration::History).map(ItemKind::Declaration),
                 "may" | "must" => self.input_rule(),
                 "serial" => self.serial().map(ItemKind::Declaration),
-                "fifo" if self.ends_after_word() => Ok(ItemKind::Declaration(Declaration::Fifo(Vec::new()))),
+                "fifo" if self.ends_after_word() => {
+                    Ok(ItemKind::Declaration(Declaration::Fifo(Vec::new())))
+                }
                 "fifo" => self.names().map(Declaration::Fifo).map(ItemKind::Declaration),
                 "drift" => self.drift().map(ItemKind::Declaration),
                 "never" | "finally" | "reachable" => self.property().map(ItemKind::Declaration),
@@ -85,7 +88,9 @@ impl Parser<'_> {
                 "message" => self.message().map(ItemKind::Declaration),
                 "table" => self.table().map(ItemKind::Declaration),
                 "lattice" => self.lattice().map(ItemKind::Declaration),
-                "join" | "function" | "monotone" | "morphism" => self.clause().map(ItemKind::Declaration),
+                "join" | "function" | "monotone" | "morphism" => {
+                    self.clause().map(ItemKind::Declaration)
+                }
                 "once" => self.marked_rule(Shorthand::Once),
                 "delete" => self.marked_rule(Shorthand::Delete),
                 "maybe" => self.possible_fact(),
@@ -105,9 +110,10 @@ impl Parser<'_> {
                 let (body, closing_comments) = self.body()?;
                 Ok(ItemKind::Rule(Box::new(Rule { shorthand, head, body, closing_comments })))
             }
-            _ if shorthand.is_some() => {
-                Err(self.unexpected("`:-`", "only a rule names columns; a fact gives all of them in order"))
-            }
+            _ if shorthand.is_some() => Err(self.unexpected(
+                "`:-`",
+                "only a rule names columns; a fact gives all of them in order",
+            )),
             _ => Ok(ItemKind::Fact(Fact { maybe: false, atom: head })),
         }
     }
@@ -118,21 +124,32 @@ impl Parser<'_> {
         self.advance();
         let head = self.atom()?;
         if !matches!(self.kind(), TokenKind::Arrow | TokenKind::LeftArrow) {
-            return Err(self.unexpected("`:-`", &format!("`{word}` is only for rules, not for facts")));
+            return Err(
+                self.unexpected("`:-`", &format!("`{word}` is only for rules, not for facts"))
+            );
         }
         self.advance();
         let (body, closing_comments) = self.body()?;
-        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments })))
+        Ok(ItemKind::Rule(Box::new(Rule {
+            shorthand: Some(shorthand),
+            head,
+            body,
+            closing_comments,
+        })))
     }
 
-    /// Parses a rule after `may` or `must`. Its body can be left out, and so can the limit of `may`.
+    /// Parses a rule after `may` or `must`. Its body can be left out, and so can the limit of
+    /// `may`.
     fn input_rule(&mut self) -> Parsed<ItemKind> {
         let word = self.word();
         self.advance();
-        let has_limit = self.kind() != TokenKind::Identifier || self.kind_ahead(1) == TokenKind::Identifier;
+        let has_limit =
+            self.kind() != TokenKind::Identifier || self.kind_ahead(1) == TokenKind::Identifier;
         let shorthand = match (word, has_limit) {
             ("must", true) => {
-                return Err(self.unexpected("a head", "`must` has no limit: `must answer(M) :- owed(M);`"));
+                return Err(
+                    self.unexpected("a head", "`must` has no limit: `must answer(M) :- owed(M);`")
+                );
             }
             ("must", false) => Shorthand::Must,
             (_, true) => Shorthand::May(Some(self.constant("a limit")?)),
@@ -141,13 +158,20 @@ impl Parser<'_> {
         let head = self.atom()?;
         if let Some((_, span)) = head.time {
             let message = format!("the head of a `{word}` rule cannot have a suffix");
-            let finding = Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected no `@`");
-            let help = format!("the fact holds in the step that takes it: `{word} put(X) :- item(X);`");
+            let finding =
+                Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected no `@`");
+            let help =
+                format!("the fact holds in the step that takes it: `{word} put(X) :- item(X);`");
             return Err(self.report(finding.help(help)));
         }
         let has_body = self.accept(TokenKind::Arrow) || self.accept(TokenKind::LeftArrow);
         let (body, closing_comments) = if has_body { self.body()? } else { Default::default() };
-        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments })))
+        Ok(ItemKind::Rule(Box::new(Rule {
+            shorthand: Some(shorthand),
+            head,
+            body,
+            closing_comments,
+        })))
     }
 
     fn timely(&mut self) -> Parsed<Declaration> {
@@ -158,14 +182,14 @@ impl Parser<'_> {
         Err(self.unexpected("`;`", "`timely;` applies to all timers and takes no arguments"))
     }
 
-    /// Whether `assume (` starts an `assume` declaration. This is so if an operator follows the closing parenthesis,
-    /// which is not possible after an atom.
+    /// Whether `assume (` starts an `assume` declaration. This is so if an operator follows the
+    /// closing parenthesis, which is not possible after an atom.
     fn starts_assumption(&self) -> bool {
         self.word() == "assume" && self.is_operand()
     }
 
-    /// Whether a name with parentheses is at the cursor, and an operator follows them. An atom is never followed by
-    /// one.
+    /// Whether a name with parentheses is at the cursor, and an operator follows them. An atom is
+    /// never followed by one.
     pub(super) fn is_operand(&self) -> bool {
         if self.kind_ahead(1) != TokenKind::LeftParen {
             return false;
@@ -187,8 +211,9 @@ impl Parser<'_> {
 
     /// Whether the cursor is at a declaration.
     ///
-    /// A word such as `output` starts a declaration only before a name, a constant, a string or an end mark. In
-    /// `output(X) :- …` it is the name of a relation. Before an end mark, it is a declaration that lacks its names.
+    /// A word such as `output` starts a declaration only before a name, a constant, a string or an
+    /// end mark. In `output(X) :- …` it is the name of a relation. Before an end mark, it is a
+    /// declaration that lacks its names.
     fn starts_declaration(&self) -> bool {
         self.starts_assumption()
             || DECLARATIONS.contains(&self.word())
@@ -206,14 +231,20 @@ impl Parser<'_> {
 
     fn include(&mut self) -> Parsed<StringLiteral> {
         self.advance();
-        let token = self.expect(TokenKind::String, "a file name in quotes", "write `include \"file.ded\";`")?;
+        let token = self.expect(
+            TokenKind::String,
+            "a file name in quotes",
+            "write `include \"file.ded\";`",
+        )?;
         Ok(StringLiteral { value: unescape(self.text_of(token)), span: token.span(self.file) })
     }
 
     fn nodes(&mut self) -> Parsed<Declaration> {
         self.advance();
         let members = self.list(Self::member_of_network)?;
-        let node = |member: &Member| if let Member::Node(node) = member { Some(node.clone()) } else { None };
+        let node = |member: &Member| {
+            if let Member::Node(node) = member { Some(node.clone()) } else { None }
+        };
         let nodes: Option<Vec<Term>> = members.iter().map(node).collect();
         Ok(nodes.map_or(Declaration::Roles(members), Declaration::Nodes))
     }
@@ -236,29 +267,38 @@ impl Parser<'_> {
     /// Parses an integer or a symbol.
     pub(super) fn constant(&mut self, what: &str) -> Parsed<Term> {
         let expected = format!("{what}: an integer or a symbol");
-        let term = self.term(&expected, "a symbol starts with a lower-case letter or is in quotes")?;
+        let term =
+            self.term(&expected, "a symbol starts with a lower-case letter or is in quotes")?;
         let (found, help) = match term.kind {
-            TermKind::Variable(_) | TermKind::Anonymous => {
-                ("a variable", "write a symbol that starts with an upper-case letter or `_` in quotes")
-            }
-            TermKind::Unknown(_) => {
-                ("an unknown constant", "only the columns of facts can have unknown constants, not the network")
-            }
+            TermKind::Variable(_) | TermKind::Anonymous => (
+                "a variable",
+                "write a symbol that starts with an upper-case letter or `_` in quotes",
+            ),
+            TermKind::Unknown(_) => (
+                "an unknown constant",
+                "only the columns of facts can have unknown constants, not the network",
+            ),
             _ => return Ok(term),
         };
         let message = format!("expected {expected}, found {found}");
-        Err(self
-            .report(Diagnostic::at(codes::NOT_A_CONSTANT, term.span, message, format!("this is {found}")).help(help)))
+        Err(self.report(
+            Diagnostic::at(codes::NOT_A_CONSTANT, term.span, message, format!("this is {found}"))
+                .help(help),
+        ))
     }
 
     pub(super) fn names(&mut self) -> Parsed<Vec<Name>> {
         self.advance();
         self.list(|parser| {
-            parser.name("the name of a relation", "name the relations without their columns: `output p, q;`")
+            parser.name(
+                "the name of a relation",
+                "name the relations without their columns: `output p, q;`",
+            )
         })
     }
 
-    /// Parses `never r`, `finally r` or `finally never r`. In `finally never;`, `never` is the name of a relation.
+    /// Parses `never r`, `finally r` or `finally never r`. In `finally never;`, `never` is the name
+    /// of a relation.
     fn property(&mut self) -> Parsed<Declaration> {
         let kind = if self.word() == "reachable" {
             PropertyKind::Reachable
@@ -280,7 +320,8 @@ impl Parser<'_> {
         Ok(Declaration::Property(kind, self.names()?))
     }
 
-    /// Reads a declaration that has only its word. Returns false, and reads nothing, if something follows the word.
+    /// Reads a declaration that has only its word. Returns false, and reads nothing, if something
+    /// follows the word.
     fn ends_after_word(&mut self) -> bool {
         let ends = matches!(self.kind_ahead(1), TokenKind::Semicolon | TokenKind::Dot);
         if ends {
@@ -336,8 +377,9 @@ impl Parser<'_> {
 
     fn seal(&mut self) -> Parsed<Declaration> {
         self.advance();
-        let left =
-            self.atom_with_columns("say which facts are complete, and when: `seal member(E, _) :- closed(E);`")?;
+        let left = self.atom_with_columns(
+            "say which facts are complete, and when: `seal member(E, _) :- closed(E);`",
+        )?;
         if !matches!(self.kind(), TokenKind::Arrow | TokenKind::LeftArrow) {
             let help = "say when no more facts come: `seal member(E, _) :- closed(E);`";
             return Err(self.unexpected("`:-`", help));
@@ -348,7 +390,8 @@ impl Parser<'_> {
     }
 
     fn constants(&mut self) -> Parsed<Declaration> {
-        const HELP: &str = "give the value a name that starts with a lower-case letter: `const quorum = 2;`";
+        const HELP: &str =
+            "give the value a name that starts with a lower-case letter: `const quorum = 2;`";
         self.advance();
         self.list(|parser| {
             if parser.kind() == TokenKind::Identifier && is_variable(parser.word()) {
@@ -394,7 +437,8 @@ impl Parser<'_> {
     }
 
     fn lattice(&mut self) -> Parsed<Declaration> {
-        const HELP: &str = "name the columns, and say how the last one merges: `lattice votes(Poll, Who: set);`";
+        const HELP: &str =
+            "name the columns, and say how the last one merges: `lattice votes(Poll, Who: set);`";
         self.advance();
         let name = self.name("the name of a relation or a type", HELP)?;
         if self.accept(TokenKind::Equal) {
@@ -413,8 +457,9 @@ impl Parser<'_> {
     fn own_type(&mut self, name: Name) -> Parsed<Declaration> {
         const HELP: &str = "name the fields, `(Time, Values: set)`, or order the values, `read < all, write < all`";
         if self.accept(TokenKind::LeftParen) {
-            let fields =
-                self.list(|parser| Ok((parser.name("the name of a field", HELP)?, parser.type_after_colon()?)))?;
+            let fields = self.list(|parser| {
+                Ok((parser.name("the name of a field", HELP)?, parser.type_after_colon()?))
+            })?;
             self.expect(TokenKind::RightParen, "`,` or `)`", HELP)?;
             return Ok(Declaration::Record(name, fields));
         }
@@ -433,19 +478,33 @@ impl Parser<'_> {
     }
 
     fn clause(&mut self) -> Parsed<Declaration> {
-        const HELP: &str = "write its parameters and its result: `monotone half(N: max): max = N / 2;`";
-        let kind = ClauseKind::ALL.into_iter().find(|kind| kind.name() == self.word()).expect("a word of a clause");
+        const HELP: &str =
+            "write its parameters and its result: `monotone half(N: max): max = N / 2;`";
+        let kind = ClauseKind::ALL
+            .into_iter()
+            .find(|kind| kind.name() == self.word())
+            .expect("a word of a clause");
         self.advance();
         let name = self.name("the name of a type or a function", HELP)?;
         self.expect(TokenKind::LeftParen, "`(`", HELP)?;
-        let typed = self.list(|parser| Ok((Argument::Expr(parser.expression()?), parser.type_after_colon()?)))?;
+        let typed = self.list(|parser| {
+            Ok((Argument::Expr(parser.expression()?), parser.type_after_colon()?))
+        })?;
         self.expect(TokenKind::RightParen, "`,` or `)`", HELP)?;
         let result = self.type_after_colon()?;
         self.expect(TokenKind::Equal, "`=`", HELP)?;
         let value = [Argument::Expr(self.expression()?)];
         let conditions = if self.accept(TokenKind::Arrow) { self.body()?.0 } else { Vec::new() };
         let (parameters, types) = typed.into_iter().unzip();
-        Ok(Declaration::Clause(Box::new(Clause { kind, name, parameters, types, result, value, conditions })))
+        Ok(Declaration::Clause(Box::new(Clause {
+            kind,
+            name,
+            parameters,
+            types,
+            result,
+            value,
+            conditions,
+        })))
     }
 
     fn merge_type(&mut self) -> Parsed<MergeType> {
@@ -453,13 +512,20 @@ impl Parser<'_> {
     }
 
     fn nested_type(&mut self, depth: usize) -> Parsed<MergeType> {
-        const HELP: &str = "the types are `max`, `min`, `bool`, `set`, `map<…>` and `dom<…>`, such as `map<max>`";
+        const HELP: &str =
+            "the types are `max`, `min`, `bool`, `set`, `map<…>` and `dom<…>`, such as `map<max>`";
         let name = self.name("a type", HELP)?;
         let mut arguments = Vec::new();
         if self.accept(TokenKind::Less) {
             if depth == MAX_NESTING {
-                let message = format!("expected a type with at most {MAX_NESTING} levels, found more");
-                let finding = Diagnostic::at(codes::NESTING_TOO_DEEP, name.span, message, "nested too deeply");
+                let message =
+                    format!("expected a type with at most {MAX_NESTING} levels, found more");
+                let finding = Diagnostic::at(
+                    codes::NESTING_TOO_DEEP,
+                    name.span,
+                    message,
+                    "nested too deeply",
+                );
                 return Err(self.report(finding.help("use tuples as the keys of one map")));
             }
             arguments = self.list(|parser| parser.nested_type(depth + 1))?;
@@ -497,7 +563,12 @@ impl Parser<'_> {
         }
         self.advance();
         let (body, closing_comments) = self.body()?;
-        Ok(ItemKind::Rule(Box::new(Rule { shorthand: Some(Shorthand::Maybe), head, body, closing_comments })))
+        Ok(ItemKind::Rule(Box::new(Rule {
+            shorthand: Some(Shorthand::Maybe),
+            head,
+            body,
+            closing_comments,
+        })))
     }
 
     fn convergence(&mut self) -> Parsed<Declaration> {
@@ -506,7 +577,10 @@ impl Parser<'_> {
             return Ok(Declaration::Converge(relations, None));
         }
         self.advance();
-        let role = self.name("the name of a role", "say which nodes must agree: `converge value among replica;`")?;
+        let role = self.name(
+            "the name of a role",
+            "say which nodes must agree: `converge value among replica;`",
+        )?;
         Ok(Declaration::Converge(relations, Some(role)))
     }
 
@@ -516,7 +590,10 @@ impl Parser<'_> {
     }
 
     /// Parses one or more elements, separated by commas.
-    pub(super) fn list<T>(&mut self, mut element: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
+    pub(super) fn list<T>(
+        &mut self,
+        mut element: impl FnMut(&mut Self) -> Parsed<T>,
+    ) -> Parsed<Vec<T>> {
         let mut list = vec![element(self)?];
         while self.accept(TokenKind::Comma) {
             list.push(element(self)?);
@@ -526,8 +603,8 @@ impl Parser<'_> {
 
     /// Reads the end mark of an item.
     ///
-    /// If the end mark is missing and the next item starts here, this reports the missing end mark and returns false.
-    /// The item stays in the tree.
+    /// If the end mark is missing and the next item starts here, this reports the missing end mark
+    /// and returns false. The item stays in the tree.
     pub(super) fn end_mark(&mut self, kind: &ItemKind) -> Parsed<bool> {
         if self.at_end_mark() {
             self.advance();
@@ -535,7 +612,9 @@ impl Parser<'_> {
         }
         let next_item = match self.kind() {
             TokenKind::End => true,
-            TokenKind::Identifier => self.kind_ahead(1) == TokenKind::LeftParen || self.starts_declaration(),
+            TokenKind::Identifier => {
+                self.kind_ahead(1) == TokenKind::LeftParen || self.starts_declaration()
+            }
             _ => false,
         };
         let expected = match kind {
@@ -551,8 +630,13 @@ impl Parser<'_> {
         let after = self.previous_span();
         let found = self.found();
         self.report(
-            Diagnostic::at(codes::MISSING_END, after, format!("expected {expected}, found {found}"), "expected `;`")
-                .help(END_HELP),
+            Diagnostic::at(
+                codes::MISSING_END,
+                after,
+                format!("expected {expected}, found {found}"),
+                "expected `;`",
+            )
+            .help(END_HELP),
         );
         Ok(false)
     }

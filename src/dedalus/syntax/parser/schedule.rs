@@ -6,13 +6,11 @@ use crate::syntax::ast::{Argument, Atom};
 use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, SchedulePhrase, StepPhrase};
 use crate::syntax::token::{Token, TokenKind};
 
-const STEP_HELP: &str =
-    "a step names a node and the messages that it receives: `n1`, or `s{m(#s, a), m(#s, b) from n1}`";
-const FAULT_HELP: &str =
-    "the faults of a step are written after it: `n1 omission s`, `n1 duplication s`, `n1 restart` or `n1 crash`";
-const WAITING_HELP: &str = "a waiting loop consists of steps without faults: `s{t(#s)} waiting (n1 ; s{m(#s)})`";
-const FACT_HELP: &str =
-    "the arguments of a fact are integers, symbols, or sets, maps and tuples of them; it has no `@`";
+const STEP_HELP: &str = "a step names a node and the messages that it receives: `n1`, or `s{m(#s, a), m(#s, b) from n1}`";
+const FAULT_HELP: &str = "the faults of a step are written after it: `n1 omission s`, `n1 duplication s`, `n1 restart` or `n1 crash`";
+const WAITING_HELP: &str =
+    "a waiting loop consists of steps without faults: `s{t(#s)} waiting (n1 ; s{m(#s)})`";
+const FACT_HELP: &str = "the arguments of a fact are integers, symbols, or sets, maps and tuples of them; it has no `@`";
 
 impl Parser<'_> {
     pub(super) fn schedule(&mut self) -> SchedulePhrase {
@@ -29,14 +27,17 @@ impl Parser<'_> {
         phrase
     }
 
-    /// Whether `loop:` is at the cursor. In `loop:-1`, the lexer has read `:-` as an arrow. `loop←` does not count.
+    /// Whether `loop:` is at the cursor. In `loop:-1`, the lexer has read `:-` as an arrow. `loop←`
+    /// does not count.
     fn at_loop_mark(&self) -> bool {
         let colon = |token: &Token| match token.kind {
             TokenKind::Colon => true,
             TokenKind::Arrow => self.text_of(*token) == ":-",
             _ => false,
         };
-        self.kind() == TokenKind::Identifier && self.word() == "loop" && self.tokens.get(self.at + 1).is_some_and(colon)
+        self.kind() == TokenKind::Identifier
+            && self.word() == "loop"
+            && self.tokens.get(self.at + 1).is_some_and(colon)
     }
 
     /// Reads `loop:` if it is at the cursor, and returns whether it was.
@@ -55,7 +56,8 @@ impl Parser<'_> {
         true
     }
 
-    /// Parses steps separated by `;`, up to `loop:` or the end of the text. A `;` after the last step is allowed.
+    /// Parses steps separated by `;`, up to `loop:` or the end of the text. A `;` after the last
+    /// step is allowed.
     fn steps(&mut self) -> Vec<StepPhrase> {
         let mut steps = Vec::new();
         while self.kind() != TokenKind::End && !self.at_loop_mark() {
@@ -72,7 +74,8 @@ impl Parser<'_> {
 
     fn skip_step(&mut self) {
         self.nesting = 0;
-        while !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark() {
+        while !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark()
+        {
             self.advance();
         }
     }
@@ -104,8 +107,14 @@ impl Parser<'_> {
         let (mut deliver, mut input) = (Vec::new(), None);
         if self.accept_word("may") || self.accept_word("must") {
             let fact = self.ground_atom()?;
-            input =
-                Some((fact, if self.accept_word("by") { Some(self.constant("the number of a rule")?) } else { None }));
+            input = Some((
+                fact,
+                if self.accept_word("by") {
+                    Some(self.constant("the number of a rule")?)
+                } else {
+                    None
+                },
+            ));
         } else {
             deliver = self.in_braces(Self::copy)?.unwrap_or_default();
         }
@@ -114,15 +123,21 @@ impl Parser<'_> {
     }
 
     fn accept_word(&mut self, word: &str) -> bool {
-        self.kind() == TokenKind::Identifier && self.word() == word && self.accept(TokenKind::Identifier)
+        self.kind() == TokenKind::Identifier
+            && self.word() == word
+            && self.accept(TokenKind::Identifier)
     }
 
     /// Parses a list in braces, if there is one.
-    fn in_braces<T>(&mut self, element: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Option<Vec<T>>> {
+    fn in_braces<T>(
+        &mut self,
+        element: impl FnMut(&mut Self) -> Parsed<T>,
+    ) -> Parsed<Option<Vec<T>>> {
         if !self.accept(TokenKind::LeftBrace) {
             return Ok(None);
         }
-        let list = if self.kind() == TokenKind::RightBrace { Vec::new() } else { self.list(element)? };
+        let list =
+            if self.kind() == TokenKind::RightBrace { Vec::new() } else { self.list(element)? };
         self.expect(TokenKind::RightBrace, "`,` or `}`", STEP_HELP)?;
         Ok(Some(list))
     }
@@ -135,7 +150,8 @@ impl Parser<'_> {
             "omission" | "duplication" => Some(self.constant("the node that it is sent to")?),
             _ => {
                 let message = format!("expected `;` or a fault, found `{}`", word.text);
-                let finding = Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
+                let finding =
+                    Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
                 return Err(self.report(finding.help(FAULT_HELP)));
             }
         };
@@ -165,7 +181,8 @@ impl Parser<'_> {
     /// Parses an atom whose arguments are all constants.
     fn ground_atom(&mut self) -> Parsed<Atom> {
         let atom = self.atom()?;
-        let location = atom.location.iter().filter(|term| !term.kind.is_constant()).map(|term| term.span);
+        let location =
+            atom.location.iter().filter(|term| !term.kind.is_constant()).map(|term| term.span);
         let arguments = atom.arguments.iter().filter_map(|argument| match argument {
             Argument::Expr(expr) => expr.not_constant(),
             Argument::Aggregate(aggregate) => Some(aggregate.span),

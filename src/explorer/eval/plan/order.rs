@@ -1,5 +1,5 @@
-//! Chooses the join order: always takes the atom with the most known columns next, and places each test as early as
-//! possible.
+//! Chooses the join order: always takes the atom with the most known columns next, and places each
+//! test as early as possible.
 
 use super::{Items, Location, Op, Plan, Probe, Range, head_can_err, head_reads, positive};
 use crate::eval::store::step::StepFacts;
@@ -7,8 +7,8 @@ use dedalus::program::{Program, Rule, Term, VariableId};
 use search::sorting::InsertAll;
 use std::collections::{BTreeSet, VecDeque};
 
-/// If a rule has more atoms than this, they are joined in the order of the rule, because choosing an order takes
-/// quadratic time.
+/// If a rule has more atoms than this, they are joined in the order of the rule, because choosing
+/// an order takes quadratic time.
 const MAX_CHOSEN: usize = 64;
 
 /// Creates the join plans of one rule.
@@ -32,8 +32,8 @@ impl<'a> Planner<'a> {
         Planner { program, rule, location, items, facts }
     }
 
-    /// Creates a plan. It starts with the atom `start`, if that is given. `range` returns which part of its extent
-    /// each atom reads.
+    /// Creates a plan. It starts with the atom `start`, if that is given. `range` returns which
+    /// part of its extent each atom reads.
     pub fn plan(&mut self, start: Option<usize>, range: impl Fn(usize) -> Range) -> Plan {
         let mut line = Line::new(self.rule, self.items);
         if let Location::Bound(location) = self.location {
@@ -50,7 +50,12 @@ impl<'a> Planner<'a> {
             for &(_, variable) in sets.iter() {
                 line.bind(variable);
             }
-            line.ops.push(Op::Loop { atom: chosen, range: range(chosen), probe, sets: sets.into() });
+            line.ops.push(Op::Loop {
+                atom: chosen,
+                range: range(chosen),
+                probe,
+                sets: sets.into(),
+            });
             self.push_ready(&mut line);
         }
         for item in self.items.movable..self.items.ops.len() {
@@ -59,8 +64,8 @@ impl<'a> Planner<'a> {
         self.finish(line.ops)
     }
 
-    /// Adds the movable operations whose registers are all bound, in order. An operation that sets a register may
-    /// make another one ready.
+    /// Adds the movable operations whose registers are all bound, in order. An operation that sets
+    /// a register may make another one ready.
     fn push_ready(&mut self, line: &mut Line) {
         while let Some(item) = line.ready.pop_first() {
             self.push(line, item);
@@ -92,8 +97,8 @@ impl<'a> Planner<'a> {
         if self.rule.positive.len() > MAX_CHOSEN {
             return 0;
         }
-        // If all columns of an atom are known, it is a test and comes first. Otherwise, the atom with the most known
-        // columns comes first, and then the order of the rule decides.
+        // If all columns of an atom are known, it is a test and comes first. Otherwise, the atom
+        // with the most known columns comes first, and then the order of the rule decides.
         let score = |position: usize| {
             let terms = &self.rule.positive[left[position]].terms;
             let known = terms.iter().filter(|term| is_known(term, bound)).count();
@@ -112,12 +117,14 @@ impl<'a> Planner<'a> {
                 last_loop = Some(plan.ops.len() - 1);
             }
         }
-        let errs = self.items.movable < self.items.ops.len() || head_can_err(self.program, &self.rule.head);
+        let errs = self.items.movable < self.items.ops.len()
+            || head_can_err(self.program, &self.rule.head);
         plan.resume = if errs { last_loop } else { self.last_needed(&plan) };
         plan
     }
 
-    /// Returns the last loop that binds a variable that the head needs, directly or through assignments.
+    /// Returns the last loop that binds a variable that the head needs, directly or through
+    /// assignments.
     fn last_needed(&self, plan: &Plan) -> Option<usize> {
         let mut needed = vec![false; self.rule.variables.len() + self.items.temporaries];
         let need = |variables: &[VariableId], needed: &mut Vec<bool>| {
@@ -138,7 +145,9 @@ impl<'a> Planner<'a> {
         }
         plan.ops.iter().rposition(|(op, _)| match op {
             Op::Loop { sets, .. } => sets.iter().any(|(_, variable)| needed[variable.0 as usize]),
-            Op::Match(pattern, ..) => pattern.binds().iter().any(|variable| needed[variable.0 as usize]),
+            Op::Match(pattern, ..) => {
+                pattern.binds().iter().any(|variable| needed[variable.0 as usize])
+            }
             _ => false,
         })
     }
@@ -148,8 +157,8 @@ impl<'a> Planner<'a> {
 struct Line {
     ops: Vec<Op>,
     bound: Vec<bool>,
-    /// For each register, the movable operations that read it. An operation appears once for each time it reads the
-    /// register.
+    /// For each register, the movable operations that read it. An operation appears once for each
+    /// time it reads the register.
     readers: Vec<Vec<usize>>,
     /// For each movable operation, the number of its reads that are not bound yet.
     missing: Vec<usize>,

@@ -1,13 +1,13 @@
 //! The current values of columns that merge, while a step is evaluated.
 //!
-//! If the last column of a relation merges, a *cell* consists of the relation and the values of its other columns. Each
-//! cell has one value in a step. The value can grow during the evaluation. Each new value becomes a new fact, and the
-//! earlier facts of the cell are then *outdated*.
+//! If the last column of a relation merges, a *cell* consists of the relation and the values of its
+//! other columns. Each cell has one value in a step. The value can grow during the evaluation. Each
+//! new value becomes a new fact, and the earlier facts of the cell are then *outdated*.
 //!
-//! Rules may still read outdated facts, but this does not change the result. A plain atom is read only in ways that
-//! stay true when the value grows. So everything that follows from an outdated fact is below what follows from the
-//! current one. All other literals read only final values. Outdated facts are removed as soon as the rules of a
-//! component derive nothing new.
+//! Rules may still read outdated facts, but this does not change the result. A plain atom is read
+//! only in ways that stay true when the value grows. So everything that follows from an outdated
+//! fact is below what follows from the current one. All other literals read only final values.
+//! Outdated facts are removed as soon as the rules of a component derive nothing new.
 
 use crate::eval::store::{FactId, FactTable};
 use dedalus::lattice::Lattice;
@@ -28,7 +28,10 @@ impl Cells {
     /// Creates an empty table for the relations of a program.
     pub fn new(program: &Program) -> Self {
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
-        Cells { lattices: if program.merges() { lattices.collect() } else { Vec::new() }, ..Cells::default() }
+        Cells {
+            lattices: if program.merges() { lattices.collect() } else { Vec::new() },
+            ..Cells::default()
+        }
     }
 
     /// Removes all facts.
@@ -42,11 +45,16 @@ impl Cells {
         self.lattices.get(relation.0 as usize)?.as_ref()
     }
 
-    /// Merges a fact into its cell. Returns the fact that holds now, or `None` if the cell does not change.
+    /// Merges a fact into its cell. Returns the fact that holds now, or `None` if the cell does not
+    /// change.
     ///
     /// # Errors
     /// Fails if the joined value is too large.
-    pub fn merge(&mut self, table: &mut FactTable, id: FactId) -> Result<Option<FactId>, RuntimeError> {
+    pub fn merge(
+        &mut self,
+        table: &mut FactTable,
+        id: FactId,
+    ) -> Result<Option<FactId>, RuntimeError> {
         if self.lattices.is_empty() {
             return Ok(Some(id));
         }

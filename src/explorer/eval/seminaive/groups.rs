@@ -1,8 +1,8 @@
-//! Evaluates heads with aggregates. The tuples of each aggregate are sorted by group, and then combined group by
-//! group.
+//! Evaluates heads with aggregates. The tuples of each aggregate are sorted by group, and then
+//! combined group by group.
 //!
-//! Sorting removes duplicates, forms the groups, and finds the smallest and the greatest member. The result does not
-//! depend on the order in which tuples arrive.
+//! Sorting removes duplicates, forms the groups, and finds the smallest and the greatest member.
+//! The result does not depend on the order in which tuples arrive.
 
 use dedalus::program::{Head, HeadTerm, Value};
 use semantics::eval::{RuntimeError, scalar};
@@ -10,10 +10,11 @@ use semantics::eval::{RuntimeError, scalar};
 /// The bindings of one rule with aggregates. They are collected until the rule is complete.
 #[derive(Debug, Clone, Default)]
 pub struct Groups {
-    /// For each aggregate, its tuples one after another: the key of the group, the aggregated variable, and the other
-    /// variables of the aggregate.
+    /// For each aggregate, its tuples one after another: the key of the group, the aggregated
+    /// variable, and the other variables of the aggregate.
     tuples: Vec<Vec<Value>>,
-    /// When there are this many values, duplicates are removed early, so that repetitions need no memory.
+    /// When there are this many values, duplicates are removed early, so that repetitions need no
+    /// memory.
     compact_at: usize,
     order: Vec<usize>,
 }
@@ -42,8 +43,8 @@ impl Groups {
         }
     }
 
-    /// Calls `row` for each group, with its key and the values of the aggregates in the order of the head. If
-    /// aggregates fail, passes the smallest error instead of the values.
+    /// Calls `row` for each group, with its key and the values of the aggregates in the order of
+    /// the head. If aggregates fail, passes the smallest error instead of the values.
     pub fn finish<E>(
         &mut self,
         head: &Head,
@@ -57,18 +58,26 @@ impl Groups {
         while starts[0] < self.tuples[0].len() {
             let mut least: Option<RuntimeError> = None;
             values.clear();
-            for ((tuples, aggregate), start) in self.tuples.iter().zip(aggregates(head)).zip(&mut starts) {
+            for ((tuples, aggregate), start) in
+                self.tuples.iter().zip(aggregates(head)).zip(&mut starts)
+            {
                 let stride = key + 1 + aggregate.keys.len();
                 let group = &tuples[*start..*start + key];
-                let size = tuples[*start..].chunks_exact(stride).take_while(|tuple| tuple[..key] == *group).count();
-                let members = tuples[*start..*start + size * stride].chunks_exact(stride).map(|tuple| tuple[key]);
+                let size = tuples[*start..]
+                    .chunks_exact(stride)
+                    .take_while(|tuple| tuple[..key] == *group)
+                    .count();
+                let members = tuples[*start..*start + size * stride]
+                    .chunks_exact(stride)
+                    .map(|tuple| tuple[key]);
                 match scalar::aggregate(aggregate.function, members) {
                     Ok(value) => values.extend(value),
                     Err(error) => least = Some(least.map_or(error, |other| other.min(error))),
                 }
                 *start += size * stride;
             }
-            let stride = key + 1 + aggregates(head).next().map_or(0, |aggregate| aggregate.keys.len());
+            let stride =
+                key + 1 + aggregates(head).next().map_or(0, |aggregate| aggregate.keys.len());
             let last = starts[0] - stride;
             row(&self.tuples[0][last..last + key], least.map_or(Ok(&values), Err))?;
         }

@@ -1,4 +1,5 @@
-//! Executes a join plan: nested loops over the facts of a step, with backtracking but without recursion.
+//! Executes a join plan: nested loops over the facts of a step, with backtracking but without
+//! recursion.
 
 use super::cells::Cells;
 use super::groups::Groups;
@@ -6,15 +7,17 @@ use super::memo::{MAX_FACTS, Memo};
 use crate::eval::plan::{Location, Op, Plan, PlannedRule, Probe, Range, Source};
 use crate::eval::store::step::{Cursor, StepFacts};
 use crate::eval::store::{FactId, FactTable};
-use dedalus::program::{Destination, Head, HeadTerm, NodeId, Pattern, RelationId, RuleId, RuleKind, Value, VariableId};
+use dedalus::program::{
+    Destination, Head, HeadTerm, NodeId, Pattern, RelationId, RuleId, RuleKind, Value, VariableId,
+};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError, scalar};
 
 /// The number of facts tried between two checks of the budget.
 const CHECK_EVERY: usize = 10_000;
 
-/// The state of a step that is being evaluated: everything that plans read and write. Its memory is reused for the
-/// next step.
+/// The state of a step that is being evaluated: everything that plans read and write. Its memory is
+/// reused for the next step.
 #[derive(Debug, Clone)]
 pub struct Machine {
     pub(super) table: FactTable,
@@ -26,12 +29,13 @@ pub struct Machine {
     pub(super) sent: Distinct<(NodeId, FactId)>,
     /// The smallest error in the current stratum.
     pub(super) error: Option<(RuleId, RuntimeError)>,
-    /// For each positive atom of the current rule, how much of its extent the rule has read before, and the size of
-    /// the extent.
+    /// For each positive atom of the current rule, how much of its extent the rule has read before,
+    /// and the size of the extent.
     pub(super) marks: Vec<(u32, u32)>,
     registers: Vec<Value>,
     cursors: Vec<Cursor>,
-    /// For each operation that matches a pattern, the values that are left to try, in reverse order.
+    /// For each operation that matches a pattern, the values that are left to try, in reverse
+    /// order.
     left: Vec<Vec<Value>>,
     /// How the last column of each relation merges, and the current fact of each cell.
     pub(super) cells: Cells,
@@ -41,8 +45,8 @@ pub struct Machine {
     until_check: usize,
 }
 
-/// A list without duplicates. Duplicates are removed each time that the list has doubled, so that repetitions need
-/// little memory.
+/// A list without duplicates. Duplicates are removed each time that the list has doubled, so that
+/// repetitions need little memory.
 #[derive(Debug, Clone)]
 pub struct Distinct<T> {
     list: Vec<T>,
@@ -83,8 +87,8 @@ impl<T: Ord + Copy> Distinct<T> {
 }
 
 impl Machine {
-    /// Creates the state for plans whose indexes are in `facts`. `registers` and `ops` are the maximum numbers of
-    /// registers and operations in a plan.
+    /// Creates the state for plans whose indexes are in `facts`. `registers` and `ops` are the
+    /// maximum numbers of registers and operations in a plan.
     pub(super) fn new(
         (nodes, cells): (Vec<Value>, Cells),
         facts: StepFacts,
@@ -118,9 +122,14 @@ impl Machine {
         self.next.extend(self.facts.extent(relation).ids());
     }
 
-    /// Derives everything that a rule derives with one of its plans. `marks` determines which facts are old and new,
-    /// and `delta` is the atom that reads only new ones.
-    pub(super) fn run(&mut self, rule: &PlannedRule, plan: &Plan, delta: Option<usize>) -> Result<(), EvalError> {
+    /// Derives everything that a rule derives with one of its plans. `marks` determines which facts
+    /// are old and new, and `delta` is the atom that reads only new ones.
+    pub(super) fn run(
+        &mut self,
+        rule: &PlannedRule,
+        plan: &Plan,
+        delta: Option<usize>,
+    ) -> Result<(), EvalError> {
         let key = &mut self.memo.key;
         key.clear();
         key.extend([rule.id.0, self.node.0, delta.map_or(0, |atom| atom as u32 + 1)]);
@@ -136,7 +145,8 @@ impl Machine {
             key.extend(ids.iter().map(|id| id.0));
         }
         let Err(slot) = self.memo.load() else {
-            return (0..self.memo.derived.len()).try_for_each(|at| self.emit(rule, self.memo.derived[at]));
+            return (0..self.memo.derived.len())
+                .try_for_each(|at| self.emit(rule, self.memo.derived[at]));
         };
         self.join(rule, plan)?;
         if self.error.is_none() {
@@ -160,7 +170,12 @@ impl Machine {
         Ok(())
     }
 
-    fn enumerate(&mut self, rule: &PlannedRule, plan: &Plan, aggregated: bool) -> Result<(), EvalError> {
+    fn enumerate(
+        &mut self,
+        rule: &PlannedRule,
+        plan: &Plan,
+        aggregated: bool,
+    ) -> Result<(), EvalError> {
         let mut at = 0;
         let mut resumed = false;
         loop {
@@ -188,7 +203,8 @@ impl Machine {
                 Op::Match(pattern, value, each) => {
                     if !resumed {
                         let of = |variable| self.register(variable);
-                        let all = scalar::evaluate(value, &of).and_then(|all| scalar::candidates(all, *each));
+                        let all = scalar::evaluate(value, &of)
+                            .and_then(|all| scalar::candidates(all, *each));
                         let mut all = all.unwrap_or_else(|error| {
                             self.note(rule.id, error);
                             Vec::new()
@@ -214,16 +230,18 @@ impl Machine {
                         false
                     })
                 }
-                Op::Set(register, expr) => match scalar::evaluate(expr, &|variable| self.register(variable)) {
-                    Ok(value) => {
-                        self.registers[register.0 as usize] = value;
-                        true
+                Op::Set(register, expr) => {
+                    match scalar::evaluate(expr, &|variable| self.register(variable)) {
+                        Ok(value) => {
+                            self.registers[register.0 as usize] = value;
+                            true
+                        }
+                        Err(error) => {
+                            self.note(rule.id, error);
+                            false
+                        }
                     }
-                    Err(error) => {
-                        self.note(rule.id, error);
-                        false
-                    }
-                },
+                }
             };
             if holds {
                 at += 1;
@@ -269,7 +287,12 @@ impl Machine {
     fn next_match(&mut self, rule: RuleId, at: usize, pattern: &Pattern) -> bool {
         while let Some(candidate) = self.left[at].pop() {
             let mut bound = Vec::new();
-            match scalar::matches(pattern, candidate, &|variable| self.register(variable), &mut bound) {
+            match scalar::matches(
+                pattern,
+                candidate,
+                &|variable| self.register(variable),
+                &mut bound,
+            ) {
                 Ok(true) => {
                     for (variable, value) in bound {
                         self.registers[variable.0 as usize] = value;
@@ -292,8 +315,8 @@ impl Machine {
         extent.advance(&mut cursor, |row| matches(probe, row, registers)).is_none()
     }
 
-    /// Stores the key of a head in `row`: the destination, if it is an expression, and the columns that are not
-    /// aggregates.
+    /// Stores the key of a head in `row`: the destination, if it is an expression, and the columns
+    /// that are not aggregates.
     fn head_key(&mut self, head: &Head) -> Result<(), RuntimeError> {
         self.row.clear();
         let registers = &self.registers;
@@ -309,7 +332,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Adds the fact that a rule derives. `row` contains its destination, if that is an expression, and its columns.
+    /// Adds the fact that a rule derives. `row` contains its destination, if that is an expression,
+    /// and its columns.
     fn derive(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         let head = &rule.head;
         let located = usize::from(matches!(head.destination, Destination::At(_)));
@@ -321,7 +345,9 @@ impl Machine {
             },
             Destination::Here | Destination::Everywhere => self.node,
         };
-        if let (Some(lattice), Some(last)) = (self.cells.lattice(head.relation), self.row.last_mut()) {
+        if let (Some(lattice), Some(last)) =
+            (self.cells.lattice(head.relation), self.row.last_mut())
+        {
             match lattice.admit(*last) {
                 Ok(Some(value)) => *last = value,
                 Ok(None) => return Ok(()),
@@ -340,7 +366,11 @@ impl Machine {
 
     /// Adds a fact to D, to the next step, or to what is sent to its addressee.
     #[inline]
-    fn emit(&mut self, rule: &PlannedRule, (addressee, id): (NodeId, FactId)) -> Result<(), EvalError> {
+    fn emit(
+        &mut self,
+        rule: &PlannedRule,
+        (addressee, id): (NodeId, FactId),
+    ) -> Result<(), EvalError> {
         match rule.kind {
             RuleKind::Deductive => {
                 if let Err(error) = self.insert(id) {
@@ -431,6 +461,9 @@ fn value_of(registers: &[Value], source: Source) -> Value {
 /// Whether a row matches a probe. The caller has already compared the first known column.
 #[inline]
 fn matches(probe: &Probe, row: &[Value], registers: &[Value]) -> bool {
-    (probe.key.len() <= 1 || probe.key[1..].iter().all(|&(column, source)| row[column] == value_of(registers, source)))
+    (probe.key.len() <= 1
+        || probe.key[1..]
+            .iter()
+            .all(|&(column, source)| row[column] == value_of(registers, source)))
         && (probe.same.is_empty() || probe.same.iter().all(|&(a, b)| row[a] == row[b]))
 }

@@ -1,4 +1,5 @@
-//! Remembers what joins have derived. A rule reads only a few relations, so it sees the same facts in many different steps.
+//! Remembers what joins have derived. A rule reads only a few relations, so it sees the same facts
+//! in many different steps.
 
 use crate::eval::store::FactId;
 use dedalus::program::NodeId;
@@ -15,7 +16,8 @@ const MAX_JOINS: usize = 1 << 13;
 pub struct Memo {
     /// Everything that the current join depends on.
     pub key: Vec<u32>,
-    /// What it has derived so far, each fact with its addressee. Recording stops beyond [`MAX_FACTS`].
+    /// What it has derived so far, each fact with its addressee. Recording stops beyond
+    /// [`MAX_FACTS`].
     pub derived: Vec<(NodeId, FactId)>,
     keys: Slices,
     /// For each key, its part of `facts`, unless the join has failed or was too large.
@@ -24,7 +26,8 @@ pub struct Memo {
 }
 
 impl Memo {
-    /// Fills `derived` with the result for `key` if that is known. Otherwise, returns the slot for [`Self::store`].
+    /// Fills `derived` with the result for `key` if that is known. Otherwise, returns the slot for
+    /// [`Self::store`].
     pub fn load(&mut self) -> Result<(), usize> {
         if self.results.len() == MAX_JOINS {
             self.keys.clear();

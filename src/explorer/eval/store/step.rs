@@ -1,10 +1,11 @@
-//! The facts of the step that is being evaluated, by relation and in the order of derivation, with hash indexes on
-//! columns.
+//! The facts of the step that is being evaluated, by relation and in the order of derivation, with
+//! hash indexes on columns.
 //!
-//! The extent of a relation contains its facts. Extents only grow during a step, so a range of positions can serve as
-//! a semi-naive delta. An index is built when it is first needed, and updated at each lookup. Small extents are
-//! scanned, which is faster than hashing. Memory is reused for the next step. The cost of starting a step depends on
-//! the number of facts in the previous step, not on all facts ever seen.
+//! The extent of a relation contains its facts. Extents only grow during a step, so a range of
+//! positions can serve as a semi-naive delta. An index is built when it is first needed, and
+//! updated at each lookup. Small extents are scanned, which is faster than hashing. Memory is
+//! reused for the next step. The cost of starting a step depends on the number of facts in the
+//! previous step, not on all facts ever seen.
 
 use super::{FactId, FactTable, SEED, mix};
 use dedalus::program::{RelationId, Value};
@@ -36,8 +37,8 @@ pub struct Extent {
     indexes: Vec<Index>,
 }
 
-/// A hash index on some columns of an extent. The positions of rows with the same hash form a chain, with later
-/// positions first.
+/// A hash index on some columns of an extent. The positions of rows with the same hash form a
+/// chain, with later positions first.
 #[derive(Debug, Clone)]
 struct Index {
     columns: Box<[usize]>,
@@ -61,7 +62,8 @@ pub struct Cursor {
 impl StepFacts {
     /// Creates an empty set of facts. `arities` contains the number of columns of each relation.
     pub fn new(arities: impl IntoIterator<Item = usize>) -> Self {
-        let extent = |arity| Extent { arity, ids: Vec::new(), rows: Vec::new(), indexes: Vec::new() };
+        let extent =
+            |arity| Extent { arity, ids: Vec::new(), rows: Vec::new(), indexes: Vec::new() };
         StepFacts {
             stamps: Vec::new(),
             step: 0,
@@ -71,13 +73,19 @@ impl StepFacts {
         }
     }
 
-    /// Returns the number of the index of a relation on `columns`. Creates the index if it does not exist.
+    /// Returns the number of the index of a relation on `columns`. Creates the index if it does not
+    /// exist.
     pub fn index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
         let indexes = &mut self.extents[relation.0 as usize].indexes;
         if let Some(found) = indexes.iter().position(|index| *index.columns == *columns) {
             return found;
         }
-        indexes.push(Index { columns: columns.into(), buckets: Vec::new(), mask: 0, next: Vec::new() });
+        indexes.push(Index {
+            columns: columns.into(),
+            buckets: Vec::new(),
+            mask: 0,
+            next: Vec::new(),
+        });
         indexes.len() - 1
     }
 
@@ -136,7 +144,11 @@ impl StepFacts {
                 continue;
             }
             let stay: Vec<usize> = (0..ids.len()).filter(|&at| !gone.contains(&ids[at])).collect();
-            *rows = stay.iter().flat_map(|&at| &rows[at * *arity..(at + 1) * *arity]).copied().collect();
+            *rows = stay
+                .iter()
+                .flat_map(|&at| &rows[at * *arity..(at + 1) * *arity])
+                .copied()
+                .collect();
             *ids = stay.into_iter().map(|at| ids[at]).collect();
             for index in indexes.iter_mut() {
                 index.clear();
@@ -154,9 +166,9 @@ impl StepFacts {
         &self.extents[relation.0 as usize]
     }
 
-    /// Starts a lookup among the positions `low..high` of a relation. `key` contains the columns with known values.
-    /// Uses the index if that is faster than scanning. [`Extent::advance`] compares the first known column by itself,
-    /// and leaves the others to its caller.
+    /// Starts a lookup among the positions `low..high` of a relation. `key` contains the columns
+    /// with known values. Uses the index if that is faster than scanning. [`Extent::advance`]
+    /// compares the first known column by itself, and leaves the others to its caller.
     pub fn open(
         &mut self,
         relation: RelationId,
@@ -168,7 +180,12 @@ impl StepFacts {
         match index {
             Some(index) if high - low > SCAN_UP_TO => {
                 let values = key.clone().map(|(_, value)| value);
-                let position = extent.indexes[index].first(extent.arity, &extent.rows, extent.ids.len(), values);
+                let position = extent.indexes[index].first(
+                    extent.arity,
+                    &extent.rows,
+                    extent.ids.len(),
+                    values,
+                );
                 Cursor { position, low, high, chain: Some(index as u32), first: key.next() }
             }
             _ => Cursor { position: low, low, high, chain: None, first: key.next() },
@@ -193,7 +210,8 @@ impl Extent {
         &self.rows[start..start + self.arity]
     }
 
-    /// Returns the next position of a lookup. `matches` must check everything except the first known column.
+    /// Returns the next position of a lookup. `matches` must check everything except the first
+    /// known column.
     pub fn advance(&self, cursor: &mut Cursor, matches: impl Fn(&[Value]) -> bool) -> Option<u32> {
         let accepts = |position: u32| {
             let row = self.row(position);
@@ -233,7 +251,13 @@ impl Index {
     }
 
     /// Updates the index for the first `len` rows. Returns the last position in the chain of a key.
-    fn first(&mut self, arity: usize, rows: &[Value], len: usize, key: impl Iterator<Item = Value>) -> u32 {
+    fn first(
+        &mut self,
+        arity: usize,
+        rows: &[Value],
+        len: usize,
+        key: impl Iterator<Item = Value>,
+    ) -> u32 {
         if self.next.len() < len {
             if self.next.is_empty() || len > self.mask + 1 {
                 self.grow((len * 2).next_power_of_two());
@@ -248,8 +272,9 @@ impl Index {
         self.buckets[self.bucket(key)]
     }
 
-    /// Clears the index and sets the number of buckets. Lookups in progress stay correct. After the index is updated
-    /// again, each chain still contains all equal keys at lower positions, in descending order.
+    /// Clears the index and sets the number of buckets. Lookups in progress stay correct. After the
+    /// index is updated again, each chain still contains all equal keys at lower positions, in
+    /// descending order.
     fn grow(&mut self, buckets: usize) {
         self.clear();
         self.mask = buckets - 1;

@@ -1,8 +1,9 @@
 //! Finds the symbols that can be exchanged without changing the instance.
 //!
-//! If the exchanges (a b) and (b c) keep the instance, so does (a c) = (a b)(b c)(a b). So the symbols form classes, and
-//! it is enough to compare a symbol with one member of a class. These exchanges generate all permutations of the class.
-//! A hash that is the same for all members of a class rules out most comparisons. Each comparison is exact.
+//! If the exchanges (a b) and (b c) keep the instance, so does (a c) = (a b)(b c)(a b). So the
+//! symbols form classes, and it is enough to compare a symbol with one member of a class. These
+//! exchanges generate all permutations of the class. A hash that is the same for all members of a
+//! class rules out most comparisons. Each comparison is exact.
 
 use super::{Difference, each_symbol, exchange, renamed};
 use dedalus::mutation::is_planted;
@@ -15,7 +16,8 @@ use std::hash::BuildHasher;
 /// The maximum number of classes with the same hash that a symbol is compared with.
 const MAX_TRIES: usize = 32;
 
-/// The maximum number of classes for which [`MAX_TRIES`] applies. With more, a symbol is compared with one class.
+/// The maximum number of classes for which [`MAX_TRIES`] applies. With more, a symbol is compared
+/// with one class.
 const MAX_THOROUGH_CLASSES: usize = 4096;
 
 /// The maximum number of times that comparisons read each symbol of the facts, on average.
@@ -44,16 +46,20 @@ struct Instance<'p> {
 pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Value>> {
     let (symbols, sizes) = occurrences(program);
     let facts = program.facts.iter();
-    let facts =
-        facts.map(|given| (program.node_value(given.node), given.when, given.fact.relation, &*given.fact.values));
+    let facts = facts.map(|given| {
+        (program.node_value(given.node), given.when, given.fact.relation, &*given.fact.values)
+    });
     let work = MAX_READINGS * sizes.iter().sum::<usize>();
     let mut instance = Instance { program, overlooked, facts: facts.collect(), sizes, work };
     let mut classes: Vec<Vec<Value>> = Vec::new();
     let mut by_hash: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
     // Nodes come first, because the work is limited and their symmetry saves most.
-    let (nodes, others): (Vec<_>, Vec<_>) = symbols.iter().partition(|(symbol, _)| program.node_of(**symbol).is_some());
+    let (nodes, others): (Vec<_>, Vec<_>) =
+        symbols.iter().partition(|(symbol, _)| program.node_of(**symbol).is_some());
     for (&symbol, own) in nodes.into_iter().chain(others) {
-        let alike = by_hash.entry(if is_planted(overlooked, Difference::Facts) { 0 } else { own.hash }).or_default();
+        let alike = by_hash
+            .entry(if is_planted(overlooked, Difference::Facts) { 0 } else { own.hash })
+            .or_default();
         let tries = if classes.len() <= MAX_THOROUGH_CLASSES { MAX_TRIES } else { 1 };
         let found = alike.iter().rev().take(tries).find(|&&class| {
             let pair = (classes[class][0], symbol);
@@ -73,12 +79,16 @@ pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Val
 /// Returns where each symbol occurs, and the number of symbols in each fact.
 fn occurrences(program: &Program) -> (BTreeMap<Value, Occurrences>, Vec<usize>) {
     let nodes = program.nodes.iter().filter(|node| node.symbol().is_some());
-    let mut symbols: BTreeMap<Value, Occurrences> = nodes.map(|&node| (node, Occurrences::default())).insert_all();
+    let mut symbols: BTreeMap<Value, Occurrences> =
+        nodes.map(|&node| (node, Occurrences::default())).insert_all();
     let mut sizes = vec![0; program.facts.len()];
     for (index, given) in program.facts.iter().enumerate() {
-        let values = || std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied());
+        let values = || {
+            std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied())
+        };
         let start = FxBuildHasher.hash_one((given.when, given.fact.relation));
-        let shape = values().fold(start, |hash, value| FxBuildHasher.hash_one((hash, value.integer())));
+        let shape =
+            values().fold(start, |hash, value| FxBuildHasher.hash_one((hash, value.integer())));
         for (column, value) in values().enumerate() {
             let hash = FxBuildHasher.hash_one((shape, column));
             each_symbol(value, &mut |symbol| {
@@ -108,7 +118,8 @@ impl Instance<'_> {
             && same(Difference::Faulty, program.faults.allow(a) == program.faults.allow(b))
     }
 
-    /// Returns whether an exchange maps each fact with one of its symbols to a fact. Returns `false` if no work is left.
+    /// Returns whether an exchange maps each fact with one of its symbols to a fact. Returns
+    /// `false` if no work is left.
     fn keeps_facts(&mut self, pair: (Value, Value), occurrences: [&Occurrences; 2]) -> bool {
         let image = |symbol| exchange(pair, symbol);
         let mut facts = occurrences.into_iter().flat_map(|own| &own.facts);
@@ -117,7 +128,8 @@ impl Instance<'_> {
                 let Some(work) = self.work.checked_sub(self.sizes[index]) else { return false };
                 self.work = work;
                 let given = &self.program.facts[index];
-                let values: Vec<Value> = given.fact.values.iter().map(|&value| renamed(value, &image)).collect();
+                let values: Vec<Value> =
+                    given.fact.values.iter().map(|&value| renamed(value, &image)).collect();
                 let node = image(self.program.node_value(given.node));
                 self.facts.contains(&(node, given.when, given.fact.relation, &values))
             })

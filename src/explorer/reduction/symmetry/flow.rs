@@ -1,12 +1,14 @@
 //! Finds the classes whose symbols can reach an operation that distinguishes them.
 //!
-//! For the location and each column of each relation, a fixpoint computes which classes can occur in which parts of its
-//! values. It starts with the facts of the program, and applies all rules without regard to time, negation and
-//! comparisons. A variable can contain only what all its positive atoms can. So the result covers each binding in each
-//! step and snapshot of each run. Constants contribute nothing, because no rule names a member of a class.
+//! For the location and each column of each relation, a fixpoint computes which classes can occur
+//! in which parts of its values. It starts with the facts of the program, and applies all rules
+//! without regard to time, negation and comparisons. A variable can contain only what all its
+//! positive atoms can. So the result covers each binding in each step and snapshot of each run.
+//! Constants contribute nothing, because no rule names a member of a class.
 //!
-//! Once an operation reads a class in a way that distinguishes its members, the class is lost. So the result of such an
-//! operation need not be followed: it contains only lost classes and named symbols.
+//! Once an operation reads a class in a way that distinguishes its members, the class is lost. So
+//! the result of such an operation need not be followed: it contains only lost classes and named
+//! symbols.
 
 use super::{Difference, pairs};
 use dedalus::function::Function;
@@ -14,7 +16,8 @@ use dedalus::lattice::Lattice;
 use dedalus::mutation::is_planted;
 use dedalus::program::rule::Behavior;
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, Term, Value,
+    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId,
+    Rule, Term, Value,
 };
 use dedalus::source::Span;
 use dedalus::value::Shape;
@@ -28,8 +31,8 @@ type Classes = u64;
 /// The maximum number of classes to follow.
 pub const MAX_CLASSES: usize = Classes::BITS as usize;
 
-/// The numbers of the parts of a value: the elements of a set or keys of a map, the values of a map, and the first field
-/// of a tuple.
+/// The numbers of the parts of a value: the elements of a set or keys of a map, the values of a
+/// map, and the first field of a tuple.
 const MEMBERS: usize = 0;
 const VALUES: usize = 1;
 const FIELDS: usize = 2;
@@ -107,9 +110,9 @@ impl Contents {
             // These compare values only for equality, with each other or with named symbols.
             Lattice::Set | Lattice::Bool(_) | Lattice::Order(_) => 0,
             Lattice::Map(values) => self.part(VALUES).merged_by(values),
-            Lattice::Record(fields) => {
-                (FIELDS..).zip(fields).fold(0, |all, (number, field)| all | self.part(number).merged_by(field))
-            }
+            Lattice::Record(fields) => (FIELDS..)
+                .zip(fields)
+                .fold(0, |all, (number, field)| all | self.part(number).merged_by(field)),
             Lattice::Max | Lattice::Min | Lattice::Dom(_) | Lattice::Own(_) => self.all(),
         }
     }
@@ -125,23 +128,30 @@ struct Flow {
     uses: Vec<Option<(Difference, Span)>>,
 }
 
-/// Returns for each class an operation that can distinguish its members, if there is one. There must be at most
-/// [`MAX_CLASSES`] classes, and no rule may name their members.
+/// Returns for each class an operation that can distinguish its members, if there is one. There
+/// must be at most [`MAX_CLASSES`] classes, and no rule may name their members.
 pub fn first_uses(
     program: &Program,
     classes: &[Vec<Value>],
     overlooked: Option<Difference>,
 ) -> Vec<Option<(Difference, Span)>> {
-    let members = classes.iter().enumerate().flat_map(|(at, class)| class.iter().map(move |&member| (member, 1 << at)));
+    let members = classes
+        .iter()
+        .enumerate()
+        .flat_map(|(at, class)| class.iter().map(move |&member| (member, 1 << at)));
     let class_of: FxHashMap<Value, Classes> = members.collect();
-    let nodes = Contents::of(program.nodes.iter().filter_map(|node| class_of.get(node)).fold(0, |all, one| all | one));
+    let nodes = Contents::of(
+        program.nodes.iter().filter_map(|node| class_of.get(node)).fold(0, |all, one| all | one),
+    );
     let columns = (0..).map(RelationId).zip(&program.relations).map(|(id, relation)| {
         let is_given = program.is_built_in(id) || relation.observer && relation.is_edb();
         vec![if is_given { nodes.clone() } else { Contents::default() }; relation.arity + 1]
     });
-    let mut flow = Flow { overlooked, columns: columns.collect(), nodes, uses: vec![None; classes.len()] };
+    let mut flow =
+        Flow { overlooked, columns: columns.collect(), nodes, uses: vec![None; classes.len()] };
     for given in &program.facts {
-        let values = std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied());
+        let values = std::iter::once(program.node_value(given.node))
+            .chain(given.fact.values.iter().copied());
         flow.add_row(given.fact.relation, values.map(|value| contents_of(value, &class_of)));
     }
     let rules: Vec<&Rule> = program.rules.iter().chain(&program.observers).collect();
@@ -170,7 +180,10 @@ pub fn first_uses(
 fn contents_of(value: Value, class_of: &FxHashMap<Value, Classes>) -> Contents {
     match value.compound() {
         None => Contents::of(class_of.get(&value).copied().unwrap_or(0)),
-        Some(whole) => Contents::compound(whole.shape(), whole.parts().iter().map(|&part| contents_of(part, class_of))),
+        Some(whole) => Contents::compound(
+            whole.shape(),
+            whole.parts().iter().map(|&part| contents_of(part, class_of)),
+        ),
     }
 }
 
@@ -183,13 +196,17 @@ impl Flow {
         }
     }
 
-    /// Adds the contents of a location and its columns to a relation. Returns whether anything was new.
+    /// Adds the contents of a location and its columns to a relation. Returns whether anything was
+    /// new.
     fn add_row(&mut self, relation: RelationId, row: impl IntoIterator<Item = Contents>) -> bool {
         let columns = &mut self.columns[relation.0 as usize];
-        row.into_iter().enumerate().fold(false, |is_new, (at, new)| columns[at].add(&new, MAX_DEPTH) | is_new)
+        row.into_iter()
+            .enumerate()
+            .fold(false, |is_new, (at, new)| columns[at].add(&new, MAX_DEPTH) | is_new)
     }
 
-    /// Adds what a rule derives. Returns whether anything was new. The atoms of an observer rule start with a location.
+    /// Adds what a rule derives. Returns whether anything was new. The atoms of an observer rule
+    /// start with a location.
     fn apply(&mut self, rule: &Rule, is_observer: bool) -> bool {
         let mut variables = vec![Contents::of(Classes::MAX); rule.variables.len()];
         let mut here = self.nodes.clone();
@@ -244,8 +261,8 @@ impl Flow {
         for condition in &rule.conditions {
             match condition {
                 Condition::Compare { comparator, left, right, span, .. } => {
-                    let read =
-                        self.evaluate(left, variables, *span).all() | self.evaluate(right, variables, *span).all();
+                    let read = self.evaluate(left, variables, *span).all()
+                        | self.evaluate(right, variables, *span).all();
                     let orders = !matches!(comparator, Comparator::Eq | Comparator::Ne);
                     if read != 0 && orders && !pairs::orders_only_to_pair(rule) {
                         self.distinguish(read, Difference::Compared, *span);
@@ -256,13 +273,24 @@ impl Flow {
                 }
                 Condition::Member { pattern, value, each, span } => {
                     let whole = self.evaluate(value, variables, *span);
-                    self.bind(pattern, if *each { whole.part(MEMBERS) } else { whole }, variables, *span);
+                    self.bind(
+                        pattern,
+                        if *each { whole.part(MEMBERS) } else { whole },
+                        variables,
+                        *span,
+                    );
                 }
             }
         }
     }
 
-    fn bind(&mut self, pattern: &Pattern, contents: Contents, variables: &mut [Contents], span: Span) {
+    fn bind(
+        &mut self,
+        pattern: &Pattern,
+        contents: Contents,
+        variables: &mut [Contents],
+        span: Span,
+    ) {
         match pattern {
             Pattern::Any => {}
             Pattern::Bind(variable) => variables[variable.0 as usize] = contents,
@@ -279,12 +307,15 @@ impl Flow {
         match expr {
             Expr::Variable(variable) => return variables[variable.0 as usize].clone(),
             Expr::Apply(function, parts) => {
-                let arguments = parts.iter().map(|part| self.evaluate(part, variables, span)).collect();
+                let arguments =
+                    parts.iter().map(|part| self.evaluate(part, variables, span)).collect();
                 return self.call(function, arguments, span);
             }
             Expr::Constant(_) => {}
             Expr::Negate(operand) => drop(self.evaluate(operand, variables, span)),
-            Expr::Binary(_, left, right) => drop([left, right].map(|side| self.evaluate(side, variables, span))),
+            Expr::Binary(_, left, right) => {
+                drop([left, right].map(|side| self.evaluate(side, variables, span)))
+            }
         }
         Contents::default()
     }
@@ -308,7 +339,11 @@ impl Flow {
                 self.distinguish(any.merged_by(lattice), Difference::Merged, span);
                 if matches!(function, Function::Join(_)) { any } else { Contents::default() }
             }
-            Function::Min | Function::Max | Function::Merge | Function::Versions(_) | Function::Own(_) => {
+            Function::Min
+            | Function::Max
+            | Function::Merge
+            | Function::Versions(_)
+            | Function::Own(_) => {
                 self.distinguish(any.all(), Difference::Applied, span);
                 Contents::default()
             }

@@ -63,7 +63,8 @@ impl<'p> Names<'p> {
             Above(lattice) | Join(lattice) => self.read_type(lattice, span),
             Versions(Some(lattice)) => self.read_type(lattice, span),
             Own(own) => self.meet(&*own.meaning.body),
-            Tuple | Set | Map | Size | Sum | Min | Max | Entries | Merge | Versions(None) | Values => {}
+            Tuple | Set | Map | Size | Sum | Min | Max | Entries | Merge | Versions(None)
+            | Values => {}
         }
     }
 

@@ -1,12 +1,15 @@
-//! Recognizes rules in which `A < B` only says that A and B differ, such as `two() :- value(A), value(B), A < B;`.
+//! Recognizes rules in which `A < B` only says that A and B differ, such as
+//! `two() :- value(A), value(B), A < B;`.
 //!
-//! Let R be the rule with `A != B` instead. Suppose that a permutation of the variables exchanges A and B, and keeps the
-//! head, the location and the set of literals of R. Then for each binding that satisfies R, the permuted binding does too,
-//! and derives the same fact. One of the two has A < B, because the order of values is total. So the rule derives the
-//! same facts as R, which orders nothing.
+//! Let R be the rule with `A != B` instead. Suppose that a permutation of the variables exchanges A
+//! and B, and keeps the head, the location and the set of literals of R. Then for each binding that
+//! satisfies R, the permuted binding does too, and derives the same fact. One of the two has A < B,
+//! because the order of values is total. So the rule derives the same facts as R, which orders
+//! nothing.
 
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, RelationId, Rule, Term, Value, VariableId,
+    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, RelationId, Rule, Term, Value,
+    VariableId,
 };
 use search::sorting::SharedSort;
 
@@ -31,7 +34,8 @@ enum Part {
     Different,
 }
 
-/// Returns whether a rule has exactly one comparison that orders values, and derives the same with `!=` in its place.
+/// Returns whether a rule has exactly one comparison that orders values, and derives the same with
+/// `!=` in its place.
 pub fn orders_only_to_pair(rule: &Rule) -> bool {
     let mut ordering = rule.conditions.iter().filter(|condition| {
         !matches!(condition, Condition::Compare { comparator: Comparator::Eq | Comparator::Ne, .. })
@@ -41,14 +45,22 @@ pub fn orders_only_to_pair(rule: &Rule) -> bool {
     else {
         return false;
     };
-    let (Comparator::Lt | Comparator::Gt, Expr::Variable(a), Expr::Variable(b)) = (comparator, left, right) else {
+    let (Comparator::Lt | Comparator::Gt, Expr::Variable(a), Expr::Variable(b)) =
+        (comparator, left, right)
+    else {
         return false;
     };
     let identity: Vec<VariableId> = (0..rule.variables.len() as u32).map(VariableId).collect();
-    let Some(own) = parts(rule, &identity).filter(|_| rule.positive.len() <= MAX_ATOMS) else { return false };
-    let mut pairs =
-        rule.positive.iter().enumerate().flat_map(|(at, one)| rule.positive[..at].iter().map(move |two| (one, two)));
-    // The permutations that are tried exchange the variables of two atoms, and then A and B if they are not among them.
+    let Some(own) = parts(rule, &identity).filter(|_| rule.positive.len() <= MAX_ATOMS) else {
+        return false;
+    };
+    let mut pairs = rule
+        .positive
+        .iter()
+        .enumerate()
+        .flat_map(|(at, one)| rule.positive[..at].iter().map(move |two| (one, two)));
+    // The permutations that are tried exchange the variables of two atoms, and then A and B if they
+    // are not among them.
     pairs.any(|(one, two)| {
         let mut image = identity.clone();
         let columns = one.terms.iter().zip(&two.terms).filter_map(|terms| match terms {
@@ -64,8 +76,8 @@ pub fn orders_only_to_pair(rule: &Rule) -> bool {
     })
 }
 
-/// Returns the sorted parts of a rule with other variables, and with `!=` for each comparison but `==`. Returns `None` if
-/// the rule computes values or aggregates.
+/// Returns the sorted parts of a rule with other variables, and with `!=` for each comparison but
+/// `==`. Returns `None` if the rule computes values or aggregates.
 fn parts(rule: &Rule, image: &[VariableId]) -> Option<Vec<(Part, Vec<Argument>)>> {
     let of_term = |term: &Term| match *term {
         Term::Constant(value) => Argument::Constant(value),
@@ -77,14 +89,22 @@ fn parts(rule: &Rule, image: &[VariableId]) -> Option<Vec<(Part, Vec<Argument>)>
         Expr::Variable(variable) => Some(of_term(&Term::Variable(variable))),
         Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(..) => None,
     };
-    let head = rule.head.terms.iter().map(|term| if let HeadTerm::Expr(expr) = term { of_expr(expr) } else { None });
-    let addressee = if let Destination::At(expr) = &rule.head.destination { Some(of_expr(expr)) } else { None };
+    let head = rule
+        .head
+        .terms
+        .iter()
+        .map(|term| if let HeadTerm::Expr(expr) = term { of_expr(expr) } else { None });
+    let addressee =
+        if let Destination::At(expr) = &rule.head.destination { Some(of_expr(expr)) } else { None };
     let mut parts = vec![
         (Part::Head, head.chain(addressee).collect::<Option<_>>()?),
         (Part::Location, rule.location.iter().map(of_term).collect()),
     ];
     for atom in &rule.positive {
-        parts.push((Part::Positive(atom.relation, atom.time), atom.terms.iter().map(of_term).collect()));
+        parts.push((
+            Part::Positive(atom.relation, atom.time),
+            atom.terms.iter().map(of_term).collect(),
+        ));
     }
     for atom in &rule.negative {
         let terms = atom.terms.iter().map(|term| match term {

@@ -14,29 +14,43 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
 
 fn program(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".into(), text: text.into() }]);
-    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
+    let (program, diagnostics) =
+        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
     assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}");
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }
 
 fn shown(program: &Program, mutation: Option<Mutation>) -> String {
-    let show = |class: &Vec<Value>| class.iter().map(|&one| program.symbols.show(one)).collect::<Vec<_>>().join(",");
+    let show = |class: &Vec<Value>| {
+        class.iter().map(|&one| program.symbols.show(one)).collect::<Vec<_>>().join(",")
+    };
     classes(program, mutation).iter().map(show).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns whether an exchange commutes with the facts, steps, history and observers of a run. Its nodes take turns, and
-/// each step receives one message, which `seed` selects.
+/// Returns whether an exchange commutes with the facts, steps, history and observers of a run. Its
+/// nodes take turns, and each step receives one message, which `seed` selects.
 fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
     let image = |symbol| exchange(pair, symbol);
     let node = |node| program.node_of(image(program.node_value(node)));
-    let fact = |fact: &Fact| Fact { values: fact.values.iter().map(|&v| renamed(v, &image)).collect(), ..*fact };
+    let fact = |fact: &Fact| Fact {
+        values: fact.values.iter().map(|&v| renamed(v, &image)).collect(),
+        ..*fact
+    };
     let facts = |facts: &BTreeSet<Fact>| facts.iter().map(fact).collect::<BTreeSet<Fact>>();
     let given = |node, step| {
-        let at = program.facts.iter().filter(|f| f.node == node && [When::Always, When::Step(step)].contains(&f.when));
+        let at = program
+            .facts
+            .iter()
+            .filter(|f| f.node == node && [When::Always, When::Step(step)].contains(&f.when));
         at.map(|given| given.fact.clone()).collect::<BTreeSet<Fact>>()
     };
-    let Some(nodes) = program.node_ids().map(node).collect::<Option<Vec<NodeId>>>() else { return false };
-    let message = |sent: &LocatedFact| LocatedFact { node: nodes[sent.node.0 as usize], fact: fact(&sent.fact) };
+    let Some(nodes) = program.node_ids().map(node).collect::<Option<Vec<NodeId>>>() else {
+        return false;
+    };
+    let message = |sent: &LocatedFact| LocatedFact {
+        node: nodes[sent.node.0 as usize],
+        fact: fact(&sent.fact),
+    };
     let mut naive = Naive::new(program, 10_000);
     let mut latest = vec![StepResult::default(); nodes.len()];
     let mut flying = Vec::<LocatedFact>::new();
@@ -47,8 +61,11 @@ fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
         let mut input = given(at, step);
         let same_facts = facts(&input) == given(other, step);
         input.extend(latest[index].next.iter().cloned());
-        let waiting: Vec<usize> = (0..flying.len()).filter(|&number| flying[number].node == at).collect();
-        input.extend(waiting.get(seed % waiting.len().max(1)).map(|&number| flying.remove(number).fact));
+        let waiting: Vec<usize> =
+            (0..flying.len()).filter(|&number| flying[number].node == at).collect();
+        input.extend(
+            waiting.get(seed % waiting.len().max(1)).map(|&number| flying.remove(number).fact),
+        );
         let own = naive.step(at, &input).expect("a step");
         let sent = own.sent.iter().map(message).collect();
         let expected = StepResult { derived: facts(&own.derived), next: facts(&own.next), sent };
@@ -74,7 +91,8 @@ fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
 }
 
 fn is_sound(program: &Program, mutation: Option<Mutation>) -> bool {
-    let is_symmetry = |pair: &[Value]| (0..3).all(|seed| commutes(program, (pair[0], pair[1]), seed));
+    let is_symmetry =
+        |pair: &[Value]| (0..3).all(|seed| commutes(program, (pair[0], pair[1]), seed));
     classes(program, mutation).iter().all(|class| class.windows(2).all(is_symmetry))
 }
 
@@ -117,21 +135,37 @@ fn each_difference_in_rules_or_facts_is_needed() {
         ("p((1, {u})) :- me(_);", Named, workers),
         ("function f(X) = u; function g(X) = f(X); p(g(1)) :- me(_);", Named, workers),
         ("lattice t = u < v; lattice p(V: t); p(X) :- item(X);", Named, workers),
-        ("never p; p() :- me(#worker1, _), got(#hub, _, _), notin got(#hub, worker1, _);", Named, values),
+        (
+            "never p; p() :- me(#worker1, _), got(#hub, _, _), notin got(#hub, worker1, _);",
+            Named,
+            values,
+        ),
         ("p(N) :- got(N, _), got(M, _), N < M;", Compared, values),
         ("p() :- got(N, X), got(M, Y), N < M, X < Y;", Compared, ""),
         ("p(X) :- got(N, X), worker(M), N < M;", Compared, values),
         ("p(#N) :- me(#N, _), node(M), M > N;", Compared, values),
-        ("p({(X, 1)}) :- item(X); q(A, B) :- p(S), p(T), (A, _) in S, (B, _) in T, A >= B;", Compared, workers),
+        (
+            "p({(X, 1)}) :- item(X); q(A, B) :- p(S), p(T), (A, _) in S, (B, _) in T, A >= B;",
+            Compared,
+            workers,
+        ),
         ("history h; never p; h(N) :- me(#N, _); p(A) :- h(A), h(B), A < B;", Compared, values),
         ("p((1, X)) :- item(X); q(max<P>) :- p(P);", Selected, workers),
-        ("p((1, (1, (1, (1, (1, X)))))) :- item(X); q(min<X>) :- p((_, (_, (_, (_, (_, X))))));", Selected, workers),
+        (
+            "p((1, (1, (1, (1, (1, X)))))) :- item(X); q(min<X>) :- p((_, (_, (_, (_, (_, X))))));",
+            Selected,
+            workers,
+        ),
         ("p({1: X}) :- item(X); q(min<X>) :- p(M), X == at(M, 1);", Selected, workers),
         ("p(min(X, Y)) :- item(X), item(Y), X != Y;", Applied, workers),
         ("function f(X, Y) = max(X, Y); p(f(X, Y)) :- item(X), item(Y), X != Y;", Applied, workers),
         ("lattice p(V: max); p(X) :- item(X);", Merged, workers),
         ("lattice p(V: map<min>); p({N: X}) :- got(N, X);", Merged, workers),
-        ("lattice t = (A: set, B: max); lattice p(V: t); p(({X}, N)) :- got(N, X);", Merged, values),
+        (
+            "lattice t = (A: set, B: max); lattice p(V: t); p(({X}, N)) :- got(N, X);",
+            Merged,
+            values,
+        ),
     ] {
         let program = program(&format!("{BASE} {rules}"));
         assert_eq!(shown(&program, None), left, "{rules}");
@@ -167,7 +201,9 @@ fn a_node_is_not_exchanged_with_another_value() {
 fn an_obstacle_is_the_place_that_distinguishes_nodes() {
     let text = format!("{BASE} p(N) :- got(N, _), got(M, _), N < M;");
     let found = obstacles(&program(&text));
-    let [Obstacle { nodes, difference: Difference::Compared, span }] = &found[..] else { panic!("{found:?}") };
+    let [Obstacle { nodes, difference: Difference::Compared, span }] = &found[..] else {
+        panic!("{found:?}")
+    };
     assert_eq!((nodes.len(), &text[span.start as usize..span.end as usize]), (2, "N < M"));
     assert_eq!(obstacles(&program(BASE)), []);
 }

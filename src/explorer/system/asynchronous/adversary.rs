@@ -1,9 +1,11 @@
-//! The *adversary* injects faults and inputs. Its state is all that a global state remembers apart from local states and
-//! messages: the faults and inputs that can still happen, the nodes that have crashed, how many steps each node is ahead
-//! of the slowest one, and the inputs that each node got.
+//! The *adversary* injects faults and inputs. Its state is all that a global state remembers apart
+//! from local states and messages: the faults and inputs that can still happen, the nodes that have
+//! crashed, how many steps each node is ahead of the slowest one, and the inputs that each node
+//! got.
 //!
-//! If a program has neither faults nor `may` nor `drift`, there is no adversary. Otherwise, the last word of a state is the
-//! number of an *entry* in the table of its states. Crashed nodes do not count for `drift`.
+//! If a program has neither faults nor `may` nor `drift`, there is no adversary. Otherwise, the
+//! last word of a state is the number of an *entry* in the table of its states. Crashed nodes do
+//! not count for `drift`.
 
 use crate::eval::store::FactId;
 use crate::system::cache::Cache;
@@ -40,16 +42,25 @@ pub struct Injections {
 
 impl Injections {
     fn words(&self) -> Vec<u32> {
-        let flags = u32::from(self.restarts) | u32::from(self.crashes) << 1 | u32::from(self.input.is_some()) << 2;
+        let flags = u32::from(self.restarts)
+            | u32::from(self.crashes) << 1
+            | u32::from(self.input.is_some()) << 2;
         let header = [flags, self.lost.len() as u32];
-        [&header, cast_slice(self.input.as_slice()), cast_slice(&self.lost), cast_slice(&self.doubled)].concat()
+        [
+            &header,
+            cast_slice(self.input.as_slice()),
+            cast_slice(&self.lost),
+            cast_slice(&self.doubled),
+        ]
+        .concat()
     }
 
     fn from_words(words: &[u32]) -> Self {
         let flags = words[0];
         let lost = words[1] as usize;
         let input = (flags & 4 != 0).then(|| cast([words[2], words[3], words[4]]));
-        let (lost, doubled) = cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
+        let (lost, doubled) =
+            cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
         Injections {
             input,
             lost: lost.to_vec(),
@@ -61,7 +72,8 @@ impl Injections {
 
     /// Returns how many faults of each kind these are, in the order of an entry.
     fn counts(&self) -> [u32; FAULTS] {
-        let addressees = |messages: &[Addressed]| messages.chunk_by(|a, b| a.to == b.to).count() as u32;
+        let addressees =
+            |messages: &[Addressed]| messages.chunk_by(|a, b| a.to == b.to).count() as u32;
         let omissions = if self.crashes { 0 } else { addressees(&self.lost) };
         [omissions, addressees(&self.doubled), u32::from(self.restarts), u32::from(self.crashes)]
     }
@@ -70,9 +82,10 @@ impl Injections {
 /// The entries, and the injections that steps can have.
 #[derive(Debug, Clone)]
 pub struct Adversary {
-    /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left. Then follow, for each
-    /// node, 1 if it has crashed, and its lead. Then, for each `may` rule, how often it can still be applied. The rest are
-    /// the inputs so far, as nodes and facts, if runs are compared by them.
+    /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left.
+    /// Then follow, for each node, 1 if it has crashed, and its lead. Then, for each `may` rule,
+    /// how often it can still be applied. The rest are the inputs so far, as nodes and facts, if
+    /// runs are compared by them.
     pub entries: Slices,
     /// Number 0 stands for no injection.
     injections: Slices,
@@ -100,7 +113,8 @@ impl Adversary {
         if !limits.allow_any() && drift.is_none() && inputs.is_empty() {
             return None;
         }
-        let mut entry = vec![limits.omissions, limits.duplications, limits.restarts, limits.crashes];
+        let mut entry =
+            vec![limits.omissions, limits.duplications, limits.restarts, limits.crashes];
         entry.resize(FAULTS + 2 * program.nodes.len(), 0);
         let first = entry.len();
         entry.extend(inputs.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
@@ -127,7 +141,8 @@ impl Adversary {
         self.entries.get(entry)[FAULTS + 2 * node.index()] > 0
     }
 
-    /// Whether a node can take a step: it has not crashed, and it is not too far ahead of another node.
+    /// Whether a node can take a step: it has not crashed, and it is not too far ahead of another
+    /// node.
     pub fn may_step(&self, entry: u32, node: NodeId) -> bool {
         let lead = self.entries.get(entry)[FAULTS + 2 * node.index() + 1];
         !self.has_crashed(entry, node) && self.drift.is_none_or(|drift| lead < drift)
@@ -143,10 +158,11 @@ impl Adversary {
         self.entries.get(entry)[self.inputs[0]..self.inputs[1]].iter().any(|&left| left > 0)
     }
 
-    /// Returns a number for the inputs so far, or `None` if they are not recorded. [`Self::entries`] has their nodes and
-    /// facts under this number.
+    /// Returns a number for the inputs so far, or `None` if they are not recorded.
+    /// [`Self::entries`] has their nodes and facts under this number.
     pub fn inputs(&mut self, entry: u32) -> Option<u32> {
-        let inputs = self.records_inputs.then(|| self.entries.get(entry)[self.inputs[1]..].to_vec())?;
+        let inputs =
+            self.records_inputs.then(|| self.entries.get(entry)[self.inputs[1]..].to_vec())?;
         Some(self.entries.intern(&inputs))
     }
 
@@ -160,8 +176,9 @@ impl Adversary {
         self.injections.intern(&injections.words())
     }
 
-    /// Returns all ways to add faults to a step of `node` that has the injections `base`. The step sends `sent` to running
-    /// nodes other than itself. Faults that affect all messages come before those that affect a part.
+    /// Returns all ways to add faults to a step of `node` that has the injections `base`. The step
+    /// sends `sent` to running nodes other than itself. Faults that affect all messages come before
+    /// those that affect a part.
     ///
     /// # Errors
     /// Returns [`Bound::Transitions`] if there are too many.
@@ -179,14 +196,27 @@ impl Adversary {
         let mut all = vec![base.clone()];
         for to_one in sent.chunk_by(|a, b| a.to == b.to) {
             if self.limits.can_lose(node, to_one[0].to) {
-                extend(&mut all, |one| (one.counts()[0] < left[0]).then(|| to_one.to_vec()), |one| &mut one.lost)?;
+                extend(
+                    &mut all,
+                    |one| (one.counts()[0] < left[0]).then(|| to_one.to_vec()),
+                    |one| &mut one.lost,
+                )?;
             }
-            let arriving =
-                |one: &Injections| to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect();
-            extend(&mut all, |one| (one.counts()[1] < left[1]).then(|| arriving(one)), |one| &mut one.doubled)?;
+            let arriving = |one: &Injections| {
+                to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect()
+            };
+            extend(
+                &mut all,
+                |one| (one.counts()[1] < left[1]).then(|| arriving(one)),
+                |one| &mut one.doubled,
+            )?;
         }
         if left[2] > 0 {
-            all.extend(all.iter().map(|one| Injections { restarts: true, ..one.clone() }).collect::<Vec<_>>());
+            all.extend(
+                all.iter()
+                    .map(|one| Injections { restarts: true, ..one.clone() })
+                    .collect::<Vec<_>>(),
+            );
         }
         all.remove(0);
         if left[3] > 0 {
@@ -211,7 +241,8 @@ impl Adversary {
         if let Some(Input { rule, fact, .. }) = injections.input {
             let left = &mut words[self.inputs[0] + rule as usize];
             *left -= u32::from(*left != UNLIMITED);
-            // If inputs are recorded, only `must` rules have no limit, and their steps are no inputs.
+            // If inputs are recorded, only `must` rules have no limit, and their steps are no
+            // inputs.
             if self.records_inputs && *left != UNLIMITED {
                 let taken: &[Addressed] = cast_slice(&words[self.inputs[1]..]);
                 let at = self.inputs[1] + 2 * taken.partition_point(|input| input.to <= node);
@@ -243,8 +274,14 @@ impl Adversary {
         words[..FAULTS].iter().chain(&words[self.inputs[0]..self.inputs[1]]).copied()
     }
 
-    /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames the facts of inputs.
-    pub fn renamed(&mut self, entry: u32, nodes: &[NodeId], image: &mut dyn FnMut(FactId) -> FactId) -> u32 {
+    /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames
+    /// the facts of inputs.
+    pub fn renamed(
+        &mut self,
+        entry: u32,
+        nodes: &[NodeId],
+        image: &mut dyn FnMut(FactId) -> FactId,
+    ) -> u32 {
         let old = self.entries.get(entry);
         let mut words = self.entries.get(entry).to_vec();
         for (from, &to) in nodes.iter().enumerate() {
@@ -269,7 +306,8 @@ impl Adversary {
     }
 }
 
-/// For each of `all`, adds a copy with each nonempty part of its `candidates` in `list`. The greatest part comes first.
+/// For each of `all`, adds a copy with each nonempty part of its `candidates` in `list`. The
+/// greatest part comes first.
 fn extend(
     all: &mut Vec<Injections>,
     candidates: impl Fn(&Injections) -> Option<Vec<Addressed>>,
@@ -283,7 +321,9 @@ fn extend(
         }
         for bits in (1..parts).rev() {
             let mut more = all[at].clone();
-            list(&mut more).extend((0..messages.len()).filter(|bit| bits >> bit & 1 == 1).map(|bit| messages[bit]));
+            list(&mut more).extend(
+                (0..messages.len()).filter(|bit| bits >> bit & 1 == 1).map(|bit| messages[bit]),
+            );
             all.push(more);
         }
     }

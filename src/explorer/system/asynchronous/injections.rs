@@ -1,8 +1,8 @@
 //! The choices with inputs and faults, and the states after them (semantics §2 and §5).
 //!
-//! A fault is part of a step. Omissions and crashes drop some of what the step sends, and duplications send some of it
-//! twice. A restart changes what the node carries, and cancels its timers. After a crash, the node takes no further step,
-//! and messages to it vanish.
+//! A fault is part of a step. Omissions and crashes drop some of what the step sends, and
+//! duplications send some of it twice. A restart changes what the node carries, and cancels its
+//! timers. After a crash, the node takes no further step, and messages to it vanish.
 
 use super::adversary::{Adversary, Injections, Input};
 use super::transitions::Caches;
@@ -37,7 +37,8 @@ impl Asynchronous<'_> {
         self.adversary.as_mut().expect("internal error: injections without an adversary")
     }
 
-    /// Adds the choices with inputs and faults to the choices of a node. `first` is the index of its first choice.
+    /// Adds the choices with inputs and faults to the choices of a node. `first` is the index of
+    /// its first choice.
     pub(super) fn add_injections(
         &mut self,
         state: &[u32],
@@ -63,7 +64,8 @@ impl Asynchronous<'_> {
             };
             for index in 0..self.caches.lists.get(list).len() {
                 let injections = self.caches.lists.get(list)[index];
-                // If no property sees a crashed node, all crashes without an effect on others lead to the same state.
+                // If no property sees a crashed node, all crashes without an effect on others lead
+                // to the same state.
                 let is_repeated = at > first && !self.tests_snapshots && {
                     let Consequences { crashes, is_silent, .. } =
                         self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
@@ -82,17 +84,16 @@ impl Asynchronous<'_> {
         let Ok(idle) = self.steps.moved(node, local(state, node), 0, &[]) else { return };
         let list = self.caches.offers.get(idle.sent).unwrap_or_else(|| self.list_offers(idle.sent));
         for &[rule, inbox, injections] in self.caches.lists.get(list).as_chunks().0 {
-            if self
-                .adversary
-                .as_ref()
-                .is_some_and(|adversary| adversary.allows_input(state[state.len() - 1], rule as usize))
-            {
+            if self.adversary.as_ref().is_some_and(|adversary| {
+                adversary.allows_input(state[state.len() - 1], rule as usize)
+            }) {
                 choices.push(Choice { node, inbox, rest: buffer(state, node), injections });
             }
         }
     }
 
-    /// Lists the offers among sent facts, each as its rule, its inbox and its injections. Returns the number of the list.
+    /// Lists the offers among sent facts, each as its rule, its inbox and its injections. Returns
+    /// the number of the list.
     #[cold]
     fn list_offers(&mut self, sent: u32) -> u32 {
         let mut words = Vec::new();
@@ -100,9 +101,15 @@ impl Asynchronous<'_> {
             let fact = self.steps.fact(offer);
             let Some(rule) = self.program.input_rule(fact.relation) else { continue };
             let input = self.steps.fact_id(&self.program.input_of(fact));
-            let injections =
-                Injections { input: Some(Input { rule: rule as u32, offer, fact: input }), ..Injections::default() };
-            words.extend([rule as u32, self.traffic.inbox_with(offer), self.adversary().number(&injections)]);
+            let injections = Injections {
+                input: Some(Input { rule: rule as u32, offer, fact: input }),
+                ..Injections::default()
+            };
+            words.extend([
+                rule as u32,
+                self.traffic.inbox_with(offer),
+                self.adversary().number(&injections),
+            ]);
         }
         self.caches.offers.put(sent, self.caches.lists.intern(&words))
     }
@@ -121,8 +128,14 @@ impl Asynchronous<'_> {
 
     /// Returns the messages that faults can affect: those that a step sends to other running nodes.
     fn exposed(&self, entry: u32, node: NodeId, sent: u32) -> Vec<Addressed> {
-        let is_running = |to| self.adversary.as_ref().is_none_or(|adversary| !adversary.has_crashed(entry, to));
-        self.steps.sent(sent).iter().filter(|&&Addressed { to, .. }| to != node && is_running(to)).copied().collect()
+        let is_running =
+            |to| self.adversary.as_ref().is_none_or(|adversary| !adversary.has_crashed(entry, to));
+        self.steps
+            .sent(sent)
+            .iter()
+            .filter(|&&Addressed { to, .. }| to != node && is_running(to))
+            .copied()
+            .collect()
     }
 
     fn consequences(&mut self, key: FaultKey) -> Consequences {
@@ -130,18 +143,28 @@ impl Asynchronous<'_> {
         if let Some(known) = self.caches.consequences.get(key) {
             return known;
         }
-        let Injections { input, lost, doubled, restarts, crashes } = self.adversary().injections(number);
+        let Injections { input, lost, doubled, restarts, crashes } =
+            self.adversary().injections(number);
         let mut arriving: Vec<Addressed> = self.steps.sent(sent).to_vec();
         arriving.retain(|message @ &Addressed { to, .. }| {
-            !(lost.contains(message) || crashes && to == node || self.adversary().has_crashed(entry, to))
+            !(lost.contains(message)
+                || crashes && to == node
+                || self.adversary().has_crashed(entry, to))
         });
         let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages));
         let is_silent = input.is_none() && arriving.is_empty();
         self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
     }
 
-    /// Finishes [`Self::write_successor`] for a system with an adversary. Returns whether the node restarts.
-    pub(super) fn apply_injections(&mut self, node: NodeId, moved: Moved, injections: u32, next: &mut [u32]) -> bool {
+    /// Finishes [`Self::write_successor`] for a system with an adversary. Returns whether the node
+    /// restarts.
+    pub(super) fn apply_injections(
+        &mut self,
+        node: NodeId,
+        moved: Moved,
+        injections: u32,
+        next: &mut [u32],
+    ) -> bool {
         let entry = next[next.len() - 1];
         next[next.len() - 1] = self.adversary().after(entry, node, injections);
         if (moved.sent, injections) == (0, 0) {
@@ -170,7 +193,8 @@ impl Asynchronous<'_> {
         if choice.injections == 0 {
             return (None, Vec::new());
         }
-        let Injections { input, lost, doubled, restarts, crashes } = self.adversary().injections(choice.injections);
+        let Injections { input, lost, doubled, restarts, crashes } =
+            self.adversary().injections(choice.injections);
         let sent = self.moved(state, choice).map_or(0, |moved| moved.sent);
         let exposed = self.exposed(state[state.len() - 1], choice.node, sent);
         let fact = |fact| self.steps.fact(fact).clone();
@@ -178,8 +202,10 @@ impl Asynchronous<'_> {
             if exposed.iter().filter(|message| to.is_none_or(|to| message.to == to)).eq(messages) {
                 return Affected::All;
             }
-            let mut only: Vec<LocatedFact> =
-                messages.iter().map(|&Addressed { to, fact: id }| LocatedFact { node: to, fact: fact(id) }).collect();
+            let mut only: Vec<LocatedFact> = messages
+                .iter()
+                .map(|&Addressed { to, fact: id }| LocatedFact { node: to, fact: fact(id) })
+                .collect();
             only.shared_sort();
             Affected::Only(only)
         };
@@ -187,9 +213,12 @@ impl Asynchronous<'_> {
         if crashes {
             faults.push(Fault::Crash(affected(&lost, None)));
         } else {
-            for (messages, fault) in [(&lost, Fault::Omission as fn(_, _) -> _), (&doubled, Fault::Duplication)] {
+            for (messages, fault) in
+                [(&lost, Fault::Omission as fn(_, _) -> _), (&doubled, Fault::Duplication)]
+            {
                 let parts = messages.chunk_by(|a, b| a.to == b.to);
-                faults.extend(parts.map(|part| fault(part[0].to, affected(part, Some(part[0].to)))));
+                faults
+                    .extend(parts.map(|part| fault(part[0].to, affected(part, Some(part[0].to)))));
             }
         }
         faults.shared_sort();
@@ -199,7 +228,10 @@ impl Asynchronous<'_> {
     /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
     pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
         let words = self.adversary().entries.get(number).to_vec();
-        let input = |&Addressed { to: node, fact }| LocatedFact { node, fact: self.steps.fact(fact).clone() };
+        let input = |&Addressed { to: node, fact }| LocatedFact {
+            node,
+            fact: self.steps.fact(fact).clone(),
+        };
         cast_slice(&words).iter().map(input).collect()
     }
 }

@@ -1,4 +1,5 @@
-//! What a search for fair runs asks about states and steps: output facts, and the messages in flight.
+//! What a search for fair runs asks about states and steps: output facts, and the messages in
+//! flight.
 
 use super::{Asynchronous, buffer, local};
 use crate::system::local::StepKey;
@@ -6,7 +7,8 @@ use crate::system::network::Addressed;
 use crate::system::network::traffic::Lanes;
 use dedalus::program::{Feature, NodeId};
 use search::system::{
-    Choice, Copies, Counted, Effect, Message, MessageKey, Outcomes, Output, OutputBounds, OutputSet, Stop,
+    Choice, Copies, Counted, Effect, Message, MessageKey, Outcomes, Output, OutputBounds,
+    OutputSet, Stop,
 };
 
 impl Outcomes for Asynchronous<'_> {
@@ -84,7 +86,10 @@ impl Outcomes for Asynchronous<'_> {
         let key = StepKey { node, local: local(state, node), inbox };
         match self.caches.outputs.get(key) {
             Some(known) => Ok(known),
-            None => Ok(self.caches.outputs.put(key, self.steps.outputs(node, key.local, self.traffic.inbox(inbox))?)),
+            None => Ok(self
+                .caches
+                .outputs
+                .put(key, self.steps.outputs(node, key.local, self.traffic.inbox(inbox))?)),
         }
     }
 
@@ -107,7 +112,8 @@ impl Outcomes for Asynchronous<'_> {
         }
         let (node, fact) = self.outputs.get(output);
         let (at, greater) = self.outputs.get(other);
-        node == at && self.program.is_implied_output(self.steps.fact(fact), self.steps.fact(greater))
+        node == at
+            && self.program.is_implied_output(self.steps.fact(fact), self.steps.fact(greater))
     }
 
     fn output_node(&self, output: Output) -> NodeId {

@@ -22,10 +22,13 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    /// Returns the index in a renamed state for this part at the index `at`. `nodes` has the image of each node.
+    /// Returns the index in a renamed state for this part at the index `at`. `nodes` has the image
+    /// of each node.
     pub fn moved(self, at: usize, nodes: &[NodeId]) -> usize {
         match self {
-            Part::Local(node) | Part::Buffer(node) => at - 2 * node.index() + 2 * nodes[node].index(),
+            Part::Local(node) | Part::Buffer(node) => {
+                at - 2 * node.index() + 2 * nodes[node].index()
+            }
             Part::Snapshot(node) => at - node.index() + nodes[node].index(),
             Part::History | Part::Adversary => at,
         }
@@ -54,8 +57,15 @@ pub(crate) trait Parts {
     /// Calls `each` with the contents of a word.
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>));
 
-    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each node.
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], image: &dyn Fn(&Fact) -> Fact) -> u32;
+    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each
+    /// node.
+    fn renamed(
+        &mut self,
+        part: Part,
+        word: u32,
+        nodes: &[NodeId],
+        image: &dyn Fn(&Fact) -> Fact,
+    ) -> u32;
 }
 
 impl Parts for Asynchronous<'_> {
@@ -66,8 +76,13 @@ impl Parts for Asynchronous<'_> {
     fn parts(&self) -> Vec<Part> {
         let nodes = || NodeId::range(self.nodes());
         let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
-        let shared = [self.histories.as_ref().map(|_| Part::History), self.adversary.as_ref().map(|_| Part::Adversary)];
-        own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot)).chain(shared.into_iter().flatten()).collect()
+        let shared = [
+            self.histories.as_ref().map(|_| Part::History),
+            self.adversary.as_ref().map(|_| Part::Adversary),
+        ];
+        own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot))
+            .chain(shared.into_iter().flatten())
+            .collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
@@ -81,9 +96,16 @@ impl Parts for Asynchronous<'_> {
                     each(Item { fact: fact(id), ..at(node) });
                 }
             }
-            (Part::Buffer(node), ..) => self.traffic.messages(BufferId(word), node, |link, id, amount| {
-                each(Item { sender: self.traffic.ends(self.nodes(), link).0, fact: fact(id), amount, ..at(node) });
-            }),
+            (Part::Buffer(node), ..) => {
+                self.traffic.messages(BufferId(word), node, |link, id, amount| {
+                    each(Item {
+                        sender: self.traffic.ends(self.nodes(), link).0,
+                        fact: fact(id),
+                        amount,
+                        ..at(node)
+                    });
+                })
+            }
             (Part::Snapshot(node), ..) if word > 0 => {
                 each(at(node));
                 for &id in self.steps.snapshot(word - 1).iter() {
@@ -104,7 +126,13 @@ impl Parts for Asynchronous<'_> {
         }
     }
 
-    fn renamed(&mut self, part: Part, word: u32, nodes: &[NodeId], image: &dyn Fn(&Fact) -> Fact) -> u32 {
+    fn renamed(
+        &mut self,
+        part: Part,
+        word: u32,
+        nodes: &[NodeId],
+        image: &dyn Fn(&Fact) -> Fact,
+    ) -> u32 {
         let steps = &mut self.steps;
         let rename = |steps: &mut LocalSteps, id: FactId| {
             let fact = image(steps.fact(id));
@@ -113,10 +141,13 @@ impl Parts for Asynchronous<'_> {
         match (part, &mut self.histories, &mut self.adversary) {
             (Part::Local(node), ..) => {
                 let (clock, carried) = steps.carried(node, LocalId(word));
-                let carried: Vec<FactId> = carried.into_iter().map(|id| rename(steps, id)).collect();
+                let carried: Vec<FactId> =
+                    carried.into_iter().map(|id| rename(steps, id)).collect();
                 steps.local_with(nodes[node], clock, &carried).0
             }
-            (Part::Buffer(_), ..) => self.traffic.renamed(BufferId(word), nodes, |id| rename(steps, id)).0,
+            (Part::Buffer(_), ..) => {
+                self.traffic.renamed(BufferId(word), nodes, |id| rename(steps, id)).0
+            }
             (Part::Snapshot(_), ..) if word > 0 => {
                 let mut facts = steps.snapshot(word - 1).to_vec();
                 for id in facts.iter_mut() {
@@ -125,8 +156,12 @@ impl Parts for Asynchronous<'_> {
                 facts.sort_unstable();
                 steps.snapshot_of(&facts) + 1
             }
-            (Part::History, Some(histories), _) => histories.number(&histories.facts(word).iter().map(image).collect()),
-            (Part::Adversary, _, Some(adversary)) => adversary.renamed(word, nodes, &mut |id| rename(steps, id)),
+            (Part::History, Some(histories), _) => {
+                histories.number(&histories.facts(word).iter().map(image).collect())
+            }
+            (Part::Adversary, _, Some(adversary)) => {
+                adversary.renamed(word, nodes, &mut |id| rename(steps, id))
+            }
             _ => word,
         }
     }
@@ -149,19 +184,28 @@ impl<'p> Asynchronous<'p> {
         (&mut self.steps, &mut self.traffic)
     }
 
-    /// Whether it matters for history when a step is taken, even if the step adds nothing to it now.
+    /// Whether it matters for history when a step is taken, even if the step adds nothing to it
+    /// now.
     pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
         let program = self.program;
-        let is_shared = |relation| program.is_history(relation) || program.environment.crashed == Some(relation);
-        if self.histories.is_none() || !program.history_rules().flat_map(Rule::reads).any(is_shared) {
+        let is_shared = |relation| {
+            program.is_history(relation) || program.environment.crashed == Some(relation)
+        };
+        if self.histories.is_none() || !program.history_rules().flat_map(Rule::reads).any(is_shared)
+        {
             return Ok(false);
         }
         let facts = self.moved(state, choice)?.recorded;
         Ok(self.may_record(choice.node, facts))
     }
 
-    /// Returns the messages that a step puts in flight, each with its addressee and once for each copy.
-    pub(crate) fn posted(&mut self, state: &[u32], choice: Choice) -> Result<Vec<(NodeId, Fact)>, Stop> {
+    /// Returns the messages that a step puts in flight, each with its addressee and once for each
+    /// copy.
+    pub(crate) fn posted(
+        &mut self,
+        state: &[u32],
+        choice: Choice,
+    ) -> Result<Vec<(NodeId, Fact)>, Stop> {
         let mut alone = state.to_vec();
         for node in self.program.node_ids() {
             set_buffer(&mut alone, node, EMPTY);
@@ -185,6 +229,8 @@ impl<'p> Asynchronous<'p> {
     /// Whether a step delivers something, and has the same result as the idle step.
     pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: Choice) -> bool {
         let idle = self.steps.moved(choice.node, local(state, choice.node), 0, &[]);
-        choice.inbox != 0 && idle.is_ok_and(|idle| !idle.violates_invariant) && self.moved(state, choice) == idle
+        choice.inbox != 0
+            && idle.is_ok_and(|idle| !idle.violates_invariant)
+            && self.moved(state, choice) == idle
     }
 }

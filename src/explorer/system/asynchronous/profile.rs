@@ -1,4 +1,5 @@
-//! What made a search large: the nodes, relations and messages that have the most variants in a sample of its states.
+//! What made a search large: the nodes, relations and messages that have the most variants in a
+//! sample of its states.
 
 use super::{Asynchronous, buffer, local};
 use crate::eval::store::FactId;
@@ -17,25 +18,29 @@ const MAX_FACTS: usize = 1 << 19;
 /// A column with fewer values has not grown, unless the search has hardly more states than that.
 const MANY_VALUES: usize = 12;
 
-/// A column has settled if the search went on to this many times as many states without finding a new extreme.
+/// A column has settled if the search went on to this many times as many states without finding a
+/// new extreme.
 const SETTLED_AFTER: usize = 32;
 
-/// The numbers of variants in a sample of states. Each list starts with the greatest number, and has none below 2.
+/// The numbers of variants in a sample of states. Each list starts with the greatest number, and
+/// has none below 2.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StateProfile {
     /// The number of states in the sample.
     pub states: usize,
     /// For each node, the number of its local states.
     pub nodes: Vec<(NodeId, usize)>,
-    /// For each relation that nodes carry, the number of its contents at the node where it has the most.
+    /// For each relation that nodes carry, the number of its contents at the node where it has the
+    /// most.
     pub relations: Vec<(RelationId, usize)>,
     /// For each relation of messages, the number of combinations of them that are in flight.
     pub messages: Vec<(RelationId, usize)>,
-    /// The relations and columns that have many values, and had not reached their extremes in the first quarter of the
-    /// search.
+    /// The relations and columns that have many values, and had not reached their extremes in the
+    /// first quarter of the search.
     pub growing: BTreeSet<(RelationId, usize)>,
-    /// The columns that may still be growing, each with its number of values. A wide search is too shallow for a counter to
-    /// get far, so it is enough that a column has changed twice, and did not reach its extremes at the very start.
+    /// The columns that may still be growing, each with its number of values. A wide search is too
+    /// shallow for a counter to get far, so it is enough that a column has changed twice, and did
+    /// not reach its extremes at the very start.
     pub unsettled: BTreeMap<(RelationId, usize), usize>,
 }
 
@@ -70,10 +75,14 @@ pub(crate) fn samples(count: usize) -> impl Iterator<Item = usize> {
 }
 
 impl Asynchronous<'_> {
-    /// Examines some of the `count` states of a search. `state` returns them by their numbers, in the order in which the
-    /// search has found them. Only the local states and the buffers are read. Local states are left out if their idle step
-    /// fails, or once a limit is reached.
-    pub fn profile<'s>(&mut self, count: usize, state: &dyn Fn(usize) -> &'s [u32]) -> StateProfile {
+    /// Examines some of the `count` states of a search. `state` returns them by their numbers, in
+    /// the order in which the search has found them. Only the local states and the buffers are
+    /// read. Local states are left out if their idle step fails, or once a limit is reached.
+    pub fn profile<'s>(
+        &mut self,
+        count: usize,
+        state: &dyn Fn(usize) -> &'s [u32],
+    ) -> StateProfile {
         let sample = |state: &[u32]| {
             let mut sample = Sample::default();
             for node in self.program.node_ids() {
@@ -105,10 +114,15 @@ impl Asynchronous<'_> {
         for (sample, state) in samples.iter().enumerate() {
             let mut in_flight: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();
             for &message @ Occurrence { fact, .. } in &state.in_flight {
-                in_flight.entry(self.note_values(fact, sample, &mut columns)).or_default().push(message);
+                in_flight
+                    .entry(self.note_values(fact, sample, &mut columns))
+                    .or_default()
+                    .push(message);
             }
             for (node, local) in NodeId::enumerate(&state.locals) {
-                let Some(local) = local.filter(|&local| locals[node].insert(local) && facts_left > 0) else {
+                let Some(local) =
+                    local.filter(|&local| locals[node].insert(local) && facts_left > 0)
+                else {
                     continue;
                 };
                 let facts = self.steps.derived(node, local, &[]).unwrap_or_default();
@@ -116,7 +130,11 @@ impl Asynchronous<'_> {
                 let mut held: BTreeMap<(RelationId, NodeId), Vec<Occurrence>> = BTreeMap::new();
                 for fact in facts {
                     let relation = self.note_values(fact, sample, &mut columns);
-                    held.entry((relation, node)).or_default().push(Occurrence { route: 0, fact, amount: 1 });
+                    held.entry((relation, node)).or_default().push(Occurrence {
+                        route: 0,
+                        fact,
+                        amount: 1,
+                    });
                 }
                 held.retain(|(relation, _), _| carried.contains(relation));
                 add(&mut relations, held);
@@ -145,21 +163,24 @@ impl Asynchronous<'_> {
             states,
             nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
             relations: ranked(most.into_iter()),
-            messages: ranked(messages.iter().map(|(&relation, contents)| (relation, variants(contents, states)))),
+            messages: ranked(
+                messages.iter().map(|(&relation, contents)| (relation, variants(contents, states))),
+            ),
             growing,
             unsettled,
         }
     }
 
-    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if no message is in
-    /// flight.
+    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if
+    /// no message is in flight.
     pub fn fullest_buffer(&self, state: &[u32]) -> Option<(NodeId, usize)> {
         let count = |node: NodeId| {
             let mut count = 0;
             self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
             count
         };
-        let counted = self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
+        let counted =
+            self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
         counted.min_by_key(|&(_, count)| Reverse(count))
     }
 

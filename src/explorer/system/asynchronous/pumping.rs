@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 /// How copies of messages are counted ([`crate::system::network`]).
 #[derive(Debug, Clone, Default)]
 pub struct Counting {
-    /// The messages that were found to be pumped. They are counted up to `cap`. On ordered channels, each one comes
-    /// with its sender.
+    /// The messages that were found to be pumped. They are counted up to `cap`. On ordered
+    /// channels, each one comes with its sender.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
     /// The greatest count of a pumped message that is not ω.
     pub cap: Copies,
@@ -36,12 +36,13 @@ impl Asynchronous<'_> {
 
     /// See [`search::system::Counted::grew`].
     pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program.node_ids().filter(|&node| ![EMPTY, buffer(state, node)].contains(&buffer(next, node))).any(
-            |node| {
+        self.program
+            .node_ids()
+            .filter(|&node| ![EMPTY, buffer(state, node)].contains(&buffer(next, node)))
+            .any(|node| {
                 let most = self.traffic.most(buffer(next, node));
                 most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node))
-            },
-        )
+            })
     }
 
     /// See [`search::system::Counted::pumped`].
@@ -57,7 +58,9 @@ impl Asynchronous<'_> {
             let before = buffer(earlier, node);
             let after = buffer(later, node);
             let grown = self.traffic.covered(before, after, node)?;
-            more.extend(grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)));
+            more.extend(
+                grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)),
+            );
         }
         (!more.is_empty()).then_some(more)
     }

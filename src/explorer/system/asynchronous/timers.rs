@@ -15,17 +15,21 @@ impl Asynchronous<'_> {
         self.program.is_timer(self.relation_of(fact))
     }
 
-    /// Interprets what a node sends to itself. Returns its buffer without the timers that are cancelled or set again, and
-    /// leaves in `facts` what must be added to this buffer.
+    /// Interprets what a node sends to itself. Returns its buffer without the timers that are
+    /// cancelled or set again, and leaves in `facts` what must be added to this buffer.
     pub(super) fn set_timers(&mut self, buffer: BufferId, facts: &mut Vec<FactId>) -> BufferId {
         let program = self.program;
         let steps = &self.steps;
         let sent = facts.clone();
         let fact = |id: FactId| steps.fact(id);
-        let is_cancelled = |timer: FactId| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
+        let is_cancelled =
+            |timer: FactId| sent.iter().any(|&helper| program.cancels(fact(helper), fact(timer)));
         let is_timer = |id: FactId| program.is_timer(fact(id).relation);
-        facts.retain(|&id| program.is_message(fact(id).relation) || is_timer(id) && !is_cancelled(id));
-        self.traffic.retain(buffer, |id| !(is_timer(id) && (sent.contains(&id) || is_cancelled(id))))
+        facts.retain(|&id| {
+            program.is_message(fact(id).relation) || is_timer(id) && !is_cancelled(id)
+        });
+        self.traffic
+            .retain(buffer, |id| !(is_timer(id) && (sent.contains(&id) || is_cancelled(id))))
     }
 
     /// Returns a buffer after a restart of its node.
@@ -44,15 +48,24 @@ impl Asynchronous<'_> {
         if !self.traffic.inbox(choice.inbox).iter().any(|&fact| self.is_timer(fact)) {
             return Ok(false);
         }
-        for node in NodeId::range(self.nodes()).filter(|&node| !self.has_stopped(state, node)).collect::<Vec<_>>() {
+        for node in NodeId::range(self.nodes())
+            .filter(|&node| !self.has_stopped(state, node))
+            .collect::<Vec<_>>()
+        {
             let before = local(state, node);
             let timers = buffer(state, node);
             if !self.traffic.facts(timers).into_iter().all(|fact| self.is_timer(fact)) {
                 return Ok(true);
             }
             let idle = self.steps.moved(node, before, 0, &[])?;
-            let mut sent = self.steps.sent(idle.sent).iter().map(|&Addressed { fact, .. }| self.relation_of(fact));
-            if idle.next != before || sent.any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent))
+            let mut sent = self
+                .steps
+                .sent(idle.sent)
+                .iter()
+                .map(|&Addressed { fact, .. }| self.relation_of(fact));
+            if idle.next != before
+                || sent
+                    .any(|sent| self.program.is_message(sent) || self.program.is_obligation(sent))
             {
                 return Ok(true);
             }

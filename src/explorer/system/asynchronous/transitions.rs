@@ -14,8 +14,8 @@ use search::words::Slices;
 pub struct Caches {
     /// The results of [`Asynchronous::receive`], by its arguments.
     received: Cache<(NodeId, u32, NodeId, BufferId), BufferId>,
-    /// The number in `lists` of the injections with faults that a step can have, by adversary entry, node, sent facts and its
-    /// other injections.
+    /// The number in `lists` of the injections with faults that a step can have, by adversary
+    /// entry, node, sent facts and its other injections.
     pub possible: Cache<FaultKey, u32>,
     /// The number in `lists` of the offers among sent facts.
     pub offers: Cache<u32, u32>,
@@ -29,8 +29,8 @@ pub struct Caches {
 }
 
 impl Asynchronous<'_> {
-    /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result of its local step.
-    /// See [`System::step`](super::System::step).
+    /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result
+    /// of its local step. See [`System::step`](super::System::step).
     #[inline(always)]
     pub(crate) fn write_successor(
         &mut self,
@@ -51,8 +51,11 @@ impl Asynchronous<'_> {
             self.send(node, moved.sent, next);
         }
         if self.observers {
-            next[2 * self.program.nodes.len() + node.index()] =
-                if restarts { self.steps.idle_snapshot(node, local(next, node))? } else { moved.snapshot };
+            next[2 * self.program.nodes.len() + node.index()] = if restarts {
+                self.steps.idle_snapshot(node, local(next, node))?
+            } else {
+                moved.snapshot
+            };
             if self.histories.is_some() {
                 self.record(node, moved.recorded, next)?;
             }
@@ -98,8 +101,9 @@ impl Asynchronous<'_> {
         let buffer = if is_plain { buffer } else { self.set_timers(buffer, &mut facts) };
         let relation = |fact| self.steps.fact(fact).relation;
         let is_pumped = |fact| self.pumped.contains(&(to.0, fact));
-        let after =
-            self.traffic.send(buffer, to, &facts, is_pumped, |lanes, fact| lanes.of(node, relation(fact), fact));
+        let after = self.traffic.send(buffer, to, &facts, is_pumped, |lanes, fact| {
+            lanes.of(node, relation(fact), fact)
+        });
         self.caches.received.put(key, after)
     }
 }

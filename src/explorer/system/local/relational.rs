@@ -21,7 +21,8 @@ pub struct RelationalSteps {
     engine: SemiNaive,
     nodes: Vec<Node>,
     watched: Watched,
-    /// For each relation, the lattice in which outcomes compare its values. Empty if no column merges.
+    /// For each relation, the lattice in which outcomes compare its values. Empty if no column
+    /// merges.
     lattices: Vec<Option<Lattice>>,
     input: Vec<FactId>,
     numbers: Vec<u32>,
@@ -35,13 +36,14 @@ struct Node {
     always: Vec<FactId>,
     events: BTreeMap<u64, Vec<FactId>>,
     last_event: u64,
-    /// The facts that hold again in the first step after a restart. Before that step, the clock is `last_event + 1` ahead.
+    /// The facts that hold again in the first step after a restart. Before that step, the clock is
+    /// `last_event + 1` ahead.
     boot: Vec<FactId>,
     states: Sets,
     /// The sets of output facts that occurred so far.
     output_sets: Sets,
-    /// The number of each fact that the node has carried, in order of appearance. Local states are sets of these
-    /// numbers.
+    /// The number of each fact that the node has carried, in order of appearance. Local states are
+    /// sets of these numbers.
     dense: FxHashMap<FactId, u32>,
     facts: Vec<FactId>,
 }
@@ -80,7 +82,10 @@ impl RelationalSteps {
             }
         }
         for (node, table) in program.node_ids().zip(&mut nodes) {
-            table.boot = boot_facts(program, node).iter().map(|fact| engine.facts_mut().intern(fact)).collect();
+            table.boot = boot_facts(program, node)
+                .iter()
+                .map(|fact| engine.facts_mut().intern(fact))
+                .collect();
             table.last_event = table.last_event.max(u64::from(!table.boot.is_empty()));
         }
         let lattices = program.relations.iter().map(|relation| relation.outcome_lattice().cloned());
@@ -138,7 +143,8 @@ impl RelationalSteps {
         let durable = &self.watched.durable;
         self.numbers.clear();
         table.states.read(local.0, &mut self.numbers);
-        let survives = |&dense: &u32| durable[facts.get(table.facts[dense as usize]).relation.0 as usize];
+        let survives =
+            |&dense: &u32| durable[facts.get(table.facts[dense as usize]).relation.0 as usize];
         self.numbers.retain(survives);
         let clock = u64::from(table.states.mark(local.0));
         let last = table.last_event + 1;
@@ -166,9 +172,12 @@ impl RelationalSteps {
         let facts = self.engine.facts();
         let watched = &self.watched;
         let marked = |marks: &[bool], id: FactId| marks[facts.get(id).relation.0 as usize];
-        taken.violates_invariant = self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
+        taken.violates_invariant =
+            self.outcome.derived.iter().any(|&id| marked(&watched.nevers, id));
         taken.outputs.clear();
-        taken.outputs.extend(self.outcome.derived.iter().filter(|&&id| marked(&watched.outputs, id)));
+        taken
+            .outputs
+            .extend(self.outcome.derived.iter().filter(|&&id| marked(&watched.outputs, id)));
         taken.observed.clear();
         if !watched.observed.is_empty() {
             let seen = self.outcome.derived.iter().filter(|&&id| marked(&watched.observed, id));
@@ -194,9 +203,15 @@ impl RelationalSteps {
         self.work
     }
 
-    pub(super) fn outputs(&mut self, node: NodeId, local: LocalId, delivered: &[FactId]) -> Result<OutputSet, Stop> {
+    pub(super) fn outputs(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<OutputSet, Stop> {
         self.step(node, local, delivered)?;
-        let shown = |id: &&FactId| self.watched.outputs[self.engine.facts().get(**id).relation.0 as usize];
+        let shown =
+            |id: &&FactId| self.watched.outputs[self.engine.facts().get(**id).relation.0 as usize];
         self.numbers.clear();
         self.numbers.extend(self.outcome.derived.iter().filter(shown).map(|id| id.0));
         Ok(self.nodes[node].output_sets.intern(&self.numbers))
@@ -235,7 +250,9 @@ impl RelationalSteps {
             self.members(node, set, &mut facts);
             for &id in &facts {
                 let Fact { relation, values } = self.engine.facts().get(id);
-                if let (Some(_), Some((value, cell))) = (&self.lattices[relation.0 as usize], values.split_last()) {
+                if let (Some(_), Some((value, cell))) =
+                    (&self.lattices[relation.0 as usize], values.split_last())
+                {
                     cells.entry((*relation, cell.to_vec())).or_default().push(*value);
                 }
             }
@@ -244,17 +261,22 @@ impl RelationalSteps {
         let mut possible = Vec::new();
         self.members(node, bounds.intersection, &mut common);
         self.members(node, bounds.union, &mut possible);
-        let merges = |id: &FactId| self.lattices[self.engine.facts().get(*id).relation.0 as usize].is_some();
+        let merges =
+            |id: &FactId| self.lattices[self.engine.facts().get(*id).relation.0 as usize].is_some();
         common.retain(|id| !merges(id));
         possible.retain(|id| !merges(id));
         for ((relation, cell), values) in cells {
-            let lattice = self.lattices[relation.0 as usize].as_ref().expect("a cell of a relation that merges");
-            let mut lowest = if values.len() == sets.len() { values.first().copied() } else { None };
+            let lattice = self.lattices[relation.0 as usize]
+                .as_ref()
+                .expect("a cell of a relation that merges");
+            let mut lowest =
+                if values.len() == sets.len() { values.first().copied() } else { None };
             lowest = values.iter().fold(lowest, |lowest, &value| lattice.meet(lowest?, value));
             let facts = self.engine.facts_mut();
             let mut intern = |value| facts.intern_row(relation, &[&cell[..], &[value]].concat());
             common.extend(lowest.map(&mut intern));
-            let parts: BTreeSet<Value> = values.into_iter().flat_map(|value| lattice.parts(value)).insert_all();
+            let parts: BTreeSet<Value> =
+                values.into_iter().flat_map(|value| lattice.parts(value)).insert_all();
             let rises = |part: &Value| lowest.is_none_or(|lowest| !lattice.is_below(*part, lowest));
             possible.extend(parts.into_iter().filter(rises).map(&mut intern));
         }
@@ -272,7 +294,8 @@ impl RelationalSteps {
 
     pub(super) fn contents(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         let table = &self.nodes[node];
-        let facts = table.states.members(local.0).into_iter().map(|dense| table.facts[dense as usize]);
+        let facts =
+            table.states.members(local.0).into_iter().map(|dense| table.facts[dense as usize]);
         (table.states.mark(local.0), facts.collect())
     }
 
@@ -311,7 +334,8 @@ impl RelationalSteps {
         for _ in 0..from.get::<usize>()? {
             let (relation, count, words): (u32, usize, Vec<u64>) = from.get()?;
             let mut words = words.into_iter();
-            let values: Option<Box<[Value]>> = (0..count).map(|_| Value::decode(&mut words)).collect();
+            let values: Option<Box<[Value]>> =
+                (0..count).map(|_| Value::decode(&mut words)).collect();
             let values = values.ok_or_else(|| io::Error::from(io::ErrorKind::InvalidData))?;
             let fact = Fact { relation: RelationId(relation), values };
             self.engine.facts_mut().intern(&fact);

@@ -1,35 +1,38 @@
-//! Buffers for ordered channels: the messages in flight to one node, by lane and in the order sent (interface,
-//! *FIFO channels*).
+//! Buffers for ordered channels: the messages in flight to one node, by lane and in the order sent
+//! (interface, *FIFO channels*).
 //!
-//! A *lane* is one channel to the node. If all messages from one sender have one order, its lane is the sender. See
-//! [`super::traffic`] for other lanes.
+//! A *lane* is one channel to the node. If all messages from one sender have one order, its lane is
+//! the sender. See [`super::traffic`] for other lanes.
 //!
-//! A channel is a sequence of sets of facts. It has one set for each step in which the sender sent something on it. A
-//! delivery must not leave a copy that was sent in an earlier step than a delivered one. So from each channel, it
-//! takes some whole sets from the front, and possibly a part of the next set. Channels are run-length encoded: each
-//! entry (`Run`) consists of a set and the number of times that the set occurs in a row.
+//! A channel is a sequence of sets of facts. It has one set for each step in which the sender sent
+//! something on it. A delivery must not leave a copy that was sent in an earlier step than a
+//! delivered one. So from each channel, it takes some whole sets from the front, and possibly a
+//! part of the next set. Channels are run-length encoded: each entry (`Run`) consists of a set and
+//! the number of times that the set occurs in a row.
 //!
-//! **Resends.** If a set is sent at every step, the count of its entry grows forever. As on the unordered network,
-//! counts are exact until a pumping loop is found. After that, an entry is counted only up to a cap K if all facts in
-//! its set are pumped. ω ([`OMEGA`]) stands for more. Let α replace each such count above K by ω. *Every transition
-//! of the exact system from a buffer b to a buffer b' is also a transition from α(b) to α(b') here:*
+//! **Resends.** If a set is sent at every step, the count of its entry grows forever. As on the
+//! unordered network, counts are exact until a pumping loop is found. After that, an entry is
+//! counted only up to a cap K if all facts in its set are pumped. ω ([`OMEGA`]) stands for more.
+//! Let α replace each such count above K by ω. *Every transition of the exact system from a buffer
+//! b to a buffer b' is also a transition from α(b) to α(b') here:*
 //!
-//! - A sent set increases the count of the last entry, or adds an entry. K + 1 becomes ω, and ω stays ω.
-//! - A delivery of only whole sets from an entry with n > K leaves any number from 0 to n − 1. Under α, that is a
-//!   number from 0 to K, or ω.
-//! - A delivery that also takes a part of the next set leaves the rest of that set, and a count. If it takes no whole
-//!   set of the entry, the count is n − 1 ≥ K, which is K or ω. If it takes whole sets too, the count is a number
-//!   from 0 to K, or ω.
+//! - A sent set increases the count of the last entry, or adds an entry. K + 1 becomes ω, and ω
+//!   stays ω.
+//! - A delivery of only whole sets from an entry with n > K leaves any number from 0 to n − 1.
+//!   Under α, that is a number from 0 to K, or ω.
+//! - A delivery that also takes a part of the next set leaves the rest of that set, and a count. If
+//!   it takes no whole set of the entry, the count is n − 1 ≥ K, which is K or ω. If it takes whole
+//!   sets too, the count is a number from 0 to K, or ω.
 //!
-//! This system offers all of these deliveries. If the rest of a partly delivered set equals the next entry's set,
-//! both are merged into one entry. So this system contains all exact runs, with the same local steps and the same
-//! sets of messages in flight. A run that never reaches ω is a run of the exact system. All this holds no matter
-//! which messages are marked as pumped.
+//! This system offers all of these deliveries. If the rest of a partly delivered set equals the
+//! next entry's set, both are merged into one entry. So this system contains all exact runs, with
+//! the same local steps and the same sets of messages in flight. A run that never reaches ω is a
+//! run of the exact system. All this holds no matter which messages are marked as pumped.
 //!
-//! **Overflow.** If a sender alternates between sets, a channel gets more and more entries, and no count grows. If
-//! one pumped set has more than K + 1 entries in a channel, the buffer becomes [`OVERFLOW`]. The search does not
-//! continue from there, and its caller must look for states with this buffer. Without the runs through such states,
-//! the result is an under-approximation.
+//! **Overflow.** If a sender alternates between sets, a channel gets more and more entries, and no
+//! count grows. If one pumped set has more than K + 1 entries in a channel, the buffer becomes
+//! [`OVERFLOW`]. The search does not continue from there, and its caller must look for states with
+//! this buffer. Without the runs through such states, the result is an under-approximation.
 
 use super::traffic::Entry;
 use super::{Delivery, MAX_DELIVERIES};
@@ -56,8 +59,8 @@ const HEADER: usize = 2;
 /// An entry of a channel: a set of facts, and how often it occurs in a row.
 type Run = (u32, Copies);
 
-/// All buffers of ordered channels that the search has met. Facts and senders are numbers here; the caller knows
-/// their meaning.
+/// All buffers of ordered channels that the search has met. Facts and senders are numbers here; the
+/// caller knows their meaning.
 #[derive(Debug, Clone)]
 pub struct FifoBuffers {
     /// Sets of facts, sorted. Number 0 is the empty set.
@@ -65,7 +68,8 @@ pub struct FifoBuffers {
     /// For each buffer: [`Self::most`] and [`Self::saturated`]. Then follow, for each channel,
     /// the sender, the number of entries, and the entries. The overflow buffer has no words.
     slices: Slices,
-    /// For each set of delivered facts: its size, the facts, and their senders as alternating senders and facts.
+    /// For each set of delivered facts: its size, the facts, and their senders as alternating
+    /// senders and facts.
     inboxes: Slices,
     deliveries: Vec<Delivery>,
     /// For each addressee and buffer, the range of its deliveries. `None` until it is needed.
@@ -76,11 +80,13 @@ pub struct FifoBuffers {
     pumped: FxHashSet<(Lane, NodeId, FactId)>,
     cap: Copies,
     budget: Budget,
-    /// The maximum number of deliveries that are listed for a buffer. At first, this is [`MAX_DELIVERIES`].
+    /// The maximum number of deliveries that are listed for a buffer. At first, this is
+    /// [`MAX_DELIVERIES`].
     pub(crate) max_deliveries: u64,
 }
 
-/// One way to deliver messages from a channel: the set of delivered facts, and the entries that stay.
+/// One way to deliver messages from a channel: the set of delivered facts, and the entries that
+/// stay.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Draw {
     facts: u32,
@@ -88,8 +94,9 @@ struct Draw {
 }
 
 impl FifoBuffers {
-    /// Creates a collection that contains the empty buffer, with number 0, and the overflow buffer. `pumped` contains
-    /// the pumped messages as sender, addressee and fact. They are counted up to `cap`.
+    /// Creates a collection that contains the empty buffer, with number 0, and the overflow buffer.
+    /// `pumped` contains the pumped messages as sender, addressee and fact. They are counted up to
+    /// `cap`.
     pub fn new(cap: Copies, pumped: FxHashSet<(Lane, NodeId, FactId)>, budget: &Budget) -> Self {
         let mut buffers = FifoBuffers {
             sets: Lists::default(),
@@ -160,12 +167,18 @@ impl FifoBuffers {
         all
     }
 
-    /// Returns how many copies of a fact a delivery takes from a lane, or 1 if the buffer `before` has ω copies.
+    /// Returns how many copies of a fact a delivery takes from a lane, or 1 if the buffer `before`
+    /// has ω copies.
     pub fn taken(&self, before: BufferId, delivery: Delivery, lane: Lane, fact: FactId) -> Copies {
         let count = |buffer, omega: Copies| {
-            let runs = self.parts(buffer).into_iter().filter(|channel| channel.0 == lane).flat_map(|channel| channel.1);
+            let runs = self
+                .parts(buffer)
+                .into_iter()
+                .filter(|channel| channel.0 == lane)
+                .flat_map(|channel| channel.1);
             let runs = runs.filter(|run| self.sets.get(run.0).contains(&fact));
-            runs.map(|run| if run.1 == OMEGA { omega } else { run.1 }).fold(0, Copies::saturating_add)
+            runs.map(|run| if run.1 == OMEGA { omega } else { run.1 })
+                .fold(0, Copies::saturating_add)
         };
         match count(before, OMEGA) {
             OMEGA => 1,
@@ -227,10 +240,13 @@ impl FifoBuffers {
         self.inboxes.intern(&[1, fact.0])
     }
 
-    /// Returns a buffer with only the lanes that have no other facts than those for which `stays` is true.
+    /// Returns a buffer with only the lanes that have no other facts than those for which `stays`
+    /// is true.
     pub fn retain(&mut self, buffer: BufferId, stays: impl Fn(FactId) -> bool) -> BufferId {
         let mut channels = self.parts(buffer);
-        channels.retain(|(_, runs)| runs.iter().flat_map(|run| self.sets.get(run.0)).all(|&fact| stays(fact)));
+        channels.retain(|(_, runs)| {
+            runs.iter().flat_map(|run| self.sets.get(run.0)).all(|&fact| stays(fact))
+        });
         if buffer == OVERFLOW { OVERFLOW } else { self.intern(&channels) }
     }
 
@@ -249,7 +265,8 @@ impl FifoBuffers {
         to.put(&self.slices)
     }
 
-    /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same arguments.
+    /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same
+    /// arguments.
     ///
     /// # Errors
     /// Returns an error if reading fails.
@@ -261,7 +278,10 @@ impl FifoBuffers {
 
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn growth(&self) -> usize {
-        self.sets.growth() + self.slices.growth() + self.inboxes.growth() + growth_of(&self.deliveries)
+        self.sets.growth()
+            + self.slices.growth()
+            + self.inboxes.growth()
+            + growth_of(&self.deliveries)
     }
 
     fn is_pumped(&self, sender: Lane, addressee: NodeId, set: u32) -> bool {
@@ -273,9 +293,15 @@ impl FifoBuffers {
         if copies > self.cap && self.is_pumped(sender, addressee, set) { OMEGA } else { copies }
     }
 
-    /// Returns the buffer of `addressee` after a step in which `sender` sends it `facts`, which must
-    /// be sorted. They are added to the end of the channel.
-    pub fn send(&mut self, buffer: BufferId, sender: Lane, addressee: NodeId, facts: &[FactId]) -> BufferId {
+    /// Returns the buffer of `addressee` after a step in which `sender` sends it `facts`, which
+    /// must be sorted. They are added to the end of the channel.
+    pub fn send(
+        &mut self,
+        buffer: BufferId,
+        sender: Lane,
+        addressee: NodeId,
+        facts: &[FactId],
+    ) -> BufferId {
         if buffer == OVERFLOW {
             return OVERFLOW;
         }
@@ -288,7 +314,9 @@ impl FifoBuffers {
             }
             let runs = &mut channels[at].1;
             match runs.last_mut() {
-                Some(last) if last.0 == set => last.1 = self.counted(sender, addressee, set, last.1.saturating_add(1)),
+                Some(last) if last.0 == set => {
+                    last.1 = self.counted(sender, addressee, set, last.1.saturating_add(1))
+                }
                 _ => runs.push((set, 1)),
             }
             let alike = runs.iter().filter(|run| run.0 == set).count();
@@ -299,14 +327,17 @@ impl FifoBuffers {
         self.intern(&channels)
     }
 
-    /// Returns all deliveries to `addressee` that respect the order. The order of
-    /// the deliveries is always the same, and starts with the smallest. The overflow buffer has no deliveries.
+    /// Returns all deliveries to `addressee` that respect the order. The order of the deliveries is
+    /// always the same, and starts with the smallest. The overflow buffer has no deliveries.
     ///
     /// # Errors
-    /// Returns [`Bound::Transitions`] if there may be more than [`MAX_DELIVERIES`] deliveries, or another limit that
-    /// is reached.
+    /// Returns [`Bound::Transitions`] if there may be more than [`MAX_DELIVERIES`] deliveries, or
+    /// another limit that is reached.
     pub fn deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<&[Delivery], Stop> {
-        let known = self.listed.get(addressee.index()).and_then(|listed| listed.get(buffer.index()).copied().flatten());
+        let known = self
+            .listed
+            .get(addressee.index())
+            .and_then(|listed| listed.get(buffer.index()).copied().flatten());
         let (start, end) = match known {
             Some(range) => range,
             None => self.list(buffer, addressee)?,
@@ -326,8 +357,10 @@ impl FifoBuffers {
             if total > self.max_deliveries {
                 return Err(Stop::Bound(Bound::Transitions));
             }
-            let draws: Vec<Vec<Draw>> =
-                channels.iter().map(|(sender, runs)| self.draws(*sender, addressee, runs)).collect();
+            let draws: Vec<Vec<Draw>> = channels
+                .iter()
+                .map(|(sender, runs)| self.draws(*sender, addressee, runs))
+                .collect();
             let mut digits = vec![0usize; draws.len()];
             loop {
                 let delivery = self.delivery(&channels, &draws, &digits);
@@ -335,7 +368,10 @@ impl FifoBuffers {
                 if self.deliveries.len().is_multiple_of(4096) {
                     self.budget.check()?;
                 }
-                let Some(at) = (0..digits.len()).find(|&at| digits[at] + 1 < draws[at].len()) else { break };
+                let Some(at) = (0..digits.len()).find(|&at| digits[at] + 1 < draws[at].len())
+                else {
+                    break;
+                };
                 digits[at] += 1;
                 digits[..at].fill(0);
             }
@@ -369,7 +405,8 @@ impl FifoBuffers {
                 let remaining = if self.sets.get(remains).is_empty() { 0 } else { 1 };
                 for &left in &lefts {
                     let mut rest = channels.clone();
-                    rest[at].1 = self.rest(*lane, addressee, &[(remains, remaining), (set, left)], behind);
+                    rest[at].1 =
+                        self.rest(*lane, addressee, &[(remains, remaining), (set, left)], behind);
                     let inbox = self.inboxes.intern(&[1, fact.0, *lane, fact.0]);
                     let rest = self.intern(&rest);
                     self.deliveries.push(Delivery { inbox, rest });
@@ -378,8 +415,19 @@ impl FifoBuffers {
         }
     }
 
-    fn delivery(&mut self, channels: &[(Lane, Vec<Run>)], draws: &[Vec<Draw>], digits: &[usize]) -> Delivery {
-        let chosen = || channels.iter().zip(draws).zip(digits).map(|(((sender, _), of), &digit)| (*sender, &of[digit]));
+    fn delivery(
+        &mut self,
+        channels: &[(Lane, Vec<Run>)],
+        draws: &[Vec<Draw>],
+        digits: &[usize],
+    ) -> Delivery {
+        let chosen = || {
+            channels
+                .iter()
+                .zip(draws)
+                .zip(digits)
+                .map(|(((sender, _), of), &digit)| (*sender, &of[digit]))
+        };
         let mut facts = Vec::new();
         let mut senders = Vec::new();
         for (sender, draw) in chosen() {
@@ -392,7 +440,8 @@ impl FifoBuffers {
         facts.dedup();
         facts.insert(0, facts.len() as u32);
         facts.extend(senders);
-        let rest: Vec<(Lane, Vec<Run>)> = chosen().map(|(sender, draw)| (sender, draw.rest.clone())).collect();
+        let rest: Vec<(Lane, Vec<Run>)> =
+            chosen().map(|(sender, draw)| (sender, draw.rest.clone())).collect();
         Delivery { inbox: self.inboxes.intern(&facts), rest: self.intern(&rest) }
     }
 
@@ -400,7 +449,8 @@ impl FifoBuffers {
     fn ways(&self, runs: &[Run]) -> u64 {
         let of = |&(set, copies): &Run| {
             let parts = 1u64.checked_shl(self.sets.get(set).len() as u32).unwrap_or(u64::MAX);
-            let counts = if copies == OMEGA { 2 * u64::from(self.cap) + 6 } else { u64::from(copies) };
+            let counts =
+                if copies == OMEGA { 2 * u64::from(self.cap) + 6 } else { u64::from(copies) };
             parts.saturating_mul(counts)
         };
         runs.iter().map(of).fold(1, u64::saturating_add)
@@ -414,21 +464,27 @@ impl FifoBuffers {
             let behind = &runs[at + 1..];
             let with_set = self.union(taken, set);
             let cap = self.cap;
-            // The possible counts of this entry after the delivery. `whole`: only whole sets were delivered. `first`:
-            // only a part of the entry's first set was delivered. `later`: whole sets and a part of the next one were
-            // delivered.
-            let (whole, first, later): (Vec<Copies>, Vec<Copies>, Vec<Copies>) = if copies == OMEGA {
+            // The possible counts of this entry after the delivery. `whole`: only whole sets were
+            // delivered. `first`: only a part of the entry's first set was delivered. `later`:
+            // whole sets and a part of the next one were delivered.
+            let (whole, first, later): (Vec<Copies>, Vec<Copies>, Vec<Copies>) = if copies == OMEGA
+            {
                 let any = || std::iter::once(OMEGA).chain((0..=cap).rev());
                 (any().collect(), vec![OMEGA, cap], any().collect())
             } else {
-                ((0..copies).rev().collect(), vec![copies - 1], (0..copies.saturating_sub(1)).rev().collect())
+                (
+                    (0..copies).rev().collect(),
+                    vec![copies - 1],
+                    (0..copies.saturating_sub(1)).rev().collect(),
+                )
             };
             for part in self.parts_of(set) {
                 let remains = self.difference(set, part);
                 for (lefts, taken) in [(&first, taken), (&later, with_set)] {
                     let facts = self.union(taken, part);
                     for &left in lefts {
-                        let rest = self.rest(sender, addressee, &[(remains, 1), (set, left)], behind);
+                        let rest =
+                            self.rest(sender, addressee, &[(remains, 1), (set, left)], behind);
                         draws.push(Draw { facts, rest });
                     }
                 }
@@ -442,7 +498,8 @@ impl FifoBuffers {
         draws
     }
 
-    /// Joins the entries of `front` and `behind`. Drops entries without copies, and merges neighbors with equal sets.
+    /// Joins the entries of `front` and `behind`. Drops entries without copies, and merges
+    /// neighbors with equal sets.
     fn rest(&self, sender: Lane, addressee: NodeId, front: &[Run], behind: &[Run]) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::with_capacity(front.len() + behind.len());
         for &(set, copies) in front.iter().chain(behind).filter(|run| run.1 > 0) {
@@ -456,21 +513,26 @@ impl FifoBuffers {
         runs
     }
 
-    /// Returns all subsets of `set` except the empty set and `set` itself. [`FifoBuffers::ways`] has made sure that
-    /// there are not too many.
+    /// Returns all subsets of `set` except the empty set and `set` itself. [`FifoBuffers::ways`]
+    /// has made sure that there are not too many.
     fn parts_of(&mut self, set: u32) -> Vec<u32> {
         let facts = self.sets.get(set).to_vec();
         (1..(1u64 << facts.len()) - 1)
             .map(|bits| {
-                let part: Vec<FactId> =
-                    facts.iter().enumerate().filter(|&(at, _)| bits >> at & 1 > 0).map(|(_, &fact)| fact).collect();
+                let part: Vec<FactId> = facts
+                    .iter()
+                    .enumerate()
+                    .filter(|&(at, _)| bits >> at & 1 > 0)
+                    .map(|(_, &fact)| fact)
+                    .collect();
                 self.sets.intern(&part)
             })
             .collect()
     }
 
     fn union(&mut self, one: u32, other: u32) -> u32 {
-        let mut facts: Vec<FactId> = self.sets.get(one).iter().chain(self.sets.get(other)).copied().collect();
+        let mut facts: Vec<FactId> =
+            self.sets.get(one).iter().chain(self.sets.get(other)).copied().collect();
         facts.sort_unstable();
         facts.dedup();
         self.sets.intern(&facts)
@@ -478,13 +540,19 @@ impl FifoBuffers {
 
     fn difference(&mut self, whole: u32, part: u32) -> u32 {
         let part = self.sets.get(part);
-        let rest: Vec<FactId> =
-            self.sets.get(whole).iter().filter(|fact| part.binary_search(fact).is_err()).copied().collect();
+        let rest: Vec<FactId> = self
+            .sets
+            .get(whole)
+            .iter()
+            .filter(|fact| part.binary_search(fact).is_err())
+            .copied()
+            .collect();
         self.sets.intern(&rest)
     }
 
-    /// Checks whether each channel of `later` becomes that of `earlier` if some sets are removed. If so, returns the
-    /// senders and facts of the removed sets, sorted. A loop from `earlier` to `later` may pump these messages.
+    /// Checks whether each channel of `later` becomes that of `earlier` if some sets are removed.
+    /// If so, returns the senders and facts of the removed sets, sorted. A loop from `earlier` to
+    /// `later` may pump these messages.
     pub fn covered(&self, earlier: BufferId, later: BufferId) -> Option<Vec<(Lane, FactId)>> {
         if later == OVERFLOW || earlier == OVERFLOW {
             return None;
@@ -496,7 +564,9 @@ impl FifoBuffers {
             new.binary_search_by_key(sender, |(other, _)| *other).ok()?;
         }
         for (sender, runs) in &new {
-            let before = old.binary_search_by_key(sender, |(other, _)| *other).map_or(&[][..], |at| &old[at].1[..]);
+            let before = old
+                .binary_search_by_key(sender, |(other, _)| *other)
+                .map_or(&[][..], |at| &old[at].1[..]);
             let grown = surplus_sets(before, runs)?;
             let facts = grown.into_iter().flat_map(|set| self.sets.get(set));
             more.extend(facts.map(|&fact| (*sender, fact)));
@@ -515,8 +585,8 @@ fn longest(runs: &[Run]) -> Copies {
     runs.iter().map(|run| total(run.0)).max().unwrap_or(0)
 }
 
-/// Returns the sets to remove from `long` to get `short`, or `None` if that is impossible. It matches sets from the
-/// front.
+/// Returns the sets to remove from `long` to get `short`, or `None` if that is impossible. It
+/// matches sets from the front.
 fn surplus_sets(short: &[Run], long: &[Run]) -> Option<Vec<u32>> {
     let mut struck = Vec::new();
     let mut wanted = short.iter().copied().peekable();

@@ -1,4 +1,5 @@
-//! The messages in flight to all nodes, on an unordered network or on ordered channels, behind one interface.
+//! The messages in flight to all nodes, on an unordered network or on ordered channels, behind one
+//! interface.
 
 use super::fifo::{FifoBuffers, Lane, OVERFLOW};
 use super::{Buffers, Delivery};
@@ -21,9 +22,9 @@ pub enum Traffic {
 
 /// The route of a message. Messages are numbered by their link and fact.
 ///
-/// On an unordered network, a link is an addressee. On ordered channels, it is a lane and an addressee, except for
-/// messages without an order: those of relations without a connection. Their senders are not
-/// distinguished, so their link is an addressee.
+/// On an unordered network, a link is an addressee. On ordered channels, it is a lane and an
+/// addressee, except for messages without an order: those of relations without a connection. Their
+/// senders are not distinguished, so their link is an addressee.
 pub type Link = u32;
 
 /// A set of facts that occurs `copies` times in a row on a lane.
@@ -36,8 +37,8 @@ pub(super) struct Entry {
 
 /// Maps messages to lanes. Messages on one lane to the same addressee keep their order.
 ///
-/// There is a lane for each connection and sender. The messages of other relations have no order, so each fact has a
-/// lane of its own.
+/// There is a lane for each connection and sender. The messages of other relations have no order,
+/// so each fact has a lane of its own.
 #[derive(Debug, Clone, Default)]
 pub struct Lanes {
     nodes: u32,
@@ -51,7 +52,8 @@ impl Lanes {
     /// Returns the lanes of a program.
     pub fn new(program: &Program) -> Lanes {
         let relations = (0..program.relations.len() as u32).map(RelationId);
-        let connections: Vec<Option<u32>> = relations.map(|relation| program.connection(relation)).collect();
+        let connections: Vec<Option<u32>> =
+            relations.map(|relation| program.connection(relation)).collect();
         let count = connections.iter().flatten().max().map_or(0, |last| last + 1);
         Lanes { nodes: program.nodes.len() as u32, connections, count }
     }
@@ -70,7 +72,11 @@ impl Lanes {
     }
 
     fn link(&self, lane: Lane, addressee: NodeId) -> Link {
-        if self.sender(lane).is_some() { (lane + 1) * self.nodes + addressee.0 } else { addressee.0 }
+        if self.sender(lane).is_some() {
+            (lane + 1) * self.nodes + addressee.0
+        } else {
+            addressee.0
+        }
     }
 }
 
@@ -83,7 +89,8 @@ impl Traffic {
         }
     }
 
-    /// Returns the sender of a link in a network of `nodes` nodes, if senders are distinguished, and the addressee.
+    /// Returns the sender of a link in a network of `nodes` nodes, if senders are distinguished,
+    /// and the addressee.
     pub fn ends(&self, nodes: usize, link: Link) -> (Option<NodeId>, NodeId) {
         let nodes = nodes as u32;
         ((link / nodes).checked_sub(1).map(|lane| NodeId(lane % nodes)), NodeId(link % nodes))
@@ -98,7 +105,8 @@ impl Traffic {
         }
     }
 
-    /// Returns the number of a set of delivered facts that has only this fact, which does not come from a buffer.
+    /// Returns the number of a set of delivered facts that has only this fact, which does not come
+    /// from a buffer.
     pub fn inbox_with(&mut self, fact: FactId) -> u32 {
         match self {
             Traffic::Any(buffers) => buffers.inbox_of(&[fact]),
@@ -106,7 +114,8 @@ impl Traffic {
         }
     }
 
-    /// Returns a buffer with only the facts for which `stays` is true. The others must not be on an ordered channel.
+    /// Returns a buffer with only the facts for which `stays` is true. The others must not be on an
+    /// ordered channel.
     pub fn retain(&mut self, buffer: BufferId, stays: impl Fn(FactId) -> bool) -> BufferId {
         match self {
             Traffic::Any(buffers) => {
@@ -137,8 +146,8 @@ impl Traffic {
         }
     }
 
-    /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted. `is_pumped` is for an
-    /// unordered network, and `lane` for ordered channels.
+    /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted.
+    /// `is_pumped` is for an unordered network, and `lane` for ordered channels.
     pub fn send(
         &mut self,
         buffer: BufferId,
@@ -154,7 +163,9 @@ impl Traffic {
                 for &fact in facts.iter() {
                     by_lane.entry(lane(lanes, fact)).or_default().push(fact);
                 }
-                by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| buffers.send(buffer, lane, addressee, &facts))
+                by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| {
+                    buffers.send(buffer, lane, addressee, &facts)
+                })
             }
         }
     }
@@ -167,8 +178,14 @@ impl Traffic {
         }
     }
 
-    /// Calls `found` with the link, the fact and the number of copies of each message in flight to `addressee`.
-    pub fn messages(&self, buffer: BufferId, addressee: NodeId, mut found: impl FnMut(Link, FactId, Copies)) {
+    /// Calls `found` with the link, the fact and the number of copies of each message in flight to
+    /// `addressee`.
+    pub fn messages(
+        &self,
+        buffer: BufferId,
+        addressee: NodeId,
+        mut found: impl FnMut(Link, FactId, Copies),
+    ) {
         match self {
             Traffic::Any(buffers) => {
                 for (fact, copies) in buffers.contents(buffer) {
@@ -183,8 +200,8 @@ impl Traffic {
         }
     }
 
-    /// Calls `found` with the link and the fact of each message delivered to `addressee`. `is_obligation` says which facts
-    /// come from `must` rules.
+    /// Calls `found` with the link and the fact of each message delivered to `addressee`.
+    /// `is_obligation` says which facts come from `must` rules.
     pub fn delivered(
         &self,
         inbox: u32,
@@ -210,20 +227,29 @@ impl Traffic {
         }
     }
 
-    /// Returns what a delivery takes from the buffer `before`: the sender if senders are distinguished, the fact and
-    /// the number of copies. If a count is ω, the number is 1.
-    pub fn taken(&self, before: BufferId, delivery: Delivery) -> Vec<(Option<NodeId>, FactId, Copies)> {
-        let difference = |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
+    /// Returns what a delivery takes from the buffer `before`: the sender if senders are
+    /// distinguished, the fact and the number of copies. If a count is ω, the number is 1.
+    pub fn taken(
+        &self,
+        before: BufferId,
+        delivery: Delivery,
+    ) -> Vec<(Option<NodeId>, FactId, Copies)> {
+        let difference =
+            |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
         match self {
             Traffic::Any(buffers) => {
                 let count = |buffer: BufferId, fact: FactId| {
                     buffers.contents(buffer).find(|&(f, _)| f == fact).map_or(0, |c| c.1)
                 };
-                let taken = |&fact: &FactId| (None, fact, difference(count(before, fact), count(delivery.rest, fact)));
+                let taken = |&fact: &FactId| {
+                    (None, fact, difference(count(before, fact), count(delivery.rest, fact)))
+                };
                 buffers.inbox(delivery.inbox).iter().map(taken).collect()
             }
             Traffic::Fifo(buffers, lanes) => {
-                let taken = |(lane, fact)| (lanes.sender(lane), fact, buffers.taken(before, delivery, lane, fact));
+                let taken = |(lane, fact)| {
+                    (lanes.sender(lane), fact, buffers.taken(before, delivery, lane, fact))
+                };
                 buffers.drawn(delivery.inbox).map(taken).collect()
             }
         }
@@ -250,7 +276,8 @@ impl Traffic {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
-    /// Returns the entries of a buffer. On an unordered network, each fact has an entry, and is its own lane.
+    /// Returns the entries of a buffer. On an unordered network, each fact has an entry, and is its
+    /// own lane.
     fn entries(&self, buffer: BufferId) -> Vec<Entry> {
         match self {
             Traffic::Any(buffers) => buffers
@@ -261,7 +288,8 @@ impl Traffic {
         }
     }
 
-    /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their order.
+    /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their
+    /// order.
     fn with_entries(&mut self, mut entries: Vec<Entry>) -> BufferId {
         entries.shared_sort_by_key(|entry| entry.lane);
         entries.dedup_by(|later, earlier| {
@@ -272,9 +300,8 @@ impl Traffic {
             is_same
         });
         match self {
-            Traffic::Any(buffers) => {
-                buffers.number_of(entries.iter().map(|entry| (entry.facts[0], entry.copies)).collect())
-            }
+            Traffic::Any(buffers) => buffers
+                .number_of(entries.iter().map(|entry| (entry.facts[0], entry.copies)).collect()),
             Traffic::Fifo(buffers, _) => buffers.with_entries(&entries),
         }
     }
@@ -321,9 +348,14 @@ impl Traffic {
         self.with_entries(entries)
     }
 
-    /// If the buffer `later` of `addressee` covers `earlier`, returns the links and facts of which `later` has more
-    /// copies.
-    pub fn covered(&self, earlier: BufferId, later: BufferId, addressee: NodeId) -> Option<Vec<(Link, FactId)>> {
+    /// If the buffer `later` of `addressee` covers `earlier`, returns the links and facts of which
+    /// `later` has more copies.
+    pub fn covered(
+        &self,
+        earlier: BufferId,
+        later: BufferId,
+        addressee: NodeId,
+    ) -> Option<Vec<(Link, FactId)>> {
         match self {
             Traffic::Any(buffers) => {
                 let grown = buffers.covered(earlier, later)?;
@@ -331,7 +363,12 @@ impl Traffic {
             }
             Traffic::Fifo(buffers, lanes) => {
                 let grown = buffers.covered(earlier, later)?;
-                Some(grown.into_iter().map(|(lane, fact)| (lanes.link(lane, addressee), fact)).collect())
+                Some(
+                    grown
+                        .into_iter()
+                        .map(|(lane, fact)| (lanes.link(lane, addressee), fact))
+                        .collect(),
+                )
             }
         }
     }
@@ -347,7 +384,8 @@ impl Traffic {
         }
     }
 
-    /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same arguments.
+    /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same
+    /// arguments.
     ///
     /// # Errors
     /// Returns an error if reading fails.

@@ -31,9 +31,11 @@ pub fn has_all(model: &Shown, facts: &[String]) -> bool {
 /// The outcomes that a coordinated program may have.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Aim {
-    /// The stratified model. If the program is not in DedalusS, its events and messages are made permanent.
+    /// The stratified model. If the program is not in DedalusS, its events and messages are made
+    /// permanent.
     Stratified(Shown),
-    /// One of these ultimate models of the program itself. The flag says whether the program has no others.
+    /// One of these ultimate models of the program itself. The flag says whether the program has no
+    /// others.
     OneOf(Vec<Shown>, bool),
 }
 
@@ -59,8 +61,8 @@ pub enum NoModel {
     Limit(Bound),
 }
 
-/// Returns the stratified model. If the program is not in DedalusS, its events and messages are made permanent
-/// ([`lasting`]).
+/// Returns the stratified model. If the program is not in DedalusS, its events and messages are
+/// made permanent ([`lasting`]).
 ///
 /// # Errors
 /// Returns the reason if there is no such model.
@@ -69,7 +71,9 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Result<S
     if let Some(model) = stratified_model(program, budget) {
         return Ok(shown(program, &model.map_err(failed)?));
     }
-    let in_place = |rule: &dedalus::program::Rule| rule.repeated_atom().is_some() && !rule.is_exact_persistence();
+    let in_place = |rule: &dedalus::program::Rule| {
+        rule.repeated_atom().is_some() && !rule.is_exact_persistence()
+    };
     if program.rules.iter().any(in_place) {
         return Err(NoModel::Undefined);
     }
@@ -80,8 +84,8 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Result<S
     Ok(shown(&lasting, &model.map_err(failed)?))
 }
 
-/// Returns the ultimate models of the program itself without faults, and whether it has no others. Uses the answer `before` if it has
-/// all models, and searches for them otherwise.
+/// Returns the ultimate models of the program itself without faults, and whether it has no others.
+/// Uses the answer `before` if it has all models, and searches for them otherwise.
 pub fn own_models(
     program: &Program,
     before: &Answer,
@@ -98,8 +102,10 @@ pub fn own_models(
     }
     let options = instance::Options { detail: instance::Detail::Models, ..options };
     // The plans need most of the time, and work without all models.
-    let (program, half) =
-        (Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() }, budget.half());
+    let (program, half) = (
+        Program { faults: FaultLimits::default(), properties: Vec::new(), ..program.clone() },
+        budget.half(),
+    );
     as_shown(&explore_instance(
         &program,
         &Budget { max_states: half.max_states.min(MAX_STATES), ..half },

@@ -1,7 +1,9 @@
 //! Describes answers of `coordinate` in words, for all output formats.
 
 use crate::coordinate::rewrite::{Acknowledge, Channels, Copies, Plan, Queue};
-use crate::coordinate::{Aim, Answered, Attempt, Coordinated, Limits, PlanResult, Price, Prices, Shown, Trial};
+use crate::coordinate::{
+    Aim, Answered, Attempt, Coordinated, Limits, PlanResult, Price, Prices, Shown, Trial,
+};
 use crate::keywords::CoordinateVerdict;
 use analysis::Class;
 use dedalus::program::{LocatedFact, Program, RuleId, RuleKind};
@@ -27,8 +29,8 @@ pub struct CoordinateCase<'a> {
     pub prices: Prices,
     /// The result of the search for a plan.
     pub answered: &'a Answered,
-    /// The published rewrite P(S), with its price and the result of its check. `None` if it was not tried, or if the
-    /// program has no stratified model.
+    /// The published rewrite P(S), with its price and the result of its check. `None` if it was not
+    /// tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
     /// What the chosen plan does for other networks, and with a lost message.
     pub limits: Limits,
@@ -79,9 +81,9 @@ impl CoordinateCase<'_> {
         self.answered.before.verdict
     }
 
-    /// Returns whether the chosen plan leads to an intended outcome. For a program in DedalusS, this is the stratified
-    /// model. For other programs, it is one of their own ultimate models. Returns `None` if there is no plan, or if not
-    /// all models of the program are known.
+    /// Returns whether the chosen plan leads to an intended outcome. For a program in DedalusS,
+    /// this is the stratified model. For other programs, it is one of their own ultimate models.
+    /// Returns `None` if there is no plan, or if not all models of the program are known.
     pub fn meets_aim(&self) -> Option<bool> {
         let model = self.chosen()?.trial.model.as_ref()?;
         if self.class <= Class::DedalusS && matches!(self.answered.aim, Some(Aim::Stratified(_))) {
@@ -90,7 +92,9 @@ impl CoordinateCase<'_> {
         let findings = &self.answered.before.known;
         let is_shown = |own: &BTreeSet<LocatedFact>| {
             own.len() == model.len()
-                && own.iter().all(|fact| model.contains(&self.program.show_fact(fact.node, &fact.fact)))
+                && own
+                    .iter()
+                    .all(|fact| model.contains(&self.program.show_fact(fact.node, &fact.fact)))
         };
         let (contained, complete) = match &self.answered.own {
             Some((own, complete)) => (own.contains(model), *complete),
@@ -118,8 +122,10 @@ impl CoordinateCase<'_> {
 /// Returns a short name for a plan, such as ``seal `vote` by counts: 1 rule waits``.
 pub fn named(program: &Program, channels: &Channels, plan: &Plan) -> String {
     let messages = |chosen: &BTreeSet<usize>| {
-        let names: BTreeSet<String> =
-            chosen.iter().map(|&channel| format!("`{}`", head(program, channels, channel))).collect();
+        let names: BTreeSet<String> = chosen
+            .iter()
+            .map(|&channel| format!("`{}`", head(program, channels, channel)))
+            .collect();
         listed(&names.into_iter().collect::<Vec<_>>(), 4)
     };
     match plan {
@@ -128,9 +134,15 @@ pub fn named(program: &Program, channels: &Channels, plan: &Plan) -> String {
         Plan::Order(chosen, _, Copies::Retries) => {
             format!("number {} at the sender, once for all retries", messages(chosen))
         }
-        Plan::Order(chosen, Queue::Sender, _) => format!("number {} at the sender", messages(chosen)),
-        Plan::Order(chosen, Queue::Sequencer, _) => format!("order {} by a sequencer", messages(chosen)),
-        Plan::Seals(sealing) if sealing.points.is_empty() => "keep events and messages, wait for nothing".to_string(),
+        Plan::Order(chosen, Queue::Sender, _) => {
+            format!("number {} at the sender", messages(chosen))
+        }
+        Plan::Order(chosen, Queue::Sequencer, _) => {
+            format!("order {} by a sequencer", messages(chosen))
+        }
+        Plan::Seals(sealing) if sealing.points.is_empty() => {
+            "keep events and messages, wait for nothing".to_string()
+        }
         Plan::Seals(sealing) => {
             let needed = channels.needed(sealing.points.iter().copied());
             let mut how: Vec<&str> = Vec::new();
@@ -155,7 +167,10 @@ pub fn named(program: &Program, channels: &Channels, plan: &Plan) -> String {
                 some => format!(" ({some} for a single sender)"),
             };
             let steps = if sealing.keeps_steps { ", `@next` rules stay unchanged" } else { "" };
-            format!("seal{sealed}: {rules} wait{}{for_one}{steps}", if points == 1 { "s" } else { "" })
+            format!(
+                "seal{sealed}: {rules} wait{}{for_one}{steps}",
+                if points == 1 { "s" } else { "" }
+            )
         }
     }
 }
@@ -191,17 +206,24 @@ fn measures(program: &Program, channels: &Channels, plan: &Plan) -> Vec<Measure>
             );
         }
         Plan::Seals(sealing) => {
-            let inductive =
-                |rule: &&dedalus::program::Rule| rule.kind == RuleKind::Inductive && !rule.is_exact_persistence();
-            let read =
-                (0..).map(RuleId).zip(&program.rules).filter(|(_, rule)| inductive(rule) && !sealing.keeps_steps);
-            measures.extend(
-                read.map(|(rule, _)| Measure { rule, what: "applies in the same step, without `@next`".to_string() }),
-            );
+            let inductive = |rule: &&dedalus::program::Rule| {
+                rule.kind == RuleKind::Inductive && !rule.is_exact_persistence()
+            };
+            let read = (0..)
+                .map(RuleId)
+                .zip(&program.rules)
+                .filter(|(_, rule)| inductive(rule) && !sealing.keeps_steps);
+            measures.extend(read.map(|(rule, _)| Measure {
+                rule,
+                what: "applies in the same step, without `@next`".to_string(),
+            }));
             for &index in &sealing.points {
                 let point = &channels.points[index];
-                let names: Vec<String> =
-                    point.reads.iter().map(|(read, _)| format!("`{}`", program.relation(*read).name)).collect();
+                let names: Vec<String> = point
+                    .reads
+                    .iter()
+                    .map(|(read, _)| format!("`{}`", program.relation(*read).name))
+                    .collect();
                 let until = if sealing.by_sender.contains(&index) {
                     "is complete for the sender that the rule names"
                 } else {
@@ -213,7 +235,9 @@ fn measures(program: &Program, channels: &Channels, plan: &Plan) -> Vec<Measure>
             for channel in channels.needed(sealing.points.iter().copied()) {
                 let how = match (channels.channels[channel].group, sealing.channels.get(&channel)) {
                     (Some(_), _) => "are acknowledged, and a vote detects termination",
-                    (None, Some(Acknowledge::Counts)) => "are counted, and senders announce how many they have sent",
+                    (None, Some(Acknowledge::Counts)) => {
+                        "are counted, and senders announce how many they have sent"
+                    }
                     (None, _) => "are acknowledged, and senders announce when none is outstanding",
                 };
                 of_channels(&BTreeSet::from([channel]), how, &mut measures);
@@ -226,8 +250,8 @@ fn measures(program: &Program, channels: &Channels, plan: &Plan) -> Vec<Measure>
 /// Describes a price.
 pub fn price(price: Price, prices: Prices) -> String {
     let Price { messages, rounds, waits } = price;
-    let [messages, rounds, waits] =
-        [(messages, "message"), (rounds, "round"), (waits, "wait")].map(|(count, noun)| counted(count, noun));
+    let [messages, rounds, waits] = [(messages, "message"), (rounds, "round"), (waits, "wait")]
+        .map(|(count, noun)| counted(count, noun));
     format!("{} ({messages}, {rounds}, {waits})", price.total(prices))
 }
 
@@ -258,7 +282,10 @@ pub fn rechecked(trial: &Trial) -> String {
         None => {
             let search = &trial.search;
             let states = counted(search.states as u64, "state");
-            format!("confluent, {states}, {}, class {class}", counted(search.transitions as u64, "transition"))
+            format!(
+                "confluent, {states}, {}, class {class}",
+                counted(search.transitions as u64, "transition")
+            )
         }
         Some(failure) => failure.to_string(),
     }
@@ -272,10 +299,14 @@ pub fn aim(case: &CoordinateCase<'_>) -> Option<String> {
             let all = if *complete { "" } else { " (not all are known)" };
             let choose = if models.len() > 1 { "; `--aim FACT` chooses another" } else { "" };
             match models.len() {
-                0 if *complete => "none: the program has no outcome with the requested facts".to_string(),
+                0 if *complete => {
+                    "none: the program has no outcome with the requested facts".to_string()
+                }
                 0 => "a model that the program can end with (none is known yet)".to_string(),
                 1 => format!("the only model that the program can end with{all}"),
-                several => format!("one of the {several} models that the program can end with{all}{choose}"),
+                several => format!(
+                    "one of the {several} models that the program can end with{all}{choose}"
+                ),
             }
         }
     })
@@ -286,12 +317,15 @@ pub fn note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     case.chosen()?;
     match case.meets_aim() {
         Some(true) => None,
-        Some(false) => Some("the program without the plan never has this outcome: the plan makes events permanent"),
+        Some(false) => Some(
+            "the program without the plan never has this outcome: the plan makes events permanent",
+        ),
         None => Some("it is unknown whether the program without the plan can have this outcome"),
     }
 }
 
-/// Returns a warning if the chosen plan fails with a lost message, and the program without it may not.
+/// Returns a warning if the chosen plan fails with a lost message, and the program without it may
+/// not.
 pub fn loss(case: &CoordinateCase<'_>) -> Option<String> {
     let loss = case.limits.loss.as_ref()?;
     let what = loss

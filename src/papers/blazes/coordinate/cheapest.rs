@@ -1,6 +1,9 @@
-//! Finds the cheapest selection of options that meets some demands, by integer programming (good_lp with microlp).
+//! Finds the cheapest selection of options that meets some demands, by integer programming (good_lp
+//! with microlp).
 
-use good_lp::{Expression, ProblemVariables, Solution, SolverModel, Variable, constraint, microlp, variable};
+use good_lp::{
+    Expression, ProblemVariables, Solution, SolverModel, Variable, constraint, microlp, variable,
+};
 
 /// A demand that at least one of several options is selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -11,15 +14,18 @@ pub struct Demand {
     pub any: Vec<usize>,
 }
 
-/// Returns for each option whether to select it, so that all demands are met at the lowest total cost. Returns `None`
-/// if this is impossible, or if the solver fails. The same input always gives the same selection.
+/// Returns for each option whether to select it, so that all demands are met at the lowest total
+/// cost. Returns `None` if this is impossible, or if the solver fails. The same input always gives
+/// the same selection.
 pub fn least(costs: &[u64], demands: &[Demand]) -> Option<Vec<bool>> {
     let mut problem = ProblemVariables::new();
     let options: Vec<Variable> = costs.iter().map(|_| problem.add(variable().binary())).collect();
-    let total: Expression = options.iter().zip(costs).map(|(&option, &cost)| option * cost as f64).sum();
+    let total: Expression =
+        options.iter().zip(costs).map(|(&option, &cost)| option * cost as f64).sum();
     let mut model = problem.minimise(total).using(microlp);
     for demand in demands {
-        let any: Expression = demand.any.iter().map(|&option| Expression::from(options[option])).sum();
+        let any: Expression =
+            demand.any.iter().map(|&option| Expression::from(options[option])).sum();
         model = match demand.because {
             Some(because) => model.with(constraint!(any >= options[because])),
             None => model.with(constraint!(any >= 1)),
@@ -29,7 +35,8 @@ pub fn least(costs: &[u64], demands: &[Demand]) -> Option<Vec<bool>> {
     let chosen: Vec<bool> = options.iter().map(|&option| solution.value(option) > 0.5).collect();
     // The solver uses floating-point numbers, so its solution is checked.
     let is_met = |demand: &Demand| {
-        demand.because.is_some_and(|because| !chosen[because]) || demand.any.iter().any(|&option| chosen[option])
+        demand.because.is_some_and(|because| !chosen[because])
+            || demand.any.iter().any(|&option| chosen[option])
     };
     demands.iter().all(is_met).then_some(chosen)
 }
@@ -43,11 +50,17 @@ mod tests {
         (0..1u32 << costs.len())
             .filter(|set| {
                 let has = |option: &usize| set & (1 << option) != 0;
-                demands
-                    .iter()
-                    .all(|demand| demand.because.is_some_and(|because| !has(&because)) || demand.any.iter().any(has))
+                demands.iter().all(|demand| {
+                    demand.because.is_some_and(|because| !has(&because))
+                        || demand.any.iter().any(has)
+                })
             })
-            .map(|set| (0..costs.len()).filter(|option| set & (1 << option) != 0).map(|option| costs[option]).sum())
+            .map(|set| {
+                (0..costs.len())
+                    .filter(|option| set & (1 << option) != 0)
+                    .map(|option| costs[option])
+                    .sum()
+            })
             .min()
     }
 

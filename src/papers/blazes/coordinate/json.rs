@@ -12,7 +12,8 @@ use watershed::json::{DiagnosticObject, SpanObject, Statistics, nodes, outputs};
 pub struct CoordinateObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `found` if there is a plan, `unneeded` if the program is already confluent, or `inconclusive`.
+    /// `found` if there is a plan, `unneeded` if the program is already confluent, or
+    /// `inconclusive`.
     pub verdict: CoordinateVerdict,
     /// The nodes of the network.
     pub nodes: Vec<String>,
@@ -24,22 +25,26 @@ pub struct CoordinateObject {
     pub statistics: Statistics,
     /// The verdict on the original program.
     pub before: &'static str,
-    /// The number of messages and rounds in a run of the original program. `null` if the run does not end in a loop.
+    /// The number of messages and rounds in a run of the original program. `null` if the run does
+    /// not end in a loop.
     pub before_run: Option<RunCost>,
-    /// The outcome that a plan should have. `stratified` is the model by strata, and `own` is one of the program's
-    /// ultimate models. `null` if no plan was tried.
+    /// The outcome that a plan should have. `stratified` is the model by strata, and `own` is one
+    /// of the program's ultimate models. `null` if no plan was tried.
     pub aim: Option<&'static str>,
-    /// Whether the plan has the outcome that `aim` describes. `null` if this is not known, or if there is no plan.
+    /// Whether the plan has the outcome that `aim` describes. `null` if this is not known, or if
+    /// there is no plan.
     pub meets_aim: Option<bool>,
     /// Whether the plan is proved for every network and every input.
     pub proved: bool,
-    /// What one lost message breaks with the plan, but is not known to break without it. `null` if nothing was found.
+    /// What one lost message breaks with the plan, but is not known to break without it. `null` if
+    /// nothing was found.
     pub loss: Option<String>,
     /// The cheapest plan that was found. `null` if there is none.
     pub plan: Option<PlanObject>,
     /// The complete rewrite from the literature. `null` if there is none for this program.
     pub full: Option<PlanObject>,
-    /// The plans that were tried, but do not make the program confluent or do not have the right outcome.
+    /// The plans that were tried, but do not make the program confluent or do not have the right
+    /// outcome.
     pub rejected: Vec<RejectedObject>,
     /// The program with the plan as text. If no plan is needed, this is the original program.
     pub text: Option<String>,
@@ -66,7 +71,8 @@ pub struct PlanObject {
     pub model: Option<Vec<String>>,
     /// The number of messages and rounds in a run of the program with the plan.
     pub run: Option<RunCost>,
-    /// The message relations that the original program uses in a run, and the program with the plan does not.
+    /// The message relations that the original program uses in a run, and the program with the plan
+    /// does not.
     pub silenced: Vec<String>,
 }
 
@@ -88,7 +94,8 @@ pub struct PriceObject {
     pub messages: u64,
     /// The number of additional rounds.
     pub rounds: u64,
-    /// The number of nodes that rules wait for, plus the number of messages that wait for their turn.
+    /// The number of nodes that rules wait for, plus the number of messages that wait for their
+    /// turn.
     pub waits: u64,
 }
 
@@ -116,7 +123,11 @@ pub struct RejectedObject {
 
 impl CoordinateObject {
     /// Creates the object for the answer of `coordinate`.
-    pub fn new(case: &CoordinateCase<'_>, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> Self {
+    pub fn new(
+        case: &CoordinateCase<'_>,
+        diagnostics: Vec<DiagnosticObject>,
+        statistics: Statistics,
+    ) -> Self {
         let plan = |coordinated: &Coordinated| plan_object(case, coordinated);
         CoordinateObject {
             program: case.files.to_vec(),
@@ -163,7 +174,10 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         measures: measures.collect(),
         price: price_object(case, coordinated.price),
         rules_added: trial.rules_added,
-        recheck: trial.failure.as_ref().map_or_else(|| "confluent".to_string(), ToString::to_string),
+        recheck: trial
+            .failure
+            .as_ref()
+            .map_or_else(|| "confluent".to_string(), ToString::to_string),
         states: trial.search.states,
         transitions: trial.search.transitions,
         model: trial.model.as_ref().map(|model| model.iter().cloned().collect()),

@@ -1,9 +1,9 @@
 //! Adds coordination to a program. The result is the text of a program (semantics §4).
 //!
-//! The rewrites follow Marczak et al., *Confluence analysis for distributed programs* (2012), §4.2, and Alvaro et al.,
-//! *Blazes* (2014). They take the syntax trees of a program and return text as a person would write it. Comments say
-//! what each added rule is for. The text is parsed, resolved and checked like any other program, so no answer relies on
-//! a rewrite being correct.
+//! The rewrites follow Marczak et al., *Confluence analysis for distributed programs* (2012), §4.2,
+//! and Alvaro et al., *Blazes* (2014). They take the syntax trees of a program and return text as a
+//! person would write it. Comments say what each added rule is for. The text is parsed, resolved
+//! and checked like any other program, so no answer relies on a rewrite being correct.
 //!
 //! - [`channels`] finds the messages and rules that may need coordination.
 //! - [`plan`] defines plans: what to coordinate, and how.
@@ -39,7 +39,8 @@ pub struct Rewritten {
     pub rules_added: usize,
 }
 
-/// Applies a plan to `program`, which was resolved from `trees`. The result has the same output relations.
+/// Applies a plan to `program`, which was resolved from `trees`. The result has the same output
+/// relations.
 pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Plan) -> Rewritten {
     let names = Names::of(program, trees);
     let context = RewriteContext::new(program, trees, &names, channels);
@@ -48,11 +49,16 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Pla
     let items = items(program, trees);
     let (items, added) = match plan {
         Plan::Nothing => (items, None),
-        Plan::Once(chosen) => (order::once(&context, &surgery, chosen, items, &mut writer), Some(writer)),
-        Plan::Seals(sealing) => (seal::sealed(&context, &surgery, sealing, items, &mut writer), Some(writer)),
-        Plan::Order(chosen, queue, copies) => {
-            (order::ordered(&context, &surgery, (chosen, *queue, *copies), items, &mut writer), Some(writer))
+        Plan::Once(chosen) => {
+            (order::once(&context, &surgery, chosen, items, &mut writer), Some(writer))
         }
+        Plan::Seals(sealing) => {
+            (seal::sealed(&context, &surgery, sealing, items, &mut writer), Some(writer))
+        }
+        Plan::Order(chosen, queue, copies) => (
+            order::ordered(&context, &surgery, (chosen, *queue, *copies), items, &mut writer),
+            Some(writer),
+        ),
     };
     let changed = Ast { items, ..Ast::default() };
     let mut text = print(&changed);
@@ -65,8 +71,9 @@ pub fn rewrite(program: &Program, trees: &[Ast], channels: &Channels, plan: &Pla
     Rewritten { text: laid_out(text), rules_added }
 }
 
-/// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and message relations get
-/// their exact persistence rule if they have none. Seals lead to the stratified model of this program.
+/// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and
+/// message relations get their exact persistence rule if they have none. Seals lead to the
+/// stratified model of this program.
 pub fn lasting(program: &Program, trees: &[Ast]) -> String {
     use analysis::persistence;
     let names = Names::of(program, trees);
@@ -79,10 +86,15 @@ pub fn lasting(program: &Program, trees: &[Ast]) -> String {
     }
     let guarded = persistence::guarded(program);
     let mut writer = Writer::new(program, &names);
-    let asynchronous = program.rules.iter().filter(|rule| rule.kind == dedalus::program::RuleKind::Async);
-    let heads: std::collections::BTreeSet<_> = asynchronous.map(|rule| rule.head.relation).collect();
-    for relation in heads.into_iter().filter(|id| !guarded[id.0 as usize]).map(|id| program.relation(id)) {
-        let columns: Vec<String> = (1..=relation.arity).map(|column| format!("X{column}")).collect();
+    let asynchronous =
+        program.rules.iter().filter(|rule| rule.kind == dedalus::program::RuleKind::Async);
+    let heads: std::collections::BTreeSet<_> =
+        asynchronous.map(|rule| rule.head.relation).collect();
+    for relation in
+        heads.into_iter().filter(|id| !guarded[id.0 as usize]).map(|id| program.relation(id))
+    {
+        let columns: Vec<String> =
+            (1..=relation.arity).map(|column| format!("X{column}")).collect();
         writer.keep(&relation.name, &columns.iter().map(String::as_str).collect::<Vec<_>>());
     }
     let changed = Ast { items, ..Ast::default() };

@@ -1,4 +1,5 @@
-//! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains the method.
+//! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains
+//! the method.
 
 use crate::coordinate::aim::{Aim, Shown, has_all, own_models, shown, stratified};
 use crate::coordinate::cheapest::{Demand, least};
@@ -44,7 +45,8 @@ pub enum PlanResult {
     Unneeded,
     /// The cheapest plan that works.
     Found(Box<Coordinated>),
-    /// No plan is known to work. If a limit stopped the check of a plan, this contains the first such limit.
+    /// No plan is known to work. If a limit stopped the check of a plan, this contains the first
+    /// such limit.
     NotFound(Option<Bound>),
 }
 
@@ -57,8 +59,8 @@ pub struct Answered {
     pub before: Answer,
     /// The cost of one run without a plan.
     pub measured: Option<Measured>,
-    /// The ultimate models of the program itself that have the requested facts, and whether these are all. `None` if
-    /// they were not needed.
+    /// The ultimate models of the program itself that have the requested facts, and whether these
+    /// are all. `None` if they were not needed.
     pub own: Option<(Vec<Shown>, bool)>,
     /// The intended outcome. `None` if no plan was tried.
     pub aim: Option<Aim>,
@@ -68,8 +70,8 @@ pub struct Answered {
     pub outcome: PlanResult,
 }
 
-/// The maximum number of plans with seals to check before the plan that seals everything. Plans in which inductive
-/// rules keep `@next` are counted separately.
+/// The maximum number of plans with seals to check before the plan that seals everything. Plans in
+/// which inductive rules keep `@next` are counted separately.
 const MAX_ATTEMPTS: usize = 64;
 
 /// Finds the cheapest coordination that makes the program confluent on its instance. The
@@ -134,8 +136,8 @@ pub fn as_it_is(
     })
 }
 
-/// Checks the published rewrite P(S), in which all points wait and all messages are acknowledged. Returns `None` if the
-/// program has no stratified model.
+/// Checks the published rewrite P(S), in which all points wait and all messages are acknowledged.
+/// Returns `None` if the program has no stratified model.
 pub fn full(
     program: &Program,
     analysis: &Analysis,
@@ -174,7 +176,8 @@ struct PlanSearch<'a, 'w> {
     options: instance::Options,
     watch: &'w mut dyn FnMut(Progress),
     attempts: Vec<Attempt>,
-    /// The ultimate models of the program itself, and whether these are all. `None` if they were not needed.
+    /// The ultimate models of the program itself, and whether these are all. `None` if they were
+    /// not needed.
     own: Option<(Vec<Shown>, bool)>,
     /// The first limit that stopped the check of a plan.
     open: Option<Bound>,
@@ -196,28 +199,34 @@ enum Choice {
 impl PlanSearch<'_, '_> {
     fn go(&mut self, analysis: &Analysis, before: &Answer) -> (PlanResult, Aim) {
         let Subject { program, trees, wanted, .. } = self.subject;
-        let by_strata = stratified(program, trees, self.budget).ok().filter(|model| has_all(model, wanted));
+        let by_strata =
+            stratified(program, trees, self.budget).ok().filter(|model| has_all(model, wanted));
         let own_class = analysis.classification.class <= analysis::Class::DedalusS;
         let models = match (&by_strata, own_class) {
             (Some(_), true) => None,
             _ => {
-                let (mut models, complete) = own_models(program, before, self.budget, self.options, self.watch);
+                let (mut models, complete) =
+                    own_models(program, before, self.budget, self.options, self.watch);
                 models.retain(|model| has_all(model, wanted));
                 Some((models, complete))
             }
         };
         self.own.clone_from(&models);
-        // Outside of DedalusS, the stratified model is computed with permanent events and messages. So it is intended
-        // only if the program itself can have this outcome, or if not all of its outcomes are known.
-        let is_own =
-            |model: &super::aim::Shown| models.as_ref().is_none_or(|(own, complete)| !complete || own.contains(model));
+        // Outside of DedalusS, the stratified model is computed with permanent events and messages.
+        // So it is intended only if the program itself can have this outcome, or if not all of its
+        // outcomes are known.
+        let is_own = |model: &super::aim::Shown| {
+            models.as_ref().is_none_or(|(own, complete)| !complete || own.contains(model))
+        };
         let sealed_aim = by_strata.filter(is_own).map(Aim::Stratified);
         let mut best: Option<Coordinated> = None;
         if let Some(aim) = &sealed_aim {
             best = self.by_seals(aim, false);
-            // If inductive rules are read as deductive, some messages may never be sent. Then plans are tried in which
-            // these rules keep `@next`.
-            if best.is_none() && self.attempts.iter().any(|attempt| attempt.failure == Some(Failure::Loses)) {
+            // If inductive rules are read as deductive, some messages may never be sent. Then plans
+            // are tried in which these rules keep `@next`.
+            if best.is_none()
+                && self.attempts.iter().any(|attempt| attempt.failure == Some(Failure::Loses))
+            {
                 best = self.by_seals(aim, true);
             }
         }
@@ -275,14 +284,17 @@ impl PlanSearch<'_, '_> {
                 choices.push(Choice::Named(point));
             }
         }
-        for (index, channel) in channels.channels.iter().enumerate().filter(|(_, channel)| channel.group.is_none()) {
+        for (index, channel) in
+            channels.channels.iter().enumerate().filter(|(_, channel)| channel.group.is_none())
+        {
             debug_assert!(channel.group.is_none());
             choices.push(Choice::Channel(index, Acknowledge::Counts));
             choices.push(Choice::Channel(index, Acknowledge::Messages));
         }
         choices.extend((0..channels.groups.len()).map(Choice::Vote));
         let place: BTreeMap<Choice, usize> = choices.iter().copied().zip(0..).collect();
-        let costs: Vec<u64> = choices.iter().map(|&choice| self.price(choice).total(self.prices)).collect();
+        let costs: Vec<u64> =
+            choices.iter().map(|&choice| self.price(choice).total(self.prices)).collect();
         let seals = |channel: usize| match channels.channels[channel].group {
             Some(group) => vec![place[&Choice::Vote(group)]],
             None => vec![
@@ -293,18 +305,30 @@ impl PlanSearch<'_, '_> {
         let mut demands: Vec<Demand> = Vec::new();
         for (&choice, &at) in &place {
             let awaited: Vec<usize> = match choice {
-                Choice::All(point) => channels.points[point].awaits().channels.into_iter().collect(),
+                Choice::All(point) => {
+                    channels.points[point].awaits().channels.into_iter().collect()
+                }
                 Choice::Named(point) => {
                     // To wait for a single sender, a rule needs the number of its messages.
                     let awaited = channels.points[point].awaits().channels;
-                    let counted = awaited.iter().map(|&channel| place[&Choice::Channel(channel, Acknowledge::Counts)]);
+                    let counted = awaited
+                        .iter()
+                        .map(|&channel| place[&Choice::Channel(channel, Acknowledge::Counts)]);
                     demands.extend(counted.map(|any| Demand { because: Some(at), any: vec![any] }));
                     continue;
                 }
-                Choice::Channel(channel, _) => channels.channels[channel].awaits.channels.iter().copied().collect(),
-                Choice::Vote(group) => channels.groups[group].awaits.channels.iter().copied().collect(),
+                Choice::Channel(channel, _) => {
+                    channels.channels[channel].awaits.channels.iter().copied().collect()
+                }
+                Choice::Vote(group) => {
+                    channels.groups[group].awaits.channels.iter().copied().collect()
+                }
             };
-            demands.extend(awaited.into_iter().map(|channel| Demand { because: Some(at), any: seals(channel) }));
+            demands.extend(
+                awaited
+                    .into_iter()
+                    .map(|channel| Demand { because: Some(at), any: seals(channel) }),
+            );
         }
         while self.attempts.len() < most {
             if let Err(bound) = self.budget.check() {
@@ -316,7 +340,9 @@ impl PlanSearch<'_, '_> {
             let lacking: Vec<usize> = (choices.iter())
                 .zip(0..)
                 .filter(|&(choice, _)| match *choice {
-                    Choice::All(point) => !sealing.points.contains(&point) || sealing.by_sender.contains(&point),
+                    Choice::All(point) => {
+                        !sealing.points.contains(&point) || sealing.by_sender.contains(&point)
+                    }
                     Choice::Named(point) => !sealing.points.contains(&point),
                     Choice::Channel(..) | Choice::Vote(_) => false,
                 })
@@ -346,8 +372,8 @@ impl PlanSearch<'_, '_> {
         }
     }
 
-    /// Checks plans that send messages once or fix their order, cheapest first. Returns the first one that works. Only
-    /// plans that cost less than `ceiling` are checked.
+    /// Checks plans that send messages once or fix their order, cheapest first. Returns the first
+    /// one that works. Only plans that cost less than `ceiling` are checked.
     fn by_order(&mut self, aim: &Aim, ceiling: Option<u64>) -> Option<Coordinated> {
         let Subject { program, channels, .. } = self.subject;
         let all: BTreeSet<usize> = (0..channels.channels.len()).collect();
@@ -366,7 +392,8 @@ impl PlanSearch<'_, '_> {
                 continue;
             }
             plans.push(Plan::Once(chosen.clone()));
-            let merges = self.subject.wanted.is_empty() && merges(program, channels, &chosen, self.budget);
+            let merges =
+                self.subject.wanted.is_empty() && merges(program, channels, &chosen, self.budget);
             let copies = if merges { Copies::All } else { Copies::One };
             plans.push(Plan::Order(chosen.clone(), Queue::Sender, copies));
             if program.faults.omissions > 0 {
@@ -397,15 +424,24 @@ impl PlanSearch<'_, '_> {
         None
     }
 
-    /// Returns the channels whose message order can matter. Their messages flow into relations that are negated or
-    /// aggregated, or have to meet other facts in the same step.
+    /// Returns the channels whose message order can matter. Their messages flow into relations that
+    /// are negated or aggregated, or have to meet other facts in the same step.
     fn racing(&self) -> BTreeSet<usize> {
         let Subject { program, channels, .. } = self.subject;
         let dependencies = analysis::Dependencies::of(program);
-        let by_rule: BTreeMap<RuleId, usize> = channels.channels.iter().map(|channel| channel.rule).zip(0..).collect();
+        let by_rule: BTreeMap<RuleId, usize> =
+            channels.channels.iter().map(|channel| channel.rule).zip(0..).collect();
         let meetings = analysis::order::meetings(program, &dependencies);
-        let met = meetings.iter().flat_map(|meeting| &meeting.channels.rules).filter_map(|rule| by_rule.get(rule));
-        channels.points.iter().flat_map(|point| point.awaits().channels).chain(met.copied()).collect()
+        let met = meetings
+            .iter()
+            .flat_map(|meeting| &meeting.channels.rules)
+            .filter_map(|rule| by_rule.get(rule));
+        channels
+            .points
+            .iter()
+            .flat_map(|point| point.awaits().channels)
+            .chain(met.copied())
+            .collect()
     }
 }
 

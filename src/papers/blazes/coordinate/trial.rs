@@ -102,7 +102,8 @@ pub fn attempt(
     options: instance::Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Trial {
-    let Rewritten { text, rules_added } = rewrite(subject.program, subject.trees, subject.channels, plan);
+    let Rewritten { text, rules_added } =
+        rewrite(subject.program, subject.trees, subject.channels, plan);
     let mut trial = Trial {
         text,
         rules_added,
@@ -116,39 +117,61 @@ pub fn attempt(
     };
     let read = read_like(&trial.text, subject.program);
     let Some((program, analysis)) = read.program else {
-        let why = read.diagnostics.iter().find(|finding| finding.is_error()).map(|finding| finding.message.clone());
+        let why = read
+            .diagnostics
+            .iter()
+            .find(|finding| finding.is_error())
+            .map(|finding| finding.message.clone());
         trial.failure = Some(Failure::Refused(why.unwrap_or_default()));
         return trial;
     };
     trial.class = Some(analysis.classification.class);
     let problem = Problem::new(&program, &analysis).with_single_outcome();
-    let Ok(answer) = decide(&problem, verify::Plan::CHECK.without_proofs().searching(options), budget, watch) else {
+    let Ok(answer) =
+        decide(&problem, verify::Plan::CHECK.without_proofs().searching(options), budget, watch)
+    else {
         trial.failure = Some(Failure::Fault);
         return trial;
     };
     trial.search = answer.known.statistics;
     trial.scope = answer.scope;
     trial.model = (answer.verdict == Verdict::Confluent)
-        .then(|| answer.known.models.iter().max_by_key(|model| model.len()).map(|model| shown(&program, model)))
+        .then(|| {
+            answer
+                .known
+                .models
+                .iter()
+                .max_by_key(|model| model.len())
+                .map(|model| shown(&program, model))
+        })
         .flatten();
     trial.failure = match answer.verdict {
         Verdict::Diffluent => Some(Failure::Diffluent),
         Verdict::Violated => {
-            let mut violated =
-                answer.known.properties.iter().zip(&program.properties).filter(|(status, _)| status.fails());
+            let mut violated = answer
+                .known
+                .properties
+                .iter()
+                .zip(&program.properties)
+                .filter(|(status, _)| status.fails());
             violated.next().map(|(_, property)| Failure::Violated(program.show_property(property)))
         }
         Verdict::Inconclusive => match answer.basis {
             Basis::Bound(bound) => Some(Failure::Open(bound)),
             _ => Some(Failure::Open(Bound::Models)),
         },
-        Verdict::Confluent | Verdict::Holds => match trial.model.as_ref().map(|model| aim.meets(model)) {
-            None => Some(Failure::Open(Bound::Models)),
-            _ if !trial.model.as_ref().is_some_and(|model| has_all(model, subject.wanted)) => Some(Failure::OtherModel),
-            // If not all outcomes of the original program are known, any single outcome is accepted.
-            Some(Some(true) | None) => None,
-            Some(Some(false)) => Some(Failure::OtherModel),
-        },
+        Verdict::Confluent | Verdict::Holds => {
+            match trial.model.as_ref().map(|model| aim.meets(model)) {
+                None => Some(Failure::Open(Bound::Models)),
+                _ if !trial.model.as_ref().is_some_and(|model| has_all(model, subject.wanted)) => {
+                    Some(Failure::OtherModel)
+                }
+                // If not all outcomes of the original program are known, any single outcome is
+                // accepted.
+                Some(Some(true) | None) => None,
+                Some(Some(false)) => Some(Failure::OtherModel),
+            }
+        }
     };
     if trial.failure.is_none() {
         trial.measured = measure(&program, budget);

@@ -1,6 +1,8 @@
 //! The answer of `coordinate`: a document, and the program with the document as comments above it.
 
-use crate::coordinate::answer::{CoordinateCase, aim, in_full, loss, measured, model, named, note, price, rechecked};
+use crate::coordinate::answer::{
+    CoordinateCase, aim, in_full, loss, measured, model, named, note, price, rechecked,
+};
 use crate::coordinate::{Coordinated, PlanResult};
 use analysis::Analysis;
 use dedalus::schedule::Schedule;
@@ -17,17 +19,26 @@ use watershed::view::{advice, runs};
 pub fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
     let (tone, meaning) = match (case.chosen(), &case.answered.outcome) {
-        (Some(chosen), _) => (Tone::Good, named(case.program, &case.answered.channels, &chosen.plan)),
-        (None, PlanResult::Unneeded) if !case.wants_full => {
-            (Tone::Good, format!("the program is already confluent ({})", case.answered.before.basis))
+        (Some(chosen), _) => {
+            (Tone::Good, named(case.program, &case.answered.channels, &chosen.plan))
         }
+        (None, PlanResult::Unneeded) if !case.wants_full => (
+            Tone::Good,
+            format!("the program is already confluent ({})", case.answered.before.basis),
+        ),
         (None, outcome) => {
             let meaning = match (case.full.filter(|_| case.wants_full), outcome) {
-                (Some(full), _) => format!("the full rewrite is not known to work: {}", rechecked(&full.trial)),
-                (None, PlanResult::NotFound(Some(bound))) => {
-                    format!("no plan is known to work, and some were not decided, because {}", advice::meaning(*bound))
+                (Some(full), _) => {
+                    format!("the full rewrite is not known to work: {}", rechecked(&full.trial))
                 }
-                _ => "none of the known plans makes the program confluent with an intended outcome".to_string(),
+                (None, PlanResult::NotFound(Some(bound))) => {
+                    format!(
+                        "no plan is known to work, and some were not decided, because {}",
+                        advice::meaning(*bound)
+                    )
+                }
+                _ => "none of the known plans makes the program confluent with an intended outcome"
+                    .to_string(),
             };
             (Tone::Open, meaning)
         }
@@ -59,7 +70,9 @@ pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>
     parts.extend(before(case));
     if let Some(analysis) = analysis {
         let points = analysis.points_of_order.iter().map(|point| point.span).collect();
-        parts.push(Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage));
+        parts.push(
+            Part::new("program", vec![Block::Program(case.sources, points)]).shown(Shown::OnPage),
+        );
     }
     if let Some(chosen) = case.chosen() {
         let written = Block::Marked(&chosen.trial.text, new_lines(case, &chosen.trial.text));
@@ -81,7 +94,10 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
     rows.extend(aim(case).map(|aim| Row::new("aim", aim)));
     if let Some(chosen) = case.chosen() {
         let trial = &chosen.trial;
-        rows.push(Row::new("after", format!("{}; a run takes {}", rechecked(trial), measured(trial.measured))));
+        rows.push(Row::new(
+            "after",
+            format!("{}; a run takes {}", rechecked(trial), measured(trial.measured)),
+        ));
         let scope = if case.limits.is_proved {
             "any number of nodes and any input (proved)"
         } else {
@@ -91,16 +107,15 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<Row> {
         let properties: Vec<String> =
             case.program.properties.iter().map(|one| case.program.show_property(one)).collect();
         rows.extend((!properties.is_empty()).then(|| Row::new("satisfies", properties.join(", "))));
-        rows.extend(
-            case.program
-                .faults
-                .allow_any()
-                .then(|| Row::new("faults", format!("at most {}", view::fault_limits(&case.program.faults)))),
-        );
-        rows.extend(
-            loss(case)
-                .map(|loss| Row::new("warning", format!("{loss}; `--omissions 1` looks for a plan that survives it"))),
-        );
+        rows.extend(case.program.faults.allow_any().then(|| {
+            Row::new("faults", format!("at most {}", view::fault_limits(&case.program.faults)))
+        }));
+        rows.extend(loss(case).map(|loss| {
+            Row::new(
+                "warning",
+                format!("{loss}; `--omissions 1` looks for a plan that survives it"),
+            )
+        }));
         rows.extend(trial.model.as_ref().map(|outcome| Row::new("outcome", model(outcome))));
         rows.push(Row::new(
             "price",
@@ -153,14 +168,19 @@ fn rejected<'a>(case: &CoordinateCase<'_>) -> Option<Part<'a>> {
 /// Returns the two runs of the program without the plan.
 fn before<'a>(case: &'a CoordinateCase<'a>) -> Vec<Part<'a>> {
     let Some(witness) = &case.answered.before.witness else { return Vec::new() };
-    let schedules = witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
+    let schedules =
+        witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
     let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
     let runs = ["becomes permanently true", "does not"].iter().zip(&schedules);
     let items = runs.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
     let heading = "Two runs of the program without the plan";
-    let text = Part::new("runs", vec![Block::List(items)]).heading(heading).shown(Shown::InTerminal);
-    let pictures =
-        Block::Trace(witness::trace::Subject::new(case.program, case.sources, runs::of_witness(case.program, witness)));
+    let text =
+        Part::new("runs", vec![Block::List(items)]).heading(heading).shown(Shown::InTerminal);
+    let pictures = Block::Trace(witness::trace::Subject::new(
+        case.program,
+        case.sources,
+        runs::of_witness(case.program, witness),
+    ));
     let commands = Block::Commands(view::replays(case.shell_words, Some("check"), &schedules));
     vec![text, Part::new("runs", vec![pictures, commands]).heading(heading).shown(Shown::OnPage)]
 }

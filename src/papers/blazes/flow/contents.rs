@@ -1,24 +1,26 @@
-//! Decides whether the *contents* of a stream are the same in every fair run of an instance. The contents are all facts
-//! that the stream ever carries. If they differ, the answer has two runs.
+//! Decides whether the *contents* of a stream are the same in every fair run of an instance. The
+//! contents are all facts that the stream ever carries. If they differ, the answer has two runs.
 //!
-//! **Method.** If a relation has an exact persistence rule, it eventually holds all facts that ever arrived. For any
-//! other relation, a *record* is added: a relation that keeps these facts. No rule of the program reads the record, so
-//! the runs stay the same. The contents are the facts of the record that become permanently true.
+//! **Method.** If a relation has an exact persistence rule, it eventually holds all facts that ever
+//! arrived. For any other relation, a *record* is added: a relation that keeps these facts. No rule
+//! of the program reads the record, so the runs stay the same. The contents are the facts of the
+//! record that become permanently true.
 //!
-//! Runs that were found with the record are replayed without it. The fact must hold in some step of one run, and in no
-//! step of the other, however often its loop repeats.
+//! Runs that were found with the record are replayed without it. The fact must hold in some step of
+//! one run, and in no step of the other, however often its loop repeats.
 //!
-//! **Columns that merge.** The record merges in the same way. So the contents have one value for each key: the join of all
-//! values that the stream ever carries.
+//! **Columns that merge.** The record merges in the same way. So the contents have one value for
+//! each key: the join of all values that the stream ever carries.
 //!
-//! **States.** Rules may keep a relation and later remove facts from it. Then there are two questions: whether the same
-//! facts ever arrive, and whether the same facts eventually remain. For example, two copies that overwrite a value may
-//! both see all values, and still end with different ones.
+//! **States.** Rules may keep a relation and later remove facts from it. Then there are two
+//! questions: whether the same facts ever arrive, and whether the same facts eventually remain. For
+//! example, two copies that overwrite a value may both see all values, and still end with different
+//! ones.
 
 use analysis::analyse;
 use dedalus::program::{
-    Atom, Destination, Expr, Fact, Head, HeadTerm, Kind, LocatedFact, NodeId, Program, Relation, RelationId, Rule,
-    RuleKind, Term, VariableId,
+    Atom, Destination, Expr, Fact, Head, HeadTerm, Kind, LocatedFact, NodeId, Program, Relation,
+    RelationId, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::schedule::Schedule;
 use search::explore::Progress;
@@ -40,8 +42,8 @@ pub struct Contents {
 /// Whether the contents of a stream are the same in every run.
 #[derive(Debug, Clone)]
 pub enum Found {
-    /// They are the same. Either a theorem shows it for all instances, or every message order of this instance was
-    /// explored.
+    /// They are the same. Either a theorem shows it for all instances, or every message order of
+    /// this instance was explored.
     Same(Basis),
     /// They differ in two runs.
     Different(Box<Difference>),
@@ -81,17 +83,21 @@ impl Claim {
     }
 }
 
-/// Returns whether a stream carries a fact in some step of a run. If the last column merges, all values that the stream
-/// ever carries for the same key are joined, and the result must be the value of the fact.
+/// Returns whether a stream carries a fact in some step of a run. If the last column merges, all
+/// values that the stream ever carries for the same key are joined, and the result must be the
+/// value of the fact.
 fn carried(program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
     let records = run.records.iter().filter(|record| record.node == fact.node);
-    let mut facts = records.flat_map(|record| &record.derived).filter(|other| other.relation == fact.fact.relation);
+    let mut facts = records
+        .flat_map(|record| &record.derived)
+        .filter(|other| other.relation == fact.fact.relation);
     let (Some(lattice), Some((value, key))) =
         (&program.relation(fact.fact.relation).lattice, fact.fact.values.split_last())
     else {
         return facts.any(|other| *other == fact.fact);
     };
-    let of_cell = facts.filter_map(|other| other.values.split_last().filter(|(_, other)| *other == key));
+    let of_cell =
+        facts.filter_map(|other| other.values.split_last().filter(|(_, other)| *other == key));
     let joined = of_cell.map(|(value, _)| *value).reduce(|a, b| lattice.join(a, b).unwrap_or(a));
     joined == Some(*value)
 }
@@ -101,7 +107,8 @@ fn carried(program: &Program, run: &LassoRun, fact: &LocatedFact) -> bool {
 pub struct Asked {
     /// The relation that the stream carries.
     pub relation: RelationId,
-    /// Whether rules may remove facts of the relation. Then the facts that eventually remain are compared, too.
+    /// Whether rules may remove facts of the relation. Then the facts that eventually remain are
+    /// compared, too.
     pub lasts: bool,
 }
 
@@ -164,7 +171,9 @@ fn difference(
     let patient = Budget { max_facts: budget.max_facts, ..Budget::default() };
     let replay = |schedule: &Schedule| match check_lasso(program, schedule, &patient) {
         Ok(run) => run,
-        Err(error) => panic!("internal error: a witness does not replay: {}", error.describe(program)),
+        Err(error) => {
+            panic!("internal error: a witness does not replay: {}", error.describe(program))
+        }
     };
     let runs = [replay(&witness.schedules[0]), replay(&witness.schedules[1])];
     let fact = LocatedFact { fact: Fact { relation, ..witness.fact.fact }, ..witness.fact };
@@ -194,7 +203,9 @@ fn recorded(program: &Program, relation: RelationId) -> Program {
     if program.rules.iter().any(kept) {
         return recorded;
     }
-    let record = RelationId(u32::try_from(program.relations.len()).expect("fewer relations than bytes of a program"));
+    let record = RelationId(
+        u32::try_from(program.relations.len()).expect("fewer relations than bytes of a program"),
+    );
     let source = program.relation(relation);
     recorded.relations.push(Relation {
         // No program can contain a relation with this name.
@@ -250,35 +261,50 @@ pub struct Apart {
     pub one: NodeId,
     /// The other copy.
     pub other: NodeId,
-    /// A fact that the first copy puts on the stream in this run, and the other copy never does. Includes its
-    /// addressee.
+    /// A fact that the first copy puts on the stream in this run, and the other copy never does.
+    /// Includes its addressee.
     pub answers: Option<LocatedFact>,
     /// A fact that the first copy keeps forever, and the other copy does not.
     pub keeps: Option<Fact>,
 }
 
-/// Returns how the copies of a component at `nodes` differ in the two runs. They may differ in the facts that they put
-/// on the stream, or in the facts of the relations `kept` that they keep forever. For each run, the result has the
-/// first two copies that differ. Copies whose state differs come first, because this difference is permanent.
-pub fn apart(program: &Program, difference: &Difference, nodes: &[NodeId], kept: &[RelationId]) -> Vec<Apart> {
+/// Returns how the copies of a component at `nodes` differ in the two runs. They may differ in the
+/// facts that they put on the stream, or in the facts of the relations `kept` that they keep
+/// forever. For each run, the result has the first two copies that differ. Copies whose state
+/// differs come first, because this difference is permanent.
+pub fn apart(
+    program: &Program,
+    difference: &Difference,
+    nodes: &[NodeId],
+    kept: &[RelationId],
+) -> Vec<Apart> {
     let relation = difference.fact.fact.relation;
-    let sent = program.rules.iter().any(|rule| rule.head.relation == relation && rule.kind == RuleKind::Async);
+    let sent = program
+        .rules
+        .iter()
+        .any(|rule| rule.head.relation == relation && rule.kind == RuleKind::Async);
     let mut found = Vec::new();
     for (number, run) in difference.runs.iter().enumerate() {
         // The facts are compared without their addressee, which is only reported.
         let answers = |node: NodeId| -> BTreeMap<&Fact, NodeId> {
             let mut found = BTreeMap::new();
             for record in run.records.iter().filter(|record| record.node == node) {
-                let to_others = record.sent.iter().filter(|_| sent).map(|sent| (&sent.fact, sent.node));
+                let to_others =
+                    record.sent.iter().filter(|_| sent).map(|sent| (&sent.fact, sent.node));
                 let here = record.derived.iter().filter(|_| !sent).map(|fact| (fact, node));
-                for (fact, to) in to_others.chain(here).filter(|(fact, _)| fact.relation == relation) {
+                for (fact, to) in
+                    to_others.chain(here).filter(|(fact, _)| fact.relation == relation)
+                {
                     found.entry(fact).or_insert(to);
                 }
             }
             found
         };
         let state = |node: NodeId| -> BTreeSet<Fact> {
-            let here = run.ultimate.iter().filter(|fact| fact.node == node && kept.contains(&fact.fact.relation));
+            let here = run
+                .ultimate
+                .iter()
+                .filter(|fact| fact.node == node && kept.contains(&fact.fact.relation));
             here.map(|fact| fact.fact.clone()).collect()
         };
         let pairs = nodes.iter().flat_map(|&one| nodes.iter().map(move |&other| (one, other)));
@@ -287,7 +313,13 @@ pub fn apart(program: &Program, difference: &Difference, nodes: &[NodeId], kept:
             let more = answers(one).into_iter().find(|(fact, _)| !theirs.contains_key(fact));
             let answers = more.map(|(fact, node)| LocatedFact { node, fact: fact.clone() });
             let keeps = state(one).difference(&state(other)).next().cloned();
-            (answers.is_some() || keeps.is_some()).then_some(Apart { run: number, one, other, answers, keeps })
+            (answers.is_some() || keeps.is_some()).then_some(Apart {
+                run: number,
+                one,
+                other,
+                answers,
+                keeps,
+            })
         });
         found.extend(differing.min_by_key(|apart| apart.keeps.is_none()));
     }

@@ -1,19 +1,22 @@
-//! Derives a component graph from a Dedalus program (the *white box* of Blazes, §VI). Each component is a set of rules.
+//! Derives a component graph from a Dedalus program (the *white box* of Blazes, §VI). Each
+//! component is a set of rules.
 //!
-//! In the grey box of Blazes, the user annotates the components. Here, the annotations follow from the rules:
+//! In the grey box of Blazes, the user annotates the components. Here, the annotations follow from
+//! the rules:
 //!
 //! - [`owners`] finds the relations that are streams.
 //! - [`paths`] finds the paths through a component, and what they do.
 //! - [`races`] finds the literals that make a path order-sensitive.
-//! - [`trace`] finds the columns of the inputs that form the gates, and the columns that the outputs still have.
+//! - [`trace`] finds the columns of the inputs that form the gates, and the columns that the
+//!   outputs still have.
 //! - [`copies`] finds the components that are replicated.
 //!
 //! Only the user can say which streams are sealed.
 //!
-//! Labels describe the *contents* of a stream: all facts that it ever carries, at each node. `Async` without any seal
-//! is a theorem about all instances, which [`paths`] proves. With a seal, the label rests on two assumptions: the
-//! component waits for the seal, and a sealed partition is complete. [`super::question`] explores the instance to check
-//! the label.
+//! Labels describe the *contents* of a stream: all facts that it ever carries, at each node.
+//! `Async` without any seal is a theorem about all instances, which [`paths`] proves. With a seal,
+//! the label rests on two assumptions: the component waits for the seal, and a sealed partition is
+//! complete. [`super::question`] explores the instance to check the label.
 
 mod copies;
 mod owners;
@@ -46,17 +49,23 @@ pub struct Derived {
     pub graph: Graph,
     /// For each stream, the relation that it carries.
     pub carries: Vec<RelationId>,
-    /// For each stream, whether it is a state: rules keep or derive it, and may remove its facts. Messages do not carry
-    /// it.
+    /// For each stream, whether it is a state: rules keep or derive it, and may remove its facts.
+    /// Messages do not carry it.
     pub lasting: Vec<bool>,
     /// For each component, the nodes at which it runs.
     pub runs: Vec<Vec<NodeId>>,
-    /// For each component, the relations that its inductive rules keep, forever or until a rule removes their facts.
+    /// For each component, the relations that its inductive rules keep, forever or until a rule
+    /// removes their facts.
     pub keeps: Vec<Vec<RelationId>>,
 }
 
-/// Derives the graph of a program, and reports findings. There is no graph if one of the findings is an error.
-pub fn derive(program: &Program, analysis: &Analysis, description: &Description) -> (Option<Derived>, Vec<Diagnostic>) {
+/// Derives the graph of a program, and reports findings. There is no graph if one of the findings
+/// is an error.
+pub fn derive(
+    program: &Program,
+    analysis: &Analysis,
+    description: &Description,
+) -> (Option<Derived>, Vec<Diagnostic>) {
     let mut findings = Vec::new();
     let owners = Owners::of(program, analysis, description, &mut findings);
     let streams = owners.streams(program);
@@ -89,7 +98,8 @@ pub fn derive(program: &Program, analysis: &Analysis, description: &Description)
         let found = paths + derived.graph.streams.len();
         let message = format!("expected at most {MAX_PARTS} paths and streams, found {found}");
         findings.push(
-            Diagnostic::at(codes::TOO_MUCH_YAML, span, message, "beyond the limit").help("name fewer components"),
+            Diagnostic::at(codes::TOO_MUCH_YAML, span, message, "beyond the limit")
+                .help("name fewer components"),
         );
         return (None, findings);
     }
@@ -99,14 +109,17 @@ pub fn derive(program: &Program, analysis: &Analysis, description: &Description)
     (Some(derived), findings)
 }
 
-/// Checks the labels against the type system of temporal polarity. Without any seal, a stream may have the label
-/// `Async` only if its relation occurs. This means that its contents are the same in every run.
+/// Checks the labels against the type system of temporal polarity. Without any seal, a stream may
+/// have the label `Async` only if its relation occurs. This means that its contents are the same in
+/// every run.
 ///
 /// # Panics
 /// If the two disagree. An internal error is better than a wrong label.
 fn check_against_polarity(program: &Program, analysis: &Analysis, derived: &Derived) {
-    let unsealed =
-        Coordination { seals: vec![None; derived.graph.streams.len()], ..Coordination::none(&derived.graph) };
+    let unsealed = Coordination {
+        seals: vec![None; derived.graph.streams.len()],
+        ..Coordination::none(&derived.graph)
+    };
     let labels = infer(&derived.graph, &unsealed).labels;
     for (label, &relation) in labels.iter().zip(&derived.carries) {
         let name = &program.relation(relation).name;
@@ -117,7 +130,8 @@ fn check_against_polarity(program: &Program, analysis: &Analysis, derived: &Deri
     }
 }
 
-/// Returns the names of the columns of each stream. Reports remarks about unknown streams or columns.
+/// Returns the names of the columns of each stream. Reports remarks about unknown streams or
+/// columns.
 fn remarked(
     program: &Program,
     description: &Description,
@@ -135,25 +149,41 @@ fn remarked(
                 },
                 |near| format!("did you mean `{near}`?"),
             );
-            let message = format!("expected a stream of the program, found `{}`", clipped(&remark.relation));
-            findings.push(Diagnostic::at(codes::UNKNOWN_INTERFACE, remark.span, message, "not a stream").help(help));
+            let message =
+                format!("expected a stream of the program, found `{}`", clipped(&remark.relation));
+            findings.push(
+                Diagnostic::at(codes::UNKNOWN_INTERFACE, remark.span, message, "not a stream")
+                    .help(help),
+            );
         }
     }
-    let remark_of = |stream: &Carried| description.streams.iter().find(|remark| remark.relation == name(stream));
+    let remark_of = |stream: &Carried| {
+        description.streams.iter().find(|remark| remark.relation == name(stream))
+    };
     let mut columns = BTreeMap::new();
     for stream in streams {
         let remark = remark_of(stream);
         let named = column_names(program, stream.relation, remark, findings);
         for column in remark.and_then(|remark| remark.seal.as_ref()).into_iter().flatten() {
             if !named.contains(column) {
-                let message = format!("expected a column of `{}`, found `{}`", name(stream), clipped(column));
+                let message =
+                    format!("expected a column of `{}`, found `{}`", name(stream), clipped(column));
                 let near = nearest(column, named.iter().map(String::as_str));
                 let help = near.map_or_else(
-                    || format!("its columns are {}; to rename them, write `columns: […]`", named.join(", ")),
+                    || {
+                        format!(
+                            "its columns are {}; to rename them, write `columns: […]`",
+                            named.join(", ")
+                        )
+                    },
                     |near| format!("did you mean `{near}`?"),
                 );
-                let span = remark.map_or(program.relation(stream.relation).span, |remark| remark.span);
-                findings.push(Diagnostic::at(codes::NO_SUCH_COLUMN, span, message, "unknown column").help(help));
+                let span =
+                    remark.map_or(program.relation(stream.relation).span, |remark| remark.span);
+                findings.push(
+                    Diagnostic::at(codes::NO_SUCH_COLUMN, span, message, "unknown column")
+                        .help(help),
+                );
             }
         }
         columns.insert(stream.relation, named);
@@ -161,9 +191,10 @@ fn remarked(
     columns
 }
 
-/// Returns the names of the columns of a relation. They come from the description, if it names them. Otherwise, they
-/// are the variables of the first rule that derives the relation, in small letters. If no rule derives it, the first
-/// atom that reads it has the variables. A column without a name gets its number.
+/// Returns the names of the columns of a relation. They come from the description, if it names
+/// them. Otherwise, they are the variables of the first rule that derives the relation, in small
+/// letters. If no rule derives it, the first atom that reads it has the variables. A column without
+/// a name gets its number.
 fn column_names(
     program: &Program,
     relation: RelationId,
@@ -185,7 +216,10 @@ fn column_names(
             *name = Some(given.clone()).filter(|given| given != "_");
         }
     } else {
-        let derives = program.rules.iter().find(|rule| rule.head.relation == relation && !rule.is_exact_persistence());
+        let derives = program
+            .rules
+            .iter()
+            .find(|rule| rule.head.relation == relation && !rule.is_exact_persistence());
         for (column, name) in names.iter_mut().enumerate() {
             *name = match derives {
                 Some(rule) => variable_of_head(rule, column),
@@ -204,20 +238,24 @@ fn column_names(
 
 fn variable_of_head(rule: &Rule, column: usize) -> Option<String> {
     match rule.head.terms.get(column)? {
-        HeadTerm::Expr(Expr::Variable(variable)) => Some(rule.variables[variable.0 as usize].to_lowercase()),
+        HeadTerm::Expr(Expr::Variable(variable)) => {
+            Some(rule.variables[variable.0 as usize].to_lowercase())
+        }
         HeadTerm::Expr(_) | HeadTerm::Aggregate(_) => None,
     }
 }
 
 fn variable_of_reader(program: &Program, relation: RelationId, column: usize) -> Option<String> {
-    program.rules.iter().flat_map(|rule| rule.positive.iter().map(move |atom| (rule, atom))).find_map(|(rule, atom)| {
-        match atom.terms.get(column) {
+    program
+        .rules
+        .iter()
+        .flat_map(|rule| rule.positive.iter().map(move |atom| (rule, atom)))
+        .find_map(|(rule, atom)| match atom.terms.get(column) {
             Some(Term::Variable(variable)) if atom.relation == relation => {
                 Some(rule.variables[variable.0 as usize].to_lowercase())
             }
             _ => None,
-        }
-    })
+        })
 }
 
 struct Deriving<'a> {
@@ -234,10 +272,15 @@ impl Deriving<'_> {
         let mut graph = Graph { injective: description.injective.clone(), ..Graph::default() };
         let (mut runs, mut keeps) = (Vec::new(), Vec::new());
         for (at, described) in description.components.iter().enumerate() {
-            let inputs: Vec<Carried> =
-                self.streams.iter().copied().filter(|&stream| self.owners.is_input(at, stream)).collect();
+            let inputs: Vec<Carried> = self
+                .streams
+                .iter()
+                .copied()
+                .filter(|&stream| self.owners.is_input(at, stream))
+                .collect();
             let here = self.sites.runs(self.program, &self.owners, at);
-            let derived = || self.sites.replicated(self.program, &self.owners, (at, &here), &inputs);
+            let derived =
+                || self.sites.replicated(self.program, &self.owners, (at, &here), &inputs);
             let replicated = described.replicated.unwrap_or_else(derived);
             let inside = self.inside(at, &inputs);
             keeps.push(self.kept(at, &inside));
@@ -246,13 +289,16 @@ impl Deriving<'_> {
         }
         let lasts = |stream: &Carried| {
             let at = stream.relation.0 as usize;
-            let inductive = |rule: &Rule| rule.kind == RuleKind::Inductive && rule.head.relation == stream.relation;
+            let inductive = |rule: &Rule| {
+                rule.kind == RuleKind::Inductive && rule.head.relation == stream.relation
+            };
             let state = self.races.state[at] || self.program.rules.iter().any(inductive);
             state && !self.owners.sent[at] && !self.owners.guarded[at]
         };
         let lasting = self.streams.iter().map(lasts).collect();
         let carries = self.streams.iter().map(|stream| stream.relation).collect();
-        graph.streams = self.streams.iter().map(|&stream| self.stream(stream, &graph, description)).collect();
+        graph.streams =
+            self.streams.iter().map(|&stream| self.stream(stream, &graph, description)).collect();
         feed_the_unfed(&mut graph);
         Derived { graph, carries, lasting, runs, keeps }
     }
@@ -292,11 +338,15 @@ impl Deriving<'_> {
     fn component(&self, name: &str, replicated: bool, inside: &Inside<'_>) -> Component {
         let ways = inside.ways();
         let trace = Trace::of(self.program, &inside.rules, &inside.inputs);
-        let heads: BTreeSet<RelationId> =
-            inside.rules.iter().map(|rule| self.program.rules[rule.0 as usize].head.relation).collect();
+        let heads: BTreeSet<RelationId> = inside
+            .rules
+            .iter()
+            .map(|rule| self.program.rules[rule.0 as usize].head.relation)
+            .collect();
         let inputs: Vec<RelationId> = inside.inputs.iter().copied().collect();
-        let outputs: Vec<RelationId> =
-            (self.streams.iter().map(|stream| stream.relation)).filter(|relation| heads.contains(relation)).collect();
+        let outputs: Vec<RelationId> = (self.streams.iter().map(|stream| stream.relation))
+            .filter(|relation| heads.contains(relation))
+            .collect();
         let mut component = Component {
             name: name.to_string(),
             replicated,
@@ -306,19 +356,26 @@ impl Deriving<'_> {
         };
         for (from, &input) in inputs.iter().enumerate() {
             for (to, &output) in outputs.iter().enumerate() {
-                let here = Between { inside, ways: &ways, trace: &trace, inputs: &inputs, ends: (input, output) };
+                let here = Between {
+                    inside,
+                    ways: &ways,
+                    trace: &trace,
+                    inputs: &inputs,
+                    ends: (input, output),
+                };
                 component.paths.extend(self.paths(&here, (from, to)));
             }
         }
         component
     }
 
-    /// Returns the paths from one input to one output. There is a confluent path if some way has no race, or writes
-    /// before its race. For each kind of race there is an order-sensitive path, with the place of the first literal
-    /// that races.
+    /// Returns the paths from one input to one output. There is a confluent path if some way has no
+    /// race, or writes before its race. For each kind of race there is an order-sensitive path,
+    /// with the place of the first literal that races.
     fn paths(&self, between: &Between<'_>, (from, to): (usize, usize)) -> Vec<Path> {
         let (input, output) = between.ends;
-        let ways = between.ways.to.get(&output).into_iter().flatten().filter(|way| way.input == input);
+        let ways =
+            between.ways.to.get(&output).into_iter().flatten().filter(|way| way.input == input);
         let ways: Vec<_> = ways.copied().collect();
         let mut paths = Vec::new();
         if ways.iter().any(|way| way.mark.is_none() || way.writes) {
@@ -330,8 +387,16 @@ impl Deriving<'_> {
             }
             let head = between.inside.rules.iter().map(|rule| &self.program.rules[rule.0 as usize]);
             let mut head = head.filter(|rule| rule.head.relation == output);
-            let span = head.next().map_or(self.program.relation(output).span, |rule| rule.head.span);
-            paths.push(Path { from, to, annotation: Annotation { gate: None, writes }, keeps, decides: None, span });
+            let span =
+                head.next().map_or(self.program.relation(output).span, |rule| rule.head.span);
+            paths.push(Path {
+                from,
+                to,
+                annotation: Annotation { gate: None, writes },
+                keeps,
+                decides: None,
+                span,
+            });
         }
         let mut found: BTreeMap<(Gate, Option<Vec<usize>>, bool), Span> = BTreeMap::new();
         for mark in ways.iter().filter_map(|way| way.mark) {
@@ -346,23 +411,34 @@ impl Deriving<'_> {
         paths
     }
 
-    /// Returns the gate of a literal that races, and the inputs that decide what the literal sees. These are the inputs
-    /// that reach its relation. A column is part of the gate if, in each of these inputs, a column that the rule fixes
-    /// stems from it.
+    /// Returns the gate of a literal that races, and the inputs that decide what the literal sees.
+    /// These are the inputs that reach its relation. A column is part of the gate if, in each of
+    /// these inputs, a column that the rule fixes stems from it.
     fn gate(&self, between: &Between<'_>, point: &Point) -> (Gate, Option<Vec<usize>>) {
         let Race::Within(fixed) = &point.race else { return (Gate::Unknown, None) };
         let relation = point.literal.relation;
         let comes = |input: RelationId| {
             relation == input
                 || (!between.inside.inputs.contains(&relation)
-                    && between.ways.to.get(&relation).is_some_and(|ways| ways.iter().any(|way| way.input == input)))
+                    && between
+                        .ways
+                        .to
+                        .get(&relation)
+                        .is_some_and(|ways| ways.iter().any(|way| way.input == input)))
         };
-        let decides: Vec<usize> = (0..between.inputs.len()).filter(|&at| comes(between.inputs[at])).collect();
+        let decides: Vec<usize> =
+            (0..between.inputs.len()).filter(|&at| comes(between.inputs[at])).collect();
         let mut gate: Option<Key> = None;
         for &at in &decides {
             let input = between.inputs[at];
-            let columns = between.trace.columns(self.program, (relation, fixed), input, &between.inside.inputs);
-            let names: Key = columns.into_iter().map(|column| self.columns[&input][column].clone()).collect();
+            let columns = between.trace.columns(
+                self.program,
+                (relation, fixed),
+                input,
+                &between.inside.inputs,
+            );
+            let names: Key =
+                columns.into_iter().map(|column| self.columns[&input][column].clone()).collect();
             gate = Some(match gate {
                 None => names,
                 Some(before) => &before & &names,

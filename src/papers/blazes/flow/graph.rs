@@ -12,8 +12,8 @@ pub type Key = BTreeSet<String>;
 pub enum Gate {
     /// The partitions are unknown, written `*`.
     Unknown,
-    /// There is one partition for each combination of values of these columns. Without columns, the whole input is one
-    /// partition.
+    /// There is one partition for each combination of values of these columns. Without columns, the
+    /// whole input is one partition.
     Columns(Key),
 }
 
@@ -70,10 +70,12 @@ pub struct Path {
     pub to: usize,
     /// What the path does.
     pub annotation: Annotation,
-    /// The columns of the input that the output still has, one to one, with their names in the output.
+    /// The columns of the input that the output still has, one to one, with their names in the
+    /// output.
     pub keeps: BTreeMap<String, String>,
-    /// For an order-sensitive path: the inputs that decide what it sees, as indices into [`Component::inputs`]. Only a
-    /// graph from a program has them. Otherwise, [`super::infer::racing_inputs`] returns them for the whole component.
+    /// For an order-sensitive path: the inputs that decide what it sees, as indices into
+    /// [`Component::inputs`]. Only a graph from a program has them. Otherwise,
+    /// [`super::infer::racing_inputs`] returns them for the whole component.
     pub decides: Option<Vec<usize>>,
     /// The place of the path in the source.
     pub span: Span,
@@ -118,7 +120,8 @@ pub struct Stream {
     pub seal: Option<Key>,
     /// Whether several copies of a component read or write the stream.
     pub replicated: bool,
-    /// The place where the stream is declared. Without a declaration, the first place that names its interface.
+    /// The place where the stream is declared. Without a declaration, the first place that names
+    /// its interface.
     pub span: Span,
 }
 
@@ -166,15 +169,19 @@ impl Graph {
     pub fn path_name(&self, component: usize, path: usize) -> String {
         let component = &self.components[component];
         let path = &component.paths[path];
-        format!("{}: {} → {}", component.name, component.inputs[path.from], component.outputs[path.to])
+        format!(
+            "{}: {} → {}",
+            component.name, component.inputs[path.from], component.outputs[path.to]
+        )
     }
 
-    /// Returns whether copies of a component may produce an output. This is so if the component is marked as
-    /// replicated, or a stream next to it is.
+    /// Returns whether copies of a component may produce an output. This is so if the component is
+    /// marked as replicated, or a stream next to it is.
     pub fn is_replicated(&self, output: Port) -> bool {
         let marked = |stream: &Stream| {
             stream.replicated
-                && (stream.from.contains(&output) || stream.to.iter().any(|port| port.component == output.component))
+                && (stream.from.contains(&output)
+                    || stream.to.iter().any(|port| port.component == output.component))
         };
         self.components[output.component].replicated || self.streams.iter().any(marked)
     }

@@ -1,29 +1,32 @@
 //! Infers the labels of all streams: along paths, at outputs, and on cycles (Blazes, §V).
 //!
-//! A path turns the label of its input into a contribution to its output ([`contribution`]). An output takes the most
-//! severe contribution ([`reconciled`]). A stream joins the labels of its producers. All these functions are monotone
-//! in the order of [`Label`], which has finite height. So labels are raised until none changes, which gives the least
-//! solution.
+//! A path turns the label of its input into a contribution to its output ([`contribution`]). An
+//! output takes the most severe contribution ([`reconciled`]). A stream joins the labels of its
+//! producers. All these functions are monotone in the order of [`Label`], which has finite height.
+//! So labels are raised until none changes, which gives the least solution.
 //!
-//! All streams on a cycle get the most severe label of the cycle, as in the paper. None of them is sealed, because the
-//! last punctuation of a partition would have to wait for itself.
+//! All streams on a cycle get the most severe label of the cycle, as in the paper. None of them is
+//! sealed, because the last punctuation of a partition would have to wait for itself.
 //!
 //! **Corrections.** The paper's rules miss some races. These rules do not:
 //!
-//! 1. *Protection.* A read whose answer depends on order is harmless if the partition that it reads is complete. The
-//!    paper requires one compatible seal among the labels at the output. But a read sees what *all* writing paths of
-//!    the component have written. So each of their inputs needs a compatible seal. If no path writes, the inputs
-//!    themselves race, so all of them need one.
-//! 2. *Protection of writes.* A compatible seal makes an order-sensitive write deterministic only if no other write can
-//!    be seen in between. So the path of the write needs the same protection.
-//! 3. *A compatible seal is consumed.* An order-sensitive path sends its output for a complete partition after the
-//!    punctuation. Nothing says that another punctuation follows, so the output is `Async`.
-//! 4. *A seal on questions does not seal answers.* The paper keeps the label of a sealed input of a read path. But the
-//!    seal only says when the questions are complete, and not the state that they read. So the input counts as `Async`.
-//! 5. *Different contents stay different.* A protected read of a `Run` stream answers different questions in different
-//!    runs. The paper's rule ignores that.
-//! 6. *A key survives a confluent path only if the path keeps its columns, one to one.* If a projection drops the key,
-//!    or maps two partitions to one, no seal remains.
+//! 1. *Protection.* A read whose answer depends on order is harmless if the partition that it reads
+//!    is complete. The paper requires one compatible seal among the labels at the output. But a
+//!    read sees what *all* writing paths of the component have written. So each of their inputs
+//!    needs a compatible seal. If no path writes, the inputs themselves race, so all of them need
+//!    one.
+//! 2. *Protection of writes.* A compatible seal makes an order-sensitive write deterministic only
+//!    if no other write can be seen in between. So the path of the write needs the same protection.
+//! 3. *A compatible seal is consumed.* An order-sensitive path sends its output for a complete
+//!    partition after the punctuation. Nothing says that another punctuation follows, so the output
+//!    is `Async`.
+//! 4. *A seal on questions does not seal answers.* The paper keeps the label of a sealed input of a
+//!    read path. But the seal only says when the questions are complete, and not the state that
+//!    they read. So the input counts as `Async`.
+//! 5. *Different contents stay different.* A protected read of a `Run` stream answers different
+//!    questions in different runs. The paper's rule ignores that.
+//! 6. *A key survives a confluent path only if the path keeps its columns, one to one.* If a
+//!    projection drops the key, or maps two partitions to one, no seal remains.
 
 use crate::flow::graph::{Graph, Key, Path, Port};
 use crate::flow::keys::compatible;
@@ -62,7 +65,8 @@ impl Coordination {
     }
 }
 
-/// The rule that turns the label of a path's input into its contribution. The numbers are those of `docs/flow.md`.
+/// The rule that turns the label of a path's input into its contribution. The numbers are those of
+/// `docs/flow.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rule {
     /// Rule 1: an order-sensitive path reads a state that may still change.
@@ -107,7 +111,9 @@ impl Rule {
             Rule::UnprotectedRead => "the order of reads and writes decides what is read",
             Rule::ProtectedRead => "every input that is written is sealed by a key of the gate",
             Rule::RacingWrite => "the order of deliveries decides what is written",
-            Rule::SealedWrite => "each partition is complete before it is written; the seal is consumed",
+            Rule::SealedWrite => {
+                "each partition is complete before it is written; the seal is consumed"
+            }
             Rule::TaintedState => "contents that differ between replicas are written",
             Rule::KeptSeal => "confluent, and keeps the key",
             Rule::LostSeal => "confluent, and does not keep the key",
@@ -142,8 +148,8 @@ pub struct Step {
 pub struct Labelling {
     /// The label of each stream.
     pub labels: Vec<Label>,
-    /// One step for each path, in the order of components and paths. It is the first step that gives the final
-    /// contribution. So a label that returns around a cycle is not its own reason.
+    /// One step for each path, in the order of components and paths. It is the first step that
+    /// gives the final contribution. So a label that returns around a cycle is not its own reason.
     pub steps: Vec<Step>,
     /// The paths that create an anomaly from a harmless label, as pairs of a component and a path.
     pub races: BTreeSet<(usize, usize)>,
@@ -175,10 +181,11 @@ struct Interfaces {
     racing: Vec<usize>,
 }
 
-/// Labels all streams. Each round takes linear time, and each round but the last raises a label. Without cycles, two
-/// rounds are enough.
+/// Labels all streams. Each round takes linear time, and each round but the last raises a label.
+/// Without cycles, two rounds are enough.
 pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
-    let interfaces: Vec<Interfaces> = (0..graph.components.len()).map(|at| Interfaces::new(graph, at)).collect();
+    let interfaces: Vec<Interfaces> =
+        (0..graph.components.len()).map(|at| Interfaces::new(graph, at)).collect();
     let (order, cycles) = cycles(graph);
     let mut labels: Vec<Option<Label>> = vec![None; graph.streams.len()];
     for (at, stream) in graph.streams.iter().enumerate() {
@@ -194,13 +201,16 @@ pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
             reasons.keep(&steps);
             for (output, label) in outputs(graph, component, &steps).into_iter().enumerate() {
                 for &stream in &interfaces[component].fed[output] {
-                    let label = label.clone().map(|label| sealed(label, coordination.seals[stream].as_ref()));
+                    let label = label
+                        .clone()
+                        .map(|label| sealed(label, coordination.seals[stream].as_ref()));
                     labels[stream] = joined(labels[stream].take(), label);
                 }
             }
         }
         for cycle in &cycles {
-            let worst = cycle.iter().fold(None, |worst, &stream| joined(worst, labels[stream].clone()));
+            let worst =
+                cycle.iter().fold(None, |worst, &stream| joined(worst, labels[stream].clone()));
             let worst = worst.map(|label| label.max(Label::Async));
             for &stream in cycle {
                 labels[stream] = worst.clone();
@@ -210,7 +220,8 @@ pub fn infer(graph: &Graph, coordination: &Coordination) -> Labelling {
             break;
         }
     }
-    // A stream that no data from outside reaches has no label. [`super::read`] guarantees that there is none.
+    // A stream that no data from outside reaches has no label. [`super::read`] guarantees that
+    // there is none.
     let labels = labels.into_iter().map(|label| label.unwrap_or(Label::Async)).collect();
     Labelling { labels, steps: reasons.steps.into_values().collect(), races: reasons.races, cycles }
 }
@@ -244,8 +255,8 @@ fn joined(a: Option<Label>, b: Option<Label>) -> Option<Label> {
     }
 }
 
-/// Returns the label of a stream that is declared with this seal. The seal has no effect if the contents depend on
-/// order.
+/// Returns the label of a stream that is declared with this seal. The seal has no effect if the
+/// contents depend on order.
 fn sealed(label: Label, seal: Option<&Key>) -> Label {
     match seal {
         Some(key) if label <= Label::Async => Label::Seal(key.clone()),
@@ -274,16 +285,19 @@ impl Interfaces {
 
     /// Returns the label of an input: the join of the streams that feed it.
     fn input(&self, input: usize, labels: &[Option<Label>]) -> Option<Label> {
-        self.feeding[input].iter().fold(None, |label, &stream| joined(label, labels[stream].clone()))
+        self.feeding[input]
+            .iter()
+            .fold(None, |label, &stream| joined(label, labels[stream].clone()))
     }
 }
 
-/// Returns the inputs that decide what the order-sensitive paths of a component see. These are the inputs of the paths
-/// that write, or all inputs if no path writes (correction 1). They are used if no rules determine the inputs for each
-/// path.
+/// Returns the inputs that decide what the order-sensitive paths of a component see. These are the
+/// inputs of the paths that write, or all inputs if no path writes (correction 1). They are used if
+/// no rules determine the inputs for each path.
 pub fn racing_inputs(graph: &Graph, component: usize) -> Vec<usize> {
     let paths = &graph.components[component].paths;
-    let mut inputs: Vec<usize> = paths.iter().filter(|path| path.annotation.writes).map(|path| path.from).collect();
+    let mut inputs: Vec<usize> =
+        paths.iter().filter(|path| path.annotation.writes).map(|path| path.from).collect();
     if inputs.is_empty() {
         inputs = paths.iter().map(|path| path.from).collect();
     }
@@ -311,22 +325,27 @@ fn steps_of(
     labels: &[Option<Label>],
 ) -> Vec<Step> {
     let component = &graph.components[at];
-    let inputs: Vec<Option<Label>> = (0..component.inputs.len()).map(|input| interfaces.input(input, labels)).collect();
+    let inputs: Vec<Option<Label>> =
+        (0..component.inputs.len()).map(|input| interfaces.input(input, labels)).collect();
     let protected = |path: &Path| {
         path.annotation.gate.as_ref().is_some_and(|gate| {
-            path.decides.as_ref().unwrap_or(&interfaces.racing).iter().all(|&input| match &inputs[input] {
-                // The input has no label yet.
-                None => true,
-                Some(Label::Seal(key)) => compatible(gate, key, &graph.injective),
-                Some(_) => false,
+            path.decides.as_ref().unwrap_or(&interfaces.racing).iter().all(|&input| {
+                match &inputs[input] {
+                    // The input has no label yet.
+                    None => true,
+                    Some(Label::Seal(key)) => compatible(gate, key, &graph.injective),
+                    Some(_) => false,
+                }
             })
         })
     };
     let mut steps = Vec::new();
     for (number, path) in component.paths.iter().enumerate() {
         let Some(input) = &inputs[path.from] else { continue };
-        let (rule, contribution) = contribution(path, input, protected(path), coordination.orders[at]);
-        let gives = reconciled(contribution, interfaces.replicated[path.to] && rule != Rule::Ordered);
+        let (rule, contribution) =
+            contribution(path, input, protected(path), coordination.orders[at]);
+        let gives =
+            reconciled(contribution, interfaces.replicated[path.to] && rule != Rule::Ordered);
         steps.push(Step { component: at, path: number, input: input.clone(), rule, gives });
     }
     steps
@@ -336,7 +355,8 @@ fn steps_of(
 enum Contribution {
     /// A label that does not depend on replication.
     Label(Label),
-    /// An answer that depends on order (`NDRead` in the paper). Copies may answer differently for a while.
+    /// An answer that depends on order (`NDRead` in the paper). Copies may answer differently for a
+    /// while.
     Read,
     /// A state that depends on order (`Taint` in the paper). Copies may differ forever.
     Taint,
@@ -355,7 +375,9 @@ fn contribution(path: &Path, input: &Label, protected: bool, order: Order) -> (R
             None => (Rule::LostSeal, Contribution::Label(Label::Async)),
         },
         (Label::Async | Label::Run, None) => (Rule::Kept, Contribution::Label(input.clone())),
-        (_, Some(_)) if order == Order::Fixed => (Rule::Ordered, Contribution::Label(input.clone().max(Label::Async))),
+        (_, Some(_)) if order == Order::Fixed => {
+            (Rule::Ordered, Contribution::Label(input.clone().max(Label::Async)))
+        }
         (_, Some(_)) if writes => {
             // The input of the path is one of the inputs that must be sealed.
             if protected {
@@ -384,8 +406,8 @@ fn kept(path: &Path, key: &Key) -> Option<Key> {
     renamed.filter(|renamed| renamed.len() == key.len())
 }
 
-/// Turns a contribution into a label (Blazes, fig. 10). Copies can only differ if they receive messages in different
-/// orders.
+/// Turns a contribution into a label (Blazes, fig. 10). Copies can only differ if they receive
+/// messages in different orders.
 fn reconciled(contribution: Contribution, copies_differ: bool) -> Label {
     match contribution {
         Contribution::Label(label) => label,
@@ -395,9 +417,9 @@ fn reconciled(contribution: Contribution, copies_differ: bool) -> Label {
     }
 }
 
-/// Returns the components, sorted so that producers come before their consumers where there is no cycle. Also returns
-/// the streams of each cycle. A cycle consists of interfaces, not of components: two paths of a component that share no
-/// interface do not create one.
+/// Returns the components, sorted so that producers come before their consumers where there is no
+/// cycle. Also returns the streams of each cycle. A cycle consists of interfaces, not of
+/// components: two paths of a component that share no interface do not create one.
 fn cycles(graph: &Graph) -> (Vec<usize>, Vec<Vec<usize>>) {
     #[derive(Clone, Copy)]
     enum Node {
@@ -405,11 +427,14 @@ fn cycles(graph: &Graph) -> (Vec<usize>, Vec<Vec<usize>>) {
         Interface(usize),
     }
     let mut edges = DiGraph::<Node, ()>::new();
-    let streams: Vec<_> = (0..graph.streams.len()).map(|at| edges.add_node(Node::Stream(at))).collect();
+    let streams: Vec<_> =
+        (0..graph.streams.len()).map(|at| edges.add_node(Node::Stream(at))).collect();
     let mut interfaces = Vec::new();
     for (at, component) in graph.components.iter().enumerate() {
-        let inputs: Vec<_> = component.inputs.iter().map(|_| edges.add_node(Node::Interface(at))).collect();
-        let outputs: Vec<_> = component.outputs.iter().map(|_| edges.add_node(Node::Interface(at))).collect();
+        let inputs: Vec<_> =
+            component.inputs.iter().map(|_| edges.add_node(Node::Interface(at))).collect();
+        let outputs: Vec<_> =
+            component.outputs.iter().map(|_| edges.add_node(Node::Interface(at))).collect();
         for path in &component.paths {
             edges.update_edge(inputs[path.from], outputs[path.to], ());
         }
@@ -423,7 +448,8 @@ fn cycles(graph: &Graph) -> (Vec<usize>, Vec<Vec<usize>>) {
             edges.update_edge(node, interfaces[port.component].0[port.interface], ());
         }
     }
-    // Kosaraju's algorithm in petgraph is not recursive, so deep graphs are safe. It returns reverse topological order.
+    // Kosaraju's algorithm in petgraph is not recursive, so deep graphs are safe. It returns
+    // reverse topological order.
     let components = kosaraju_scc(&edges);
     let (mut order, mut cycles) = (Vec::new(), Vec::new());
     for component in components.iter().rev() {

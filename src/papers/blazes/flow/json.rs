@@ -20,9 +20,9 @@ use watershed::json::{DiagnosticObject, SpanObject, Statistics};
 pub struct FlowObject {
     /// The source files, as the user wrote them.
     pub program: Vec<String>,
-    /// `no-anomaly` if no stream has a label above `Async`, and otherwise `anomaly`. For the graph of a program, the
-    /// verdict is also `anomaly` if two runs refute a label. It is `inconclusive` if a limit left a label without
-    /// evidence.
+    /// `no-anomaly` if no stream has a label above `Async`, and otherwise `anomaly`. For the graph
+    /// of a program, the verdict is also `anomaly` if two runs refute a label. It is `inconclusive`
+    /// if a limit left a label without evidence.
     pub verdict: FlowVerdict,
     /// The label of each stream: `Seal`, `Async`, `Run`, `Inst` or `Diverge`.
     #[schemars(with = "BTreeMap<String, LabelName>")]
@@ -44,12 +44,14 @@ pub struct FlowObject {
     pub derivation: Vec<StepObject>,
     /// The streams of each cycle. They share their most severe label.
     pub cycles: Vec<Vec<String>>,
-    /// The files of the program that the graph is derived from. Empty if the graph is described by annotations.
+    /// The files of the program that the graph is derived from. Empty if the graph is described by
+    /// annotations.
     pub rules: Vec<String>,
     /// The components that run in several copies.
     pub replicated: Vec<String>,
-    /// For each stream, whether its contents are the same in every run of the program's instance. The contents are all
-    /// facts that it ever carries. `null` if the graph is described by annotations.
+    /// For each stream, whether its contents are the same in every run of the program's instance.
+    /// The contents are all facts that it ever carries. `null` if the graph is described by
+    /// annotations.
     pub contents: Option<BTreeMap<String, ContentsObject>>,
 }
 
@@ -106,8 +108,8 @@ pub struct StrategyObject {
 /// A way to remove a race.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct MeasureObject {
-    /// `seal`: seal the streams by a key. `sequence`: deliver messages in an order that is fixed in advance. `order`:
-    /// deliver messages in an order on which all copies agree.
+    /// `seal`: seal the streams by a key. `sequence`: deliver messages in an order that is fixed in
+    /// advance. `order`: deliver messages in an order on which all copies agree.
     pub kind: MeasureKind,
     /// The streams to seal, or the input streams of the component to order.
     pub streams: Vec<String>,
@@ -128,13 +130,19 @@ impl FlowObject {
     ) -> Self {
         let (graph, answer) = (described.graph(), &examined.answer);
         let named = |labels: &[Label]| {
-            graph.streams.iter().zip(labels).map(|(stream, label)| (stream.name.clone(), label.name())).collect()
+            graph
+                .streams
+                .iter()
+                .zip(labels)
+                .map(|(stream, label)| (stream.name.clone(), label.name()))
+                .collect()
         };
         let labelling = &answer.labelling;
-        let seals = graph.streams.iter().zip(&labelling.labels).filter_map(|(stream, label)| match label {
-            Label::Seal(key) => Some((stream.name.clone(), columns(key))),
-            _ => None,
-        });
+        let seals =
+            graph.streams.iter().zip(&labelling.labels).filter_map(|(stream, label)| match label {
+                Label::Seal(key) => Some((stream.name.clone(), columns(key))),
+                _ => None,
+            });
         let name = |&stream: &usize| graph.streams[stream].name.clone();
         FlowObject {
             program: files,
@@ -146,9 +154,18 @@ impl FlowObject {
             diagnostics,
             statistics,
             seals: seals.collect(),
-            sinks: graph.streams.iter().filter(|stream| stream.is_sink()).map(|stream| stream.name.clone()).collect(),
+            sinks: graph
+                .streams
+                .iter()
+                .filter(|stream| stream.is_sink())
+                .map(|stream| stream.name.clone())
+                .collect(),
             labels_after: named(&answer.plan.after.labels),
-            derivation: labelling.steps.iter().map(|step| StepObject::new(graph, sources, step)).collect(),
+            derivation: labelling
+                .steps
+                .iter()
+                .map(|step| StepObject::new(graph, sources, step))
+                .collect(),
             cycles: labelling.cycles.iter().map(|cycle| cycle.iter().map(name).collect()).collect(),
             rules: rules(described),
             replicated: (graph.components.iter())
@@ -163,7 +180,9 @@ impl FlowObject {
 fn rules(described: &Described) -> Vec<String> {
     match described {
         Described::Annotated(_) => Vec::new(),
-        Described::Derived(white) => white.files.iter().map(|file| file.display().to_string()).collect(),
+        Described::Derived(white) => {
+            white.files.iter().map(|file| file.display().to_string()).collect()
+        }
     }
 }
 
@@ -201,17 +220,24 @@ impl StrategyObject {
     fn new(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Self {
         let measures = strategy.measures.iter().map(|(measure, leaves)| {
             let (kind, streams, key) = match measure {
-                Measure::Seal { streams, key } => (MeasureKind::Seal, streams.clone(), columns(key)),
+                Measure::Seal { streams, key } => {
+                    (MeasureKind::Seal, streams.clone(), columns(key))
+                }
                 Measure::Order(order) => {
                     let into = |stream: &usize| {
                         let ports = &graph.streams[*stream].to;
                         ports.iter().any(|port| port.component == strategy.component)
                     };
-                    let kind = if *order == Order::Fixed { MeasureKind::Sequence } else { MeasureKind::Order };
+                    let kind = if *order == Order::Fixed {
+                        MeasureKind::Sequence
+                    } else {
+                        MeasureKind::Order
+                    };
                     (kind, (0..graph.streams.len()).filter(into).collect(), Vec::new())
                 }
             };
-            let streams = streams.into_iter().map(|stream| graph.streams[stream].name.clone()).collect();
+            let streams =
+                streams.into_iter().map(|stream| graph.streams[stream].name.clone()).collect();
             MeasureObject { kind, streams, key, leaves: leaves.to_string() }
         });
         StrategyObject {

@@ -3,11 +3,12 @@
 use crate::flow::graph::{Key, listed};
 use std::fmt;
 
-/// What is known about the contents of a stream. The order is by severity. Two seals with different keys are
-/// incomparable, and join to [`Label::Async`].
+/// What is known about the contents of a stream. The order is by severity. Two seals with different
+/// keys are incomparable, and join to [`Label::Async`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Label {
-    /// The contents are the same in every run, in any order. Each partition by this key ends with a punctuation.
+    /// The contents are the same in every run, in any order. Each partition by this key ends with a
+    /// punctuation.
     Seal(Key),
     /// The contents are the same in every run, in any order.
     Async,
@@ -36,8 +37,9 @@ impl Label {
         *self > Label::Async
     }
 
-    /// Returns the least label that is as severe as both. If two producers seal a stream by the same key, it is sealed
-    /// by this key once both have sealed it. If their keys differ, it is not sealed.
+    /// Returns the least label that is as severe as both. If two producers seal a stream by the
+    /// same key, it is sealed by this key once both have sealed it. If their keys differ, it is not
+    /// sealed.
     #[must_use]
     pub fn join(self, other: Label) -> Label {
         match (self, other) {

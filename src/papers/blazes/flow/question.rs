@@ -1,11 +1,13 @@
-//! Labels a component graph. If the graph comes from a program, its runs confirm or refute the labels.
+//! Labels a component graph. If the graph comes from a program, its runs confirm or refute the
+//! labels.
 //!
-//! Labels follow from the form of the graph only. If there is a program, each stream is also explored on the program's
-//! instance ([`super::contents`]).
+//! Labels follow from the form of the graph only. If there is a program, each stream is also
+//! explored on the program's instance ([`super::contents`]).
 //!
-//! - A label above `Async` gets two replayed runs whose contents differ, or the result that no such runs exist.
-//! - A label up to `Async` may rest on a seal, which the user promises. Two runs that differ refute the label. If a
-//!   limit was reached, the label is not confirmed.
+//! - A label above `Async` gets two replayed runs whose contents differ, or the result that no such
+//!   runs exist.
+//! - A label up to `Async` may rest on a seal, which the user promises. Two runs that differ refute
+//!   the label. If a limit was reached, the label is not confirmed.
 
 use crate::flow;
 use crate::flow::contents::{Apart, Asked, Contents, Found, apart, contents};
@@ -67,8 +69,8 @@ impl Described {
     }
 }
 
-/// Reads a description, and the program that it names, if any. The files of the program must be below the directory of
-/// the description, or below one of the directories `includes`.
+/// Reads a description, and the program that it names, if any. The files of the program must be
+/// below the directory of the description, or below one of the directories `includes`.
 pub fn read(input: &Input, includes: &[PathBuf]) -> Read {
     let flow::Read { sources, graph, program, diagnostics } = flow::read(input);
     match program {
@@ -87,7 +89,12 @@ fn directory(input: &Input) -> PathBuf {
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
 
-fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, includes: &[PathBuf]) -> Read {
+fn derived(
+    description: SourceMap,
+    named: &[(String, Span)],
+    directory: &Path,
+    includes: &[PathBuf],
+) -> Read {
     let files: Vec<PathBuf> = named.iter().map(|(name, _)| directory.join(name)).collect();
     let missing = named.iter().zip(&files).filter(|(_, file)| !file.is_file()).map(|((_, span), file)| {
         let message = format!("the program file `{}` does not exist", file.display());
@@ -99,7 +106,10 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
     if wrong.is_empty() {
         let mut readable = Readable::default();
         directories().for_each(|directory| readable.allow(directory));
-        let outside = named.iter().zip(&files).filter_map(|((_, span), file)| readable.check(file, *span).err());
+        let outside = named
+            .iter()
+            .zip(&files)
+            .filter_map(|((_, span), file)| readable.check(file, *span).err());
         wrong.extend(outside.map(|finding| *finding));
     }
     if !wrong.is_empty() {
@@ -115,29 +125,33 @@ fn derived(description: SourceMap, named: &[(String, Span)], directory: &Path, i
     let (mut sources, mut diagnostics) = (read.sources, read.diagnostics);
     // The description can refer to a relation that no rule reads.
     diagnostics.retain(|finding| finding.code != codes::UNREAD_HEAD);
-    // The program's files come first now. So the description is added again, and parsed again to get correct places.
-    let Some((_, file)) = description.files().next() else { return Read { sources, diagnostics, ..Read::default() } };
+    // The program's files come first now. So the description is added again, and parsed again to
+    // get correct places.
+    let Some((_, file)) = description.files().next() else {
+        return Read { sources, diagnostics, ..Read::default() };
+    };
     let file = sources.add(file.name.clone(), file.text.clone());
     let (description, found) = describe(&sources, file);
     diagnostics.extend(found);
-    let described = read.program.filter(|_| !any_error(&diagnostics)).and_then(|(mut program, _)| {
-        if program.nodes.is_empty() {
-            diagnostics.push(no_nodes(description.span));
-            return None;
-        }
-        if let Some(finding) = program.refuses_all_instances("`flow`") {
-            diagnostics.push(finding);
-            return None;
-        }
-        // Hidden rules belong to properties, which no component owns and `flow` does not check.
-        program.rules = program.visible_rules().cloned().collect();
-        let analysis = analysis::analyse(&program);
-        let analysis = Analysis { polarity: strict(&program, &analysis), ..analysis };
-        let (derived, found) = derive(&program, &analysis, &description);
-        diagnostics.extend(found);
-        let derived = derived?;
-        Some(Described::Derived(Box::new(WhiteBox { files, program, analysis, derived })))
-    });
+    let described =
+        read.program.filter(|_| !any_error(&diagnostics)).and_then(|(mut program, _)| {
+            if program.nodes.is_empty() {
+                diagnostics.push(no_nodes(description.span));
+                return None;
+            }
+            if let Some(finding) = program.refuses_all_instances("`flow`") {
+                diagnostics.push(finding);
+                return None;
+            }
+            // Hidden rules belong to properties, which no component owns and `flow` does not check.
+            program.rules = program.visible_rules().cloned().collect();
+            let analysis = analysis::analyse(&program);
+            let analysis = Analysis { polarity: strict(&program, &analysis), ..analysis };
+            let (derived, found) = derive(&program, &analysis, &description);
+            diagnostics.extend(found);
+            let derived = derived?;
+            Some(Described::Derived(Box::new(WhiteBox { files, program, analysis, derived })))
+        });
     Read { sources, described, diagnostics }
 }
 
@@ -155,8 +169,8 @@ fn no_nodes(span: Option<Span>) -> Diagnostic {
 pub struct Evidence {
     /// Whether the contents of the stream are the same in every run.
     pub contents: Contents,
-    /// How the copies of the component that derives the stream differ in the two runs. Empty if they do not differ, or
-    /// if there are no copies.
+    /// How the copies of the component that derives the stream differ in the two runs. Empty if
+    /// they do not differ, or if there are no copies.
     pub apart: Vec<Apart>,
     /// Whether a replicated component derives the stream.
     pub copies: bool,
@@ -178,15 +192,17 @@ pub struct Examined {
 pub enum Verdict {
     /// The contents of no stream depend on message order.
     NoAnomaly,
-    /// The contents of some stream may depend on message order, according to its label or to two runs.
+    /// The contents of some stream may depend on message order, according to its label or to two
+    /// runs.
     Anomaly,
-    /// No anomaly was found, but a limit was reached before the runs confirmed some label up to `Async`.
+    /// No anomaly was found, but a limit was reached before the runs confirmed some label up to
+    /// `Async`.
     Inconclusive(Bound),
 }
 
 impl Examined {
-    /// Returns the streams with an anomaly. A label above `Async` is an anomaly, unless the stream is known to be the
-    /// same in every run. A refuted label is also an anomaly.
+    /// Returns the streams with an anomaly. A label above `Async` is an anomaly, unless the stream
+    /// is known to be the same in every run. A refuted label is also an anomaly.
     pub fn anomalies(&self) -> Vec<usize> {
         let is_same = |stream: usize| {
             let evidence = self.evidence.as_ref().map(|all| &all[stream].contents.found);
@@ -194,7 +210,8 @@ impl Examined {
         };
         let labels = self.answer.labelling.labels.iter().enumerate();
         let labelled = labels.filter(|(stream, label)| label.is_anomaly() && !is_same(*stream));
-        let mut anomalies: Vec<usize> = labelled.map(|(stream, _)| stream).chain(self.refuted()).collect();
+        let mut anomalies: Vec<usize> =
+            labelled.map(|(stream, _)| stream).chain(self.refuted()).collect();
         anomalies.sort_unstable();
         anomalies
     }
@@ -204,15 +221,16 @@ impl Examined {
         if !self.anomalies().is_empty() {
             return Verdict::Anomaly;
         }
-        let open = self.evidence.iter().flatten().find_map(|evidence| match evidence.contents.found {
-            Found::Open(bound) => Some(bound),
-            _ => None,
-        });
+        let open =
+            self.evidence.iter().flatten().find_map(|evidence| match evidence.contents.found {
+                Found::Open(bound) => Some(bound),
+                _ => None,
+            });
         open.map_or(Verdict::NoAnomaly, Verdict::Inconclusive)
     }
 
-    /// Returns the streams whose label is refuted: it says that the contents are the same in every run, but two runs
-    /// differ.
+    /// Returns the streams whose label is refuted: it says that the contents are the same in every
+    /// run, but two runs differ.
     pub fn refuted(&self) -> Vec<usize> {
         let labels = &self.answer.labelling.labels;
         let evidence = self.evidence.iter().flatten().enumerate();
@@ -226,8 +244,10 @@ impl Examined {
     pub fn warnings(&self, graph: &Graph) -> Vec<Diagnostic> {
         let warning = |stream: usize| {
             let (label, stream) = (&self.answer.labelling.labels[stream], &graph.streams[stream]);
-            let message =
-                format!("the label {label} says that `{}` is the same in every run, but two runs differ", stream.name);
+            let message = format!(
+                "the label {label} says that `{}` is the same in every run, but two runs differ",
+                stream.name
+            );
             Diagnostic::at(codes::LABEL_REFUTED, stream.span, message, "the label is wrong")
                 .help("either the program breaks a seal, or a component does not wait for it")
         };
@@ -250,19 +270,27 @@ pub fn examine(
 ) -> Result<Examined, Box<RuntimeFailure>> {
     let answer = analyse(described.graph());
     let mut search = SearchStatistics::default();
-    let Described::Derived(white) = described else { return Ok(Examined { answer, evidence: None, search }) };
+    let Described::Derived(white) = described else {
+        return Ok(Examined { answer, evidence: None, search });
+    };
     let WhiteBox { program, derived, analysis, .. } = &**white;
     let mut found = Vec::new();
-    for (at, (stream, &relation)) in derived.graph.streams.iter().zip(&derived.carries).enumerate() {
-        // If a relation occurs, the label makes no statement about the facts that eventually remain.
+    for (at, (stream, &relation)) in derived.graph.streams.iter().zip(&derived.carries).enumerate()
+    {
+        // If a relation occurs, the label makes no statement about the facts that eventually
+        // remain.
         let lasts = derived.lasting[at] && !analysis.polarity.flags(relation).occurs;
         let contents = contents(program, Asked { relation, lasts }, budget, plan, watch)?;
         search.add(&contents.search);
-        let copied = stream.from.iter().find(|port| derived.graph.components[port.component].replicated);
+        let copied =
+            stream.from.iter().find(|port| derived.graph.components[port.component].replicated);
         let apart = match (&contents.found, copied) {
-            (Found::Different(difference), Some(port)) => {
-                apart(program, difference, &derived.runs[port.component], &derived.keeps[port.component])
-            }
+            (Found::Different(difference), Some(port)) => apart(
+                program,
+                difference,
+                &derived.runs[port.component],
+                &derived.keeps[port.component],
+            ),
             _ => Vec::new(),
         };
         found.push(Evidence { contents, apart, copies: copied.is_some() });

@@ -1,14 +1,15 @@
 //! Reads a component graph from YAML. `docs/flow.md` has the format.
 //!
-//! There are two formats. The first one has `components`, `streams` and `injective` at the top. The second one is the
-//! format that the Blazes paper prints (§VI). Each key at the top is a component. Its `annotation` is a path or a list
-//! of paths, with `from`, `to`, `label` and `subscript`. `Rep: true` says that several copies run. Each format may use
-//! the keys of the other one.
+//! There are two formats. The first one has `components`, `streams` and `injective` at the top. The
+//! second one is the format that the Blazes paper prints (§VI). Each key at the top is a component.
+//! Its `annotation` is a path or a list of paths, with `from`, `to`, `label` and `subscript`.
+//! `Rep: true` says that several copies run. Each format may use the keys of the other one.
 //!
-//! The paper's format does not say how components are connected. So interfaces with the same name are connected, unless
-//! `streams` says otherwise.
+//! The paper's format does not say how components are connected. So interfaces with the same name
+//! are connected, unless `streams` says otherwise.
 //!
-//! A file that names a `program` has no paths. [`program`] reads it, and [`mod@super::derive`] creates the graph.
+//! A file that names a `program` has no paths. [`program`] reads it, and [`mod@super::derive`]
+//! creates the graph.
 
 pub mod program;
 mod shape;
@@ -35,7 +36,8 @@ pub struct Read {
     pub sources: SourceMap,
     /// The graph. `None` if there is an error, or if the graph must be derived from a program.
     pub graph: Option<Graph>,
-    /// The program files that the description names, with the places of their names. The graph is derived from them.
+    /// The program files that the description names, with the places of their names. The graph is
+    /// derived from them.
     pub program: Option<Vec<(String, Span)>>,
     /// Errors and warnings.
     pub diagnostics: Vec<Diagnostic>,
@@ -68,9 +70,12 @@ pub fn read(input: &Input) -> Read {
     Read { sources, graph: sound.then_some(graph), program: None, diagnostics }
 }
 
-const TOP_HELP: &str = "the top level has `components`, `streams` and `injective`, or the components themselves";
-const COMPONENT_HELP: &str = "a component is `Name: { rep: true, paths: [{ from: in, to: out, label: CR }] }`";
-const PATH_HELP: &str = "a path is `{ from: in, to: out, label: OW, gate: [column], keeps: [column] }`";
+const TOP_HELP: &str =
+    "the top level has `components`, `streams` and `injective`, or the components themselves";
+const COMPONENT_HELP: &str =
+    "a component is `Name: { rep: true, paths: [{ from: in, to: out, label: CR }] }`";
+const PATH_HELP: &str =
+    "a path is `{ from: in, to: out, label: OW, gate: [column], keeps: [column] }`";
 
 fn graph(root: &Node, findings: &mut Findings) -> Graph {
     let mut graph = Graph::default();
@@ -84,11 +89,18 @@ fn graph(root: &Node, findings: &mut Findings) -> Graph {
     let mut streams = Vec::new();
     for (name, span, value) in top {
         match name {
-            "components" => components.extend(findings.entries(value, "a mapping of components", COMPONENT_HELP)),
+            "components" => components.extend(findings.entries(
+                value,
+                "a mapping of components",
+                COMPONENT_HELP,
+            )),
             "streams" => streams = wiring::drafts(value, findings),
             "injective" => graph.injective = injective(value, findings),
             _ if own => {
-                let message = format!("expected components, streams or injective, found `{}`", yaml::clipped(name));
+                let message = format!(
+                    "expected components, streams or injective, found `{}`",
+                    yaml::clipped(name)
+                );
                 findings.at(codes::UNKNOWN_FIELD, span, message, "unknown key", TOP_HELP);
             }
             _ => components.push((name, span, value)),
@@ -111,8 +123,12 @@ fn graph(root: &Node, findings: &mut Findings) -> Graph {
         );
     }
     if paths + streams.len() > MAX_PARTS {
-        let message = format!("expected at most {MAX_PARTS} paths and streams, found {}", paths + streams.len());
-        let help = "split the system into several files: a stream that leaves one file enters another";
+        let message = format!(
+            "expected at most {MAX_PARTS} paths and streams, found {}",
+            paths + streams.len()
+        );
+        let help =
+            "split the system into several files: a stream that leaves one file enters another";
         findings.at(codes::TOO_MUCH_YAML, root.span, message, "beyond the limit", help);
         return graph;
     }
@@ -122,11 +138,11 @@ fn graph(root: &Node, findings: &mut Findings) -> Graph {
 }
 
 fn injective(node: &Node, findings: &mut Findings) -> Vec<Injective> {
-    const HELP: &str =
-        "`injective: [{ from: [company], to: [symbol] }]`: each company has one symbol, and no two share it";
+    const HELP: &str = "`injective: [{ from: [company], to: [symbol] }]`: each company has one symbol, and no two share it";
     let mut found = Vec::new();
     for item in findings.items(node) {
-        let Some(fields) = findings.fields(item, "a dependency with `from` and `to`", &[&["from"], &["to"]], HELP)
+        let Some(fields) =
+            findings.fields(item, "a dependency with `from` and `to`", &[&["from"], &["to"]], HELP)
         else {
             continue;
         };
@@ -134,7 +150,8 @@ fn injective(node: &Node, findings: &mut Findings) -> Vec<Injective> {
             findings.shape(item, "a dependency with `from` and `to`", HELP);
             continue;
         };
-        let dependency = Injective { from: findings.columns(from, HELP), to: findings.columns(to, HELP) };
+        let dependency =
+            Injective { from: findings.columns(from, HELP), to: findings.columns(to, HELP) };
         if dependency.from.is_empty() || dependency.to.is_empty() {
             findings.shape(item, "columns on both sides", HELP);
         }
@@ -143,9 +160,15 @@ fn injective(node: &Node, findings: &mut Findings) -> Vec<Injective> {
     found
 }
 
-fn component(name: &str, node: &Node, findings: &mut Findings) -> (Component, (Vec<Span>, Vec<Span>)) {
-    let known: &[&[&'static str]] = &[&["paths", "annotation", "annotations"], &["rep", "Rep", "replicated"]];
-    let fields = findings.fields(node, "a mapping that describes a component", known, COMPONENT_HELP);
+fn component(
+    name: &str,
+    node: &Node,
+    findings: &mut Findings,
+) -> (Component, (Vec<Span>, Vec<Span>)) {
+    let known: &[&[&'static str]] =
+        &[&["paths", "annotation", "annotations"], &["rep", "Rep", "replicated"]];
+    let fields =
+        findings.fields(node, "a mapping that describes a component", known, COMPONENT_HELP);
     let fields = fields.unwrap_or_default();
     let mut component = Component {
         name: name.to_string(),
@@ -187,12 +210,16 @@ fn path<'n>(
     node: &'n Node,
     findings: &mut Findings,
 ) -> Option<(End<'n>, End<'n>, Annotation, BTreeMap<String, String>)> {
-    let known: &[&[&'static str]] = &[&["from"], &["to"], &["label", "annotation"], &["gate", "subscript"], &["keeps"]];
+    let known: &[&[&'static str]] =
+        &[&["from"], &["to"], &["label", "annotation"], &["gate", "subscript"], &["keeps"]];
     let fields = findings.fields(node, "a path with `from`, `to` and `label`", known, PATH_HELP)?;
-    let missing: Vec<&str> = ["from", "to", "label"].into_iter().filter(|name| !fields.contains_key(name)).collect();
+    let missing: Vec<&str> =
+        ["from", "to", "label"].into_iter().filter(|name| !fields.contains_key(name)).collect();
     if !missing.is_empty() {
-        let message =
-            format!("expected a path with `from`, `to` and `label`, but there is no `{}`", missing.join("`, `"));
+        let message = format!(
+            "expected a path with `from`, `to` and `label`, but there is no `{}`",
+            missing.join("`, `")
+        );
         findings.at(codes::WRONG_SHAPE, node.span, message, "incomplete path", PATH_HELP);
         return None;
     }
@@ -206,30 +233,51 @@ fn path<'n>(
         "OW" => (true, true),
         other => {
             let message = format!("expected CR, CW, OR or OW, found `{}`", yaml::clipped(other));
-            let help = "C is confluent, O order-sensitive, R read, and W write; columns belong to `gate`";
-            findings.at(codes::UNKNOWN_ANNOTATION, fields["label"].span, message, "unknown annotation", help);
+            let help =
+                "C is confluent, O order-sensitive, R read, and W write; columns belong to `gate`";
+            findings.at(
+                codes::UNKNOWN_ANNOTATION,
+                fields["label"].span,
+                message,
+                "unknown annotation",
+                help,
+            );
             return None;
         }
     };
     let gate = fields.get("gate").map(|node| match &node.kind {
         Kind::Scalar(text, _) if text == "*" => Gate::Unknown,
-        _ => Gate::Columns(findings.columns(node, "`gate: [id, window]`, or `gate: \"*\"` if it is not known")),
+        _ => Gate::Columns(
+            findings.columns(node, "`gate: [id, window]`, or `gate: \"*\"` if it is not known"),
+        ),
     });
     if let (false, Some(node)) = (sensitive, fields.get("gate")) {
         let message = format!("expected no gate on a {label} path, found one");
-        let help = "remove the gate, or write O instead of C if order matters within these partitions";
-        findings.at(codes::GATE_OF_CONFLUENT, node.span, message, "order does not matter here", help);
+        let help =
+            "remove the gate, or write O instead of C if order matters within these partitions";
+        findings.at(
+            codes::GATE_OF_CONFLUENT,
+            node.span,
+            message,
+            "order does not matter here",
+            help,
+        );
     }
     let keeps = fields.get("keeps").map(|node| keeps(node, findings)).unwrap_or_default();
     let annotation = Annotation { gate: sensitive.then(|| gate.unwrap_or(Gate::Unknown)), writes };
     Some(((fields["from"], from?), (fields["to"], to?), annotation, keeps))
 }
 
-/// Reads the columns that a path keeps: `[a, b]`, or `{ a: b }` for a column that the output calls `b`.
+/// Reads the columns that a path keeps: `[a, b]`, or `{ a: b }` for a column that the output calls
+/// `b`.
 fn keeps(node: &Node, findings: &mut Findings) -> BTreeMap<String, String> {
     const HELP: &str = "`keeps: [batch]`, or `keeps: { batch: lot }` if the column has another name after the path";
     if !matches!(node.kind, Kind::Mapping(_)) {
-        return findings.columns(node, HELP).into_iter().map(|column| (column.clone(), column)).collect();
+        return findings
+            .columns(node, HELP)
+            .into_iter()
+            .map(|column| (column.clone(), column))
+            .collect();
     }
     let mut kept = BTreeMap::new();
     for (name, _, value) in findings.entries(node, "columns", HELP) {
@@ -240,10 +288,12 @@ fn keeps(node: &Node, findings: &mut Findings) -> BTreeMap<String, String> {
     kept
 }
 
-/// Marks streams as external until data from outside reaches every stream. Without this, the streams of a closed cycle
-/// would have no label, although their components may start by themselves.
+/// Marks streams as external until data from outside reaches every stream. Without this, the
+/// streams of a closed cycle would have no label, although their components may start by
+/// themselves.
 pub(super) fn feed_the_unfed(graph: &mut Graph) {
-    let mut reached: BTreeSet<usize> = (0..graph.streams.len()).filter(|&at| graph.streams[at].external).collect();
+    let mut reached: BTreeSet<usize> =
+        (0..graph.streams.len()).filter(|&at| graph.streams[at].external).collect();
     let mut outputs_from = BTreeMap::<_, Vec<_>>::new();
     for (at, component) in graph.components.iter().enumerate() {
         for path in &component.paths {
@@ -260,7 +310,9 @@ pub(super) fn feed_the_unfed(graph: &mut Graph) {
     loop {
         while let Some(stream) = pending.pop() {
             for port in &graph.streams[stream].to {
-                for output in outputs_from.get(&(port.component, port.interface)).into_iter().flatten() {
+                for output in
+                    outputs_from.get(&(port.component, port.interface)).into_iter().flatten()
+                {
                     for &next in fed.get(output).into_iter().flatten() {
                         if reached.insert(next) {
                             pending.push(next);
@@ -281,7 +333,10 @@ pub(super) fn seals_in_vain(graph: &Graph, labelling: &Labelling) -> Vec<Diagnos
     let mut found = Vec::new();
     for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
         if stream.seal.is_some() && !matches!(label, Label::Seal(_)) {
-            let message = format!("the seal on `{}` has no effect, because the stream is labeled {label}", stream.name);
+            let message = format!(
+                "the seal on `{}` has no effect, because the stream is labeled {label}",
+                stream.name
+            );
             found.push(
                 Diagnostic::at(codes::SEAL_WITHOUT_EFFECT, stream.span, message, "no effect")
                     .help("seal a stream that comes before the anomaly and is not on a cycle"),
@@ -302,10 +357,14 @@ fn seals_lost(graph: &Graph, labelling: &Labelling) -> Vec<Diagnostic> {
             "`{name}` loses the seal on {}, because it does not say that it keeps these columns",
             super::graph::listed(key)
         );
-        found.push(Diagnostic::at(codes::SEAL_LOST, path.span, message, "the seal ends here").help(format!(
-            "if the output has the same values in these columns, write `keeps: [{}]`",
-            super::graph::listed(key)
-        )));
+        found.push(
+            Diagnostic::at(codes::SEAL_LOST, path.span, message, "the seal ends here").help(
+                format!(
+                    "if the output has the same values in these columns, write `keeps: [{}]`",
+                    super::graph::listed(key)
+                ),
+            ),
+        );
     }
     found
 }

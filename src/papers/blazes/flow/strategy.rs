@@ -1,6 +1,7 @@
 //! Proposes where to seal streams and where to order messages (Blazes, §V-B).
 //!
-//! An anomaly begins at a path that turns a harmless label into a harmful one. There are three ways to remove it:
+//! An anomaly begins at a path that turns a harmless label into a harmful one. There are three ways
+//! to remove it:
 //!
 //! - Seal the inputs that are written, by a key that the gate determines.
 //! - Fix the order of all messages to the component in advance.
@@ -8,24 +9,24 @@
 //!
 //! A seal is proposed only if the race disappears when the graph is labeled again.
 //!
-//! The plan takes the first measure that leaves no anomaly at the path. Seals come before orders, because a component
-//! then waits for one partition only, and not for all messages. The plan continues with the next race until none is
-//! left.
+//! The plan takes the first measure that leaves no anomaly at the path. Seals come before orders,
+//! because a component then waits for one partition only, and not for all messages. The plan
+//! continues with the next race until none is left.
 
 use crate::flow::graph::{Gate, Graph, Key};
 use crate::flow::infer::{Coordination, Labelling, Order, infer, racing_inputs};
 use crate::flow::label::Label;
 use std::collections::BTreeSet;
 
-/// The maximum number of races for which seals are tried. For other races, messages are ordered. Each race costs a few
-/// inferences.
+/// The maximum number of races for which seals are tried. For other races, messages are ordered.
+/// Each race costs a few inferences.
 const EXAMINED: usize = 64;
 
 /// A way to remove a race.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Measure {
-    /// The producers of these streams signal which partitions by this key are complete. The component waits for these
-    /// signals.
+    /// The producers of these streams signal which partitions by this key are complete. The
+    /// component waits for these signals.
     Seal {
         /// The streams, as indices into [`Graph::streams`].
         streams: Vec<usize>,
@@ -43,7 +44,8 @@ pub struct Strategy {
     pub component: usize,
     /// The path where the anomaly begins, as an index into the component's paths.
     pub path: usize,
-    /// The measures, each with the label that remains behind the path. The plan takes the first one.
+    /// The measures, each with the label that remains behind the path. The plan takes the first
+    /// one.
     pub measures: Vec<(Measure, Label)>,
 }
 
@@ -61,7 +63,8 @@ pub fn plan(graph: &Graph, labelling: &Labelling) -> Plan {
     let mut coordination = Coordination::none(graph);
     let mut after = labelling.clone();
     let mut strategies = Vec::new();
-    // Each iteration removes one race permanently: seals and orders remain, and labels never become more severe.
+    // Each iteration removes one race permanently: seals and orders remain, and labels never become
+    // more severe.
     while let Some(&(component, path)) = after.races.first() {
         let examine = strategies.len() < EXAMINED;
         let measures = measures(graph, &coordination, component, path, examine);
@@ -86,7 +89,8 @@ fn with(coordination: &Coordination, component: usize, measure: &Measure) -> Coo
     changed
 }
 
-/// Returns the measures that remove a race, best first. There is always one, because a fixed order always works.
+/// Returns the measures that remove a race, best first. There is always one, because a fixed order
+/// always works.
 fn measures(
     graph: &Graph,
     coordination: &Coordination,
@@ -117,10 +121,16 @@ fn measures(
     found
 }
 
-/// Returns the seals that may help, for each column of the gate. The inputs that race can be sealed at the streams from
-/// outside that lead to them, or at the streams right before them.
-fn seals(graph: &Graph, coordination: &Coordination, component: usize, path: usize) -> Vec<Measure> {
-    let Some(Gate::Columns(columns)) = &graph.components[component].paths[path].annotation.gate else {
+/// Returns the seals that may help, for each column of the gate. The inputs that race can be sealed
+/// at the streams from outside that lead to them, or at the streams right before them.
+fn seals(
+    graph: &Graph,
+    coordination: &Coordination,
+    component: usize,
+    path: usize,
+) -> Vec<Measure> {
+    let Some(Gate::Columns(columns)) = &graph.components[component].paths[path].annotation.gate
+    else {
         return Vec::new();
     };
     let decides = &graph.components[component].paths[path].decides;
@@ -133,9 +143,11 @@ fn seals(graph: &Graph, coordination: &Coordination, component: usize, path: usi
     let mut found = Vec::new();
     for column in columns {
         let key: Key = [column.clone()].into();
-        for streams in [sources(graph, &direct, column), Some(direct.clone())].into_iter().flatten() {
+        for streams in [sources(graph, &direct, column), Some(direct.clone())].into_iter().flatten()
+        {
             let unsealed = known(&streams);
-            // A seal from the description is not replaced, because other components may depend on it.
+            // A seal from the description is not replaced, because other components may depend on
+            // it.
             if !unsealed.is_empty() {
                 found.push(Measure::Seal { streams: unsealed, key: key.clone() });
             }
@@ -152,8 +164,8 @@ fn streams_into(graph: &Graph, component: usize, inputs: &BTreeSet<usize>) -> Ve
     (0..graph.streams.len()).filter(feeds).collect()
 }
 
-/// Returns the streams from outside that lead to `streams`. Returns `None` if a path in between does not keep `column`
-/// under its name.
+/// Returns the streams from outside that lead to `streams`. Returns `None` if a path in between
+/// does not keep `column` under its name.
 fn sources(graph: &Graph, streams: &[usize], column: &str) -> Option<Vec<usize>> {
     let mut sources = BTreeSet::new();
     let mut seen: BTreeSet<usize> = streams.iter().copied().collect();
@@ -165,7 +177,9 @@ fn sources(graph: &Graph, streams: &[usize], column: &str) -> Option<Vec<usize>>
         for port in &graph.streams[stream].from {
             let component = &graph.components[port.component];
             for path in component.paths.iter().filter(|path| path.to == port.interface) {
-                if path.annotation.gate.is_some() || path.keeps.get(column).is_none_or(|behind| behind != column) {
+                if path.annotation.gate.is_some()
+                    || path.keeps.get(column).is_none_or(|behind| behind != column)
+                {
                     return None;
                 }
                 for before in streams_into(graph, port.component, &[path.from].into()) {

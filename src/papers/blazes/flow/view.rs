@@ -34,7 +34,13 @@ pub fn headline(graph: &Graph, examined: &Examined) -> Headline {
     let (tone, meaning) = match verdict {
         Verdict::Anomaly => {
             let anomalies: Vec<String> = examined.anomalies().into_iter().map(stream).collect();
-            (Tone::Bad, format!("timing may change the contents of a stream: {}", listed(&anomalies, MAX_STREAMS)))
+            (
+                Tone::Bad,
+                format!(
+                    "timing may change the contents of a stream: {}",
+                    listed(&anomalies, MAX_STREAMS)
+                ),
+            )
         }
         Verdict::NoAnomaly => {
             let streams = match graph.streams.len() {
@@ -73,9 +79,13 @@ pub fn document<'a>(
     });
     let header = ["stream", "label", ""].map(str::to_string).to_vec();
     let mut parts = vec![Part::new("streams", vec![Block::Table(header, streams.collect())])];
-    let mut derivation: Vec<Text> = answer.labelling.steps.iter().map(|step| derived(graph, step)).collect();
+    let mut derivation: Vec<Text> =
+        answer.labelling.steps.iter().map(|step| derived(graph, step)).collect();
     derivation.extend(cycles(graph, &answer.labelling));
-    parts.push(Part::new("derivation", vec![Block::List(derivation)]).heading("How the labels are derived"));
+    parts.push(
+        Part::new("derivation", vec![Block::List(derivation)])
+            .heading("How the labels are derived"),
+    );
     if !answer.plan.strategies.is_empty() {
         let mut items: Vec<Text> = Vec::new();
         for strategy in &answer.plan.strategies {
@@ -83,7 +93,9 @@ pub fn document<'a>(
         }
         let worst = answer.plan.after.worst().map_or(String::new(), Label::to_string);
         let measures = counted(answer.plan.strategies.len() as u64, "measure");
-        let after = format!("With the first choice at each place ({measures}), the worst label is {worst}.");
+        let after = format!(
+            "With the first choice at each place ({measures}), the worst label is {worst}."
+        );
         let blocks = vec![Block::List(items), Block::Text(after.into())];
         parts.push(Part::new("coordination", blocks).heading("Where to add sealing or ordering"));
     }
@@ -97,14 +109,24 @@ fn derived(graph: &Graph, step: &Step) -> Text {
     let path = &graph.components[step.component].paths[step.path];
     let name = graph.path_name(step.component, step.path);
     let (rule, reason) = (step.rule.number(), step.rule.reason());
-    format!("{name} {}: {} gives {}, because {reason} (rule {rule})", path.annotation, step.input, step.gives).into()
+    format!(
+        "{name} {}: {} gives {}, because {reason} (rule {rule})",
+        path.annotation, step.input, step.gives
+    )
+    .into()
 }
 
 fn cycles(graph: &Graph, labelling: &Labelling) -> Vec<Text> {
     let of = |cycle: &Vec<usize>| {
-        let names: Vec<String> = cycle.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
-        let worst = cycle.first().map_or(String::new(), |&stream| labelling.labels[stream].to_string());
-        format!("cycle {}: all of it gets its most severe label, {worst}", listed(&names, MAX_STREAMS)).into()
+        let names: Vec<String> =
+            cycle.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
+        let worst =
+            cycle.first().map_or(String::new(), |&stream| labelling.labels[stream].to_string());
+        format!(
+            "cycle {}: all of it gets its most severe label, {worst}",
+            listed(&names, MAX_STREAMS)
+        )
+        .into()
     };
     labelling.cycles.iter().map(of).collect()
 }
@@ -115,7 +137,8 @@ fn coordination(graph: &Graph, sources: &SourceMap, strategy: &Strategy) -> Vec<
     let name = graph.path_name(strategy.component, strategy.path);
     let choice = |(number, (measure, leaves)): (usize, &(Measure, _))| {
         let or = if number == 0 { "" } else { "or " };
-        format!("{name} ({place}): {or}{}: {leaves}", words(graph, strategy.component, measure)).into()
+        format!("{name} ({place}): {or}{}: {leaves}", words(graph, strategy.component, measure))
+            .into()
     };
     strategy.measures.iter().enumerate().map(choice).collect()
 }
@@ -125,10 +148,15 @@ fn words(graph: &Graph, component: usize, measure: &Measure) -> String {
     let component = &graph.components[component].name;
     match measure {
         Measure::Seal { streams, key } => {
-            let names: Vec<String> = streams.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
+            let names: Vec<String> =
+                streams.iter().map(|&stream| graph.streams[stream].name.clone()).collect();
             format!("seal {} by {}", names.join(" and "), listed_keys(key))
         }
-        Measure::Order(Order::Agreed) => format!("let the replicas of {component} agree on the order of messages"),
-        Measure::Order(_) => format!("send all messages to {component} through one sequencer with a fixed order"),
+        Measure::Order(Order::Agreed) => {
+            format!("let the replicas of {component} agree on the order of messages")
+        }
+        Measure::Order(_) => {
+            format!("send all messages to {component} through one sequencer with a fixed order")
+        }
     }
 }

@@ -1,8 +1,8 @@
 //! Parses YAML into a tree whose values have places in the text.
 //!
-//! The parser saphyr returns a stream of events. It is not recursive, and does not expand aliases. This file builds the
-//! tree from the events, and enforces limits on size, depth and repetition. So no file can use more time or memory than
-//! these limits allow.
+//! The parser saphyr returns a stream of events. It is not recursive, and does not expand aliases.
+//! This file builds the tree from the events, and enforces limits on size, depth and repetition. So
+//! no file can use more time or memory than these limits allow.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
@@ -79,10 +79,18 @@ pub fn parse(sources: &SourceMap, file: FileId) -> Result<Node, Box<Diagnostic>>
     let text = &sources.file(file).text;
     if text.len() > MAX_BYTES {
         let span = Span::new(file, 0, 0);
-        return Err(too_much(span, &format!("a description of at most {MAX_BYTES} bytes"), &format!("{}", text.len())));
+        return Err(too_much(
+            span,
+            &format!("a description of at most {MAX_BYTES} bytes"),
+            &format!("{}", text.len()),
+        ));
     }
-    let places = ByteOffsets { file, offsets: text.char_indices().map(|(at, _)| at).chain([text.len()]).collect() };
-    let mut builder = Builder { places, open: Vec::new(), anchors: BTreeMap::new(), values: 0, root: None };
+    let places = ByteOffsets {
+        file,
+        offsets: text.char_indices().map(|(at, _)| at).chain([text.len()]).collect(),
+    };
+    let mut builder =
+        Builder { places, open: Vec::new(), anchors: BTreeMap::new(), values: 0, root: None };
     for event in Parser::new_from_str(text) {
         match event {
             Ok((event, span)) => builder.take(event, span.start, span.end)?,
@@ -90,8 +98,9 @@ pub fn parse(sources: &SourceMap, file: FileId) -> Result<Node, Box<Diagnostic>>
                 let at = builder.places.span(*error.marker(), *error.marker());
                 let message = format!("this is not valid YAML: {}", error.info());
                 return Err(Box::new(
-                    Diagnostic::at(codes::NOT_YAML, at, message, "not YAML from here on")
-                        .help("indent with spaces, and write a space after the colon in `key: value`"),
+                    Diagnostic::at(codes::NOT_YAML, at, message, "not YAML from here on").help(
+                        "indent with spaces, and write a space after the colon in `key: value`",
+                    ),
                 ));
             }
         }
@@ -111,8 +120,13 @@ pub fn parse(sources: &SourceMap, file: FileId) -> Result<Node, Box<Diagnostic>>
 
 fn too_much(span: Span, expected: &str, found: &str) -> Box<Diagnostic> {
     Box::new(
-        Diagnostic::at(codes::TOO_MUCH_YAML, span, format!("expected {expected}, found {found}"), "beyond the limit")
-            .help("split the system into several files, or use fewer aliases"),
+        Diagnostic::at(
+            codes::TOO_MUCH_YAML,
+            span,
+            format!("expected {expected}, found {found}"),
+            "beyond the limit",
+        )
+        .help("split the system into several files, or use fewer aliases"),
     )
 }
 
@@ -144,7 +158,12 @@ struct Builder {
 }
 
 impl Builder {
-    fn take(&mut self, event: Event<'_>, start: Marker, end: Marker) -> Result<(), Box<Diagnostic>> {
+    fn take(
+        &mut self,
+        event: Event<'_>,
+        start: Marker,
+        end: Marker,
+    ) -> Result<(), Box<Diagnostic>> {
         let span = self.places.span(start, end);
         match event {
             Event::DocumentStart(_) if self.root.is_some() => Err(Box::new(
@@ -181,14 +200,24 @@ impl Builder {
             Event::SequenceEnd | Event::MappingEnd => {
                 let Some(open) = self.open.pop() else { return Ok(()) };
                 let span = self.places.span(open.start, end);
-                let kind = if open.mapping { Kind::Mapping(pairs(open.items)) } else { Kind::Sequence(open.items) };
+                let kind = if open.mapping {
+                    Kind::Mapping(pairs(open.items))
+                } else {
+                    Kind::Sequence(open.items)
+                };
                 self.close(Node { span, kind }, open.anchor, 1)
             }
             _ => Ok(()),
         }
     }
 
-    fn begin(&mut self, start: Marker, span: Span, anchor: usize, mapping: bool) -> Result<(), Box<Diagnostic>> {
+    fn begin(
+        &mut self,
+        start: Marker,
+        span: Span,
+        anchor: usize,
+        mapping: bool,
+    ) -> Result<(), Box<Diagnostic>> {
         if self.open.len() == MAX_DEPTH {
             return Err(too_deep(span));
         }
@@ -196,7 +225,8 @@ impl Builder {
         Ok(())
     }
 
-    /// Adds a complete value to the collection that contains it. `values` is the number of values to count.
+    /// Adds a complete value to the collection that contains it. `values` is the number of values
+    /// to count.
     fn close(&mut self, node: Node, anchor: usize, values: usize) -> Result<(), Box<Diagnostic>> {
         self.values += values;
         if self.values > MAX_VALUES {
@@ -237,7 +267,9 @@ fn measure(node: &Node) -> (usize, usize) {
             }
             Kind::Mapping(pairs) => {
                 deepest = deepest.max(depth + 1);
-                pending.extend(pairs.iter().flat_map(|(key, value)| [(key, depth + 1), (value, depth + 1)]));
+                pending.extend(
+                    pairs.iter().flat_map(|(key, value)| [(key, depth + 1), (value, depth + 1)]),
+                );
             }
         }
     }

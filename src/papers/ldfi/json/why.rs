@@ -18,18 +18,19 @@ pub struct WhyObject {
     pub run: RoundsRun,
     /// Whether the fact is in the outcome.
     pub holds: bool,
-    /// The claims of the explanation. The first one is the answer. Each refers to the claims that it follows from.
+    /// The claims of the explanation. The first one is the answer. Each refers to the claims that
+    /// it follows from.
     pub reasons: Vec<ClaimObject>,
 }
 
 /// A claim of an explanation.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ClaimObject {
-    /// `holds` or `absent` for a fact, `fails` for a rule, `lost` for a message, or `condition` for a condition that
-    /// does not hold.
+    /// `holds` or `absent` for a fact, `fails` for a rule, `lost` for a message, or `condition` for
+    /// a condition that does not hold.
     pub claim: RoundsClaim,
-    /// The reason: `given`, `rule`, `sent`, `kept`, `fault`, `observed`, `nothing` (no rule derives it), `no-rule`,
-    /// `literal`, or `cut` if the explanation ends here.
+    /// The reason: `given`, `rule`, `sent`, `kept`, `fault`, `observed`, `nothing` (no rule derives
+    /// it), `no-rule`, `literal`, or `cut` if the explanation ends here.
     pub how: RoundsCause,
     /// The claim in words.
     pub text: String,
@@ -43,7 +44,13 @@ pub struct ClaimObject {
 
 impl WhyObject {
     /// Converts an explanation.
-    pub fn new(program: &Program, sources: &SourceMap, fact: String, run: RoundsRun, why: &Why) -> Self {
+    pub fn new(
+        program: &Program,
+        sources: &SourceMap,
+        fact: String,
+        run: RoundsRun,
+        why: &Why,
+    ) -> Self {
         let reasons = why.reasons.iter().map(|reason| {
             let (claim, when, place) = match &reason.claim {
                 Claim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
@@ -68,7 +75,8 @@ impl WhyObject {
                 claim,
                 how,
                 text: sentence(program, sources, 0, reason).plain(usize::MAX),
-                round: if let When::Round(round) | When::Observed(round) | When::Later(round) = when {
+                round: if let When::Round(round) | When::Observed(round) | When::Later(round) = when
+                {
                     Some(round)
                 } else {
                     None

@@ -1,5 +1,5 @@
-//! Gates under construction. They are numbered in the order of creation, and settled one stratum at a time. Finally,
-//! they are put in an order in which they can be evaluated.
+//! Gates under construction. They are numbered in the order of creation, and settled one stratum at
+//! a time. Finally, they are put in an order in which they can be evaluated.
 
 use crate::circuit::{Bounds, Circuit, Gate, GateId, Literal, Switch, conjunction, disjunction};
 use petgraph::algo::kosaraju_scc;
@@ -58,8 +58,8 @@ impl Drafts {
         }
     }
 
-    /// Returns the bounds of a gate if nothing is known about the faults. If the gate is not settled, nothing is known
-    /// about it.
+    /// Returns the bounds of a gate if nothing is known about the faults. If the gate is not
+    /// settled, nothing is known about it.
     pub fn bounds(&self, gate: GateId) -> Bounds {
         if self.settled[gate as usize] { self.bounds[gate as usize] } else { Bounds::OPEN }
     }
@@ -83,7 +83,9 @@ impl Drafts {
         };
         let possible = match switch {
             Switch::Lost(_) => true,
-            Switch::Crashed(crash) | Switch::Crashes(crash) => crashes > 0 && (1..eot).contains(&crash.time),
+            Switch::Crashed(crash) | Switch::Crashes(crash) => {
+                crashes > 0 && (1..eot).contains(&crash.time)
+            }
         };
         if !possible {
             return None;
@@ -104,8 +106,8 @@ impl Drafts {
         self.specification.crash_mode == CrashMode::Stops
     }
 
-    /// Computes the bounds of gates, simplifies them, and adds them to the order of evaluation. All gates on which they
-    /// depend must be in `gates` or already settled.
+    /// Computes the bounds of gates, simplifies them, and adds them to the order of evaluation. All
+    /// gates on which they depend must be in `gates` or already settled.
     pub fn schedule_gates(&mut self, gates: &[GateId]) {
         let mut place: FxHashMap<GateId, NodeIndex> = FxHashMap::default();
         let mut graph: DiGraph<GateId, ()> = DiGraph::new();
@@ -118,17 +120,24 @@ impl Drafts {
                 if let Some(&on) = place.get(&gate) {
                     graph.update_edge(head, on, ());
                 } else {
-                    assert!(self.settled[gate as usize], "internal error: a gate depends on one that is not settled");
+                    assert!(
+                        self.settled[gate as usize],
+                        "internal error: a gate depends on one that is not settled"
+                    );
                 }
             };
             match &self.gates[of] {
                 Gate::Switch(_) => {}
-                Gate::Rules(rules) => rules.iter().flatten().for_each(|literal| depends(literal.gate())),
-                Gate::Row(row) => row.iter().flat_map(|part| &part.members).for_each(|&(_, gate)| depends(gate)),
+                Gate::Rules(rules) => {
+                    rules.iter().flatten().for_each(|literal| depends(literal.gate()))
+                }
+                Gate::Row(row) => {
+                    row.iter().flat_map(|part| &part.members).for_each(|&(_, gate)| depends(gate))
+                }
             }
         }
-        // Edges lead from a gate to its dependencies, and `kosaraju_scc` returns components in reverse topological
-        // order. So dependencies come first.
+        // Edges lead from a gate to its dependencies, and `kosaraju_scc` returns components in
+        // reverse topological order. So dependencies come first.
         for component in kosaraju_scc(&graph) {
             let mut members: Vec<GateId> = component.iter().map(|&at| graph[at]).collect();
             members.sort_unstable();
@@ -159,12 +168,13 @@ impl Drafts {
         self.order.push(members);
     }
 
-    /// Removes parts whose value is already known. Literals of the same cycle are safe to remove, because the bounds
-    /// are those of the fixpoint.
+    /// Removes parts whose value is already known. Literals of the same cycle are safe to remove,
+    /// because the bounds are those of the fixpoint.
     fn simplify(&mut self, gate: GateId) {
         let bounds = self.bounds[gate as usize];
         if bounds.certain || !bounds.possible {
-            self.gates[gate as usize] = Gate::Rules(if bounds.certain { vec![Vec::new()] } else { Vec::new() });
+            self.gates[gate as usize] =
+                Gate::Rules(if bounds.certain { vec![Vec::new()] } else { Vec::new() });
             return;
         }
         let known = &self.bounds;

@@ -1,8 +1,8 @@
 //! Finds all bindings of the positive atoms of a rule to facts that may hold.
 //!
-//! Atoms are joined in an order in which many of their columns are known in advance. If the search starts from a given
-//! fact, each binding is found exactly once. It is found for the latest of its facts, at the first atom that matches
-//! this fact. This is semi-naive evaluation, fact by fact.
+//! Atoms are joined in an order in which many of their columns are known in advance. If the search
+//! starts from a given fact, each binding is found exactly once. It is found for the latest of its
+//! facts, at the first atom that matches this fact. This is semi-naive evaluation, fact by fact.
 
 use super::table::{EntryId, Table};
 use dedalus::program::{Rule, Term, Value};
@@ -42,14 +42,18 @@ impl Plan {
             let terms = rule.positive[atom].terms.iter().take(64).enumerate();
             terms.filter(|(_, term)| known(term)).fold(0u64, |mask, (column, _)| mask | 1 << column)
         };
-        let mut left: Vec<usize> = (0..rule.positive.len()).filter(|&atom| Some(atom) != start).collect();
+        let mut left: Vec<usize> =
+            (0..rule.positive.len()).filter(|&atom| Some(atom) != start).collect();
         if let Some(start) = start {
             bind(start, &mut bound);
         }
         let mut order = Vec::new();
         while !left.is_empty() {
             let most = left.iter().map(|&atom| mask(atom, &bound).count_ones()).max();
-            let at = left.iter().position(|&atom| Some(mask(atom, &bound).count_ones()) == most).unwrap_or(0);
+            let at = left
+                .iter()
+                .position(|&atom| Some(mask(atom, &bound).count_ones()) == most)
+                .unwrap_or(0);
             let atom = left.remove(at);
             order.push((atom, mask(atom, &bound)));
             bind(atom, &mut bound);
@@ -72,7 +76,12 @@ impl Plan {
         let mut chosen: Vec<EntryId> = vec![0; rule.positive.len()];
         let mut trail: Vec<usize> = Vec::new();
         if let (Some(atom), Some(id)) = (self.start, from) {
-            if !bind(&rule.positive[atom].terms, &table.entry(id).fact.values, &mut binding, &mut trail) {
+            if !bind(
+                &rule.positive[atom].terms,
+                &table.entry(id).fact.values,
+                &mut binding,
+                &mut trail,
+            ) {
                 return Ok(());
             }
             chosen[atom] = id;
@@ -95,7 +104,12 @@ impl Plan {
                     Term::Variable(variable) => binding[variable.0 as usize],
                     Term::Anonymous => None,
                 };
-                let known = atom.terms.iter().take(64).enumerate().filter(|(column, _)| mask >> column & 1 == 1);
+                let known = atom
+                    .terms
+                    .iter()
+                    .take(64)
+                    .enumerate()
+                    .filter(|(column, _)| mask >> column & 1 == 1);
                 let key: Vec<Value> = known.filter_map(|(_, term)| value(term)).collect();
                 let candidates = table.matching(atom.relation, mask, &key);
                 levels.push(Level { candidates, next: 0, trail: trail.len() });
@@ -122,7 +136,12 @@ impl Plan {
                     if entry.dead {
                         continue;
                     }
-                    if bind(&rule.positive[atom].terms, &entry.fact.values, &mut binding, &mut trail) {
+                    if bind(
+                        &rule.positive[atom].terms,
+                        &entry.fact.values,
+                        &mut binding,
+                        &mut trail,
+                    ) {
                         chosen[atom] = id;
                         break 'next;
                     }
@@ -136,8 +155,8 @@ impl Plan {
     }
 }
 
-/// Binds the variables of an atom to the values of a fact. Returns false if they do not match. `trail` records the new
-/// bindings, so that the caller can undo them.
+/// Binds the variables of an atom to the values of a fact. Returns false if they do not match.
+/// `trail` records the new bindings, so that the caller can undo them.
 fn bind(terms: &[Term], values: &[Value], binding: &mut Binding, trail: &mut Vec<usize>) -> bool {
     terms.len() == values.len()
         && terms.iter().zip(values).all(|(term, &value)| match *term {

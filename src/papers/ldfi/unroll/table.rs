@@ -78,8 +78,8 @@ impl Table {
         &self.extents[relation.0 as usize]
     }
 
-    /// Returns the facts of a relation that have the values `key` in the columns of `mask`. Bit i of the mask stands
-    /// for column i.
+    /// Returns the facts of a relation that have the values `key` in the columns of `mask`. Bit i
+    /// of the mask stands for column i.
     pub fn matching(&mut self, relation: RelationId, mask: u64, key: &[Value]) -> Vec<EntryId> {
         let extent = &self.extents[relation.0 as usize];
         if mask == 0 {

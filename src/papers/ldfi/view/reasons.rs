@@ -6,13 +6,17 @@ use dedalus::source::SourceMap;
 use report::document::{Piece, Target, Text};
 use report::reasons::{Reasons, nothing_derives, show_pattern};
 
-/// Returns all claims of an explanation. `run` is the number of the run on the page, counted from 0.
+/// Returns all claims of an explanation. `run` is the number of the run on the page, counted
+/// from 0.
 pub fn of_rounds(program: &Program, sources: &SourceMap, run: usize, why: &Why) -> Reasons {
-    let line = |reason: &Reason| (sentence(program, sources, run, reason), without_helpers(program, why, reason));
+    let line = |reason: &Reason| {
+        (sentence(program, sources, run, reason), without_helpers(program, why, reason))
+    };
     why.reasons.iter().map(line).collect()
 }
 
-/// Returns the claims on which a claim rests. Those about generated relations are replaced by what they rest on in turn.
+/// Returns the claims on which a claim rests. Those about generated relations are replaced by what
+/// they rest on in turn.
 fn without_helpers(program: &Program, why: &Why, reason: &Reason) -> Vec<usize> {
     let mut parts = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
@@ -62,7 +66,9 @@ pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &Rea
                     let from = format!(": sent by {} in ", program.show_node(from));
                     shown.and(from).and(round(sent)).and(", ").and(rule(span))
                 }
-                How::Kept(since, span) => shown.and(": kept since ").and(round(since)).and(", ").and(rule(span)),
+                How::Kept(since, span) => {
+                    shown.and(": kept since ").and(round(since)).and(", ").and(rule(span))
+                }
                 How::Fault => shown.and(": a fault"),
                 How::Cut => shown.and(": not explained further"),
                 How::Observed | How::Nothing | How::NoRule | How::Literal => shown,
@@ -71,7 +77,8 @@ pub fn sentence(program: &Program, sources: &SourceMap, run: usize, reason: &Rea
         Claim::Absent(pattern, at) => {
             let Some(shown) = show_pattern(program, pattern) else {
                 let node = pattern.values.first().copied().flatten();
-                let node = node.map_or_else(|| "the node".to_string(), |value| program.show_value(value));
+                let node =
+                    node.map_or_else(|| "the node".to_string(), |value| program.show_value(value));
                 return Text::from(format!("{node} takes no step")).and(when(*at));
             };
             let rest = match reason.how {

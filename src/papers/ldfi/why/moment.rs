@@ -1,5 +1,5 @@
-//! The facts of each round, and of the snapshot that observer rules see after the last one. They include the auxiliary
-//! relations of [`Global`] and the copies of named rounds.
+//! The facts of each round, and of the snapshot that observer rules see after the last one. They
+//! include the auxiliary relations of [`Global`] and the copies of named rounds.
 
 use dedalus::program::{Fact, NodeId, Program, Value};
 use semantics::rounds::global::Global;
@@ -20,7 +20,8 @@ pub struct Moments<'g> {
 }
 
 impl<'g> Moments<'g> {
-    /// Computes the moments of a run with faults. `observed` has the snapshots of the rounds that rules name.
+    /// Computes the moments of a run with faults. `observed` has the snapshots of the rounds that
+    /// rules name.
     pub fn new(
         program: &Program,
         global: &'g Global,
@@ -37,16 +38,29 @@ impl<'g> Moments<'g> {
             let mut guards = BTreeSet::new();
             for node in program.node_ids() {
                 let of = if steps(node, time) { global.stepping } else { global.stopped };
-                guards.extend([of, global.network].map(|relation| alone(relation, program.node_value(node))));
+                guards.extend(
+                    [of, global.network].map(|relation| alone(relation, program.node_value(node))),
+                );
             }
-            guards.extend(named(program, global, time as u64, &run.rounds[..at], &observed[..at.min(observed.len())]));
+            guards.extend(named(
+                program,
+                global,
+                time as u64,
+                &run.rounds[..at],
+                &observed[..at.min(observed.len())],
+            ));
             let mut first = given(program, time as u64);
             if at > 0 {
                 let before = &rounds[at - 1];
                 first.extend(
-                    before.deriving(false).filter(|rule| global.arriving(rule.head.relation).is_none()).flat_map(
-                        |rule| firings(rule, None, &before.facts, &before.facts).into_iter().map(|firing| firing.head),
-                    ),
+                    before
+                        .deriving(false)
+                        .filter(|rule| global.arriving(rule.head.relation).is_none())
+                        .flat_map(|rule| {
+                            firings(rule, None, &before.facts, &before.facts)
+                                .into_iter()
+                                .map(|firing| firing.head)
+                        }),
                 );
                 let sent = run.rounds[at - 1].sent.iter().filter(|sent| !sent.lost);
                 first.extend(sent.map(|sent| located(program, sent.to, &sent.fact)));
@@ -57,17 +71,25 @@ impl<'g> Moments<'g> {
             rounds.push(of_program(global.round(time as u64), facts, first));
         }
         let eot = run.rounds.len();
-        let last: Vec<usize> =
-            program.node_ids().map(|node| (1..=eot).rev().find(|&time| steps(node, time)).unwrap_or(0)).collect();
+        let last: Vec<usize> = program
+            .node_ids()
+            .map(|node| (1..=eot).rev().find(|&time| steps(node, time)).unwrap_or(0))
+            .collect();
         let place = |fact: &Fact| fact.values.first().and_then(|&value| program.node_of(value));
         let mut first: BTreeSet<Fact> = BTreeSet::new();
         for (at, round) in run.rounds.iter().enumerate() {
-            let seen = |fact: &&Fact| at + 1 == place(fact).map_or(eot, |node| last[node.0 as usize]);
+            let seen =
+                |fact: &&Fact| at + 1 == place(fact).map_or(eot, |node| last[node.0 as usize]);
             first.extend(round.derived.iter().filter(seen).cloned());
         }
-        first.extend(run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash).cloned());
+        first
+            .extend(run.outcome.iter().filter(|fact| Some(fact.relation) == global.crash).cloned());
         let nodes = || program.nodes.iter();
-        first.extend(nodes().flat_map(|&node: &Value| [global.stepping, global.network].map(|of| alone(of, node))));
+        first.extend(
+            nodes().flat_map(|&node: &Value| {
+                [global.stepping, global.network].map(|of| alone(of, node))
+            }),
+        );
         first.extend(named(program, global, eot as u64, &run.rounds, observed));
         let facts = run.outcome.iter().chain(&first).cloned().collect();
         let end = of_program(global.observing(eot as u64), facts, first);

@@ -1,5 +1,5 @@
-//! Computes the possible values of aggregates. In a run, a group may contain any subset of its possible facts, so there
-//! is a row for each possible value.
+//! Computes the possible values of aggregates. In a run, a group may contain any subset of its
+//! possible facts, so there is a row for each possible value.
 
 use crate::path_conditions::condition::Question;
 use crate::path_conditions::oracle::Halt;
@@ -25,7 +25,12 @@ struct Group {
 
 impl Possible<'_, '_, '_> {
     /// Adds what a rule with aggregates may derive.
-    pub(super) fn aggregate(&mut self, rule: &Rule, node: Option<NodeId>, bindings: &[Binding]) -> Result<(), Halt> {
+    pub(super) fn aggregate(
+        &mut self,
+        rule: &Rule,
+        node: Option<NodeId>,
+        bindings: &[Binding],
+    ) -> Result<(), Halt> {
         let aggregates: Vec<&Aggregate> = (rule.head.terms.iter())
             .filter_map(|term| match term {
                 HeadTerm::Aggregate(aggregate) => Some(aggregate),
@@ -40,7 +45,8 @@ impl Possible<'_, '_, '_> {
                 let group = self.group(&mut groups, place, &plain, aggregates.len())?;
                 for (number, aggregate) in aggregates.iter().enumerate() {
                     let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-                    let tuple: Vec<TermId> = variables.filter_map(|&variable| binding[index(variable)]).collect();
+                    let tuple: Vec<TermId> =
+                        variables.filter_map(|&variable| binding[index(variable)]).collect();
                     let members = &mut groups[group].members[number];
                     if !self.is_member(members, &tuple)? {
                         members.push(tuple);
@@ -78,7 +84,8 @@ impl Possible<'_, '_, '_> {
         aggregates: usize,
     ) -> Result<usize, Halt> {
         for (i, group) in groups.iter().enumerate().filter(|(_, group)| group.place == place) {
-            let pairs: Vec<(TermId, TermId)> = group.plain.iter().copied().zip(plain.iter().copied()).collect();
+            let pairs: Vec<(TermId, TermId)> =
+                group.plain.iter().copied().zip(plain.iter().copied()).collect();
             if self.oracle.all_equal(&pairs)? {
                 return Ok(i);
             }
@@ -89,7 +96,8 @@ impl Possible<'_, '_, '_> {
 
     fn is_member(&mut self, members: &[Vec<TermId>], tuple: &[TermId]) -> Result<bool, Halt> {
         for member in members {
-            let pairs: Vec<(TermId, TermId)> = member.iter().copied().zip(tuple.iter().copied()).collect();
+            let pairs: Vec<(TermId, TermId)> =
+                member.iter().copied().zip(tuple.iter().copied()).collect();
             if self.oracle.all_equal(&pairs)? {
                 return Ok(true);
             }
@@ -98,12 +106,16 @@ impl Possible<'_, '_, '_> {
     }
 
     /// Returns the possible values of an aggregate over subsets of `members`.
-    fn values(&mut self, function: AggregateFunction, members: &[Vec<TermId>]) -> Result<Vec<TermId>, Halt> {
+    fn values(
+        &mut self,
+        function: AggregateFunction,
+        members: &[Vec<TermId>],
+    ) -> Result<Vec<TermId>, Halt> {
         match function.behavior() {
             Behavior::Count => {
                 let least = if self.exact { members.len() } else { 1 };
-                let counts =
-                    i64::try_from(least).unwrap_or(i64::MAX)..=i64::try_from(members.len()).unwrap_or(i64::MAX);
+                let counts = i64::try_from(least).unwrap_or(i64::MAX)
+                    ..=i64::try_from(members.len()).unwrap_or(i64::MAX);
                 Ok(counts.map(|count| self.oracle.term(Value::Int(count))).collect())
             }
             Behavior::Best(better) if self.exact => {
@@ -126,7 +138,8 @@ impl Possible<'_, '_, '_> {
                 for member in members {
                     let mut is_new = true;
                     for &value in &values {
-                        // This question makes sure that the order of the two is the same in all valuations of the case.
+                        // This question makes sure that the order of the two is the same in all
+                        // valuations of the case.
                         is_new &= !self.oracle.equal(value, member[0])?;
                         self.oracle.less(value, member[0])?;
                     }
@@ -141,7 +154,8 @@ impl Possible<'_, '_, '_> {
         }
     }
 
-    /// Returns the sums of all nonempty subsets of `members`, or only the sum of all members if `self.exact` is set.
+    /// Returns the sums of all nonempty subsets of `members`, or only the sum of all members if
+    /// `self.exact` is set.
     fn sums(&mut self, members: &[Vec<TermId>]) -> Result<Vec<TermId>, Halt> {
         if members.len() > MAX_SUMMED && !self.exact {
             return Err(Halt::Stopped(Bound::Facts));
@@ -170,8 +184,8 @@ impl Possible<'_, '_, '_> {
         Ok(fitting)
     }
 
-    /// Adds two terms. Only the final sum must fit in 64 bits. But known values beyond 64 bits are no terms, so they
-    /// end the evaluation.
+    /// Adds two terms. Only the final sum must fit in 64 bits. But known values beyond 64 bits are
+    /// no terms, so they end the evaluation.
     fn sum(&mut self, left: TermId, right: TermId) -> Result<Option<TermId>, Halt> {
         let known = |id| self.oracle.terms.known(id).and_then(Value::integer);
         if let (Some(left), Some(right)) = (known(left), known(right)) {

@@ -52,22 +52,26 @@ impl Arena {
     fn intern(&mut self, op: Op, parts: Box<[Id]>) -> Id {
         let nodes = &mut self.nodes;
         *self.ids.entry((op, parts)).or_insert_with_key(|(_, parts)| {
-            let has_slots = matches!(op, Op::Slot(_)) || parts.iter().any(|&part| nodes[part as usize].2);
+            let has_slots =
+                matches!(op, Op::Slot(_)) || parts.iter().any(|&part| nodes[part as usize].2);
             nodes.push((op, parts.clone(), has_slots));
             nodes.len() as Id - 1
         })
     }
 
-    /// Returns the number of a term without quantifiers. Variables that are not in `slots` are appended to it.
+    /// Returns the number of a term without quantifiers. Variables that are not in `slots` are
+    /// appended to it.
     ///
     /// # Panics
     /// Panics if two functions have one name, which is an internal error.
     pub fn add(&mut self, term: &Term, slots: &mut Vec<Term>) -> Id {
         let op = match term.head() {
-            Head::Variable(..) => Op::Slot(slots.iter().position(|slot| slot == term).unwrap_or_else(|| {
-                slots.push(term.clone());
-                slots.len() - 1
-            }) as u32),
+            Head::Variable(..) => {
+                Op::Slot(slots.iter().position(|slot| slot == term).unwrap_or_else(|| {
+                    slots.push(term.clone());
+                    slots.len() - 1
+                }) as u32)
+            }
             Head::Integer(value) => Op::Integer(*value),
             Head::Operator(operator) => Op::Operator(*operator),
             Head::Function(function) => {
@@ -76,7 +80,11 @@ impl Arena {
                     self.functions.push(function.clone());
                     self.functions.len() as u32 - 1
                 });
-                assert!(self.function(number) == function, "internal error: two functions are named {}", function.name);
+                assert!(
+                    self.function(number) == function,
+                    "internal error: two functions are named {}",
+                    function.name
+                );
                 Op::Function(number)
             }
             Head::Exists => unreachable!("internal error: a quantifier in a premise"),
@@ -110,15 +118,22 @@ impl Arena {
         }
     }
 
-    /// Returns a short text for a term without variables. Appends the definitions of new names to `script`.
+    /// Returns a short text for a term without variables. Appends the definitions of new names to
+    /// `script`.
     pub fn name(&self, id: Id, names: &mut FxHashMap<Id, String>, script: &mut String) -> String {
         let (op, parts) = self.node(id);
         let (head, sort) = match op {
             _ if names.contains_key(&id) => return names[&id].clone(),
             Op::Integer(value) => return Term::integer(value).to_string(),
-            Op::Function(function) if parts.is_empty() => return self.function(function).name.clone(),
-            Op::Function(function) => (self.function(function).name.as_str(), self.function(function).result.clone()),
-            Op::Operator(operator) => (operator.name().unwrap_or("and true"), Term::operation(operator, []).sort()),
+            Op::Function(function) if parts.is_empty() => {
+                return self.function(function).name.clone();
+            }
+            Op::Function(function) => {
+                (self.function(function).name.as_str(), self.function(function).result.clone())
+            }
+            Op::Operator(operator) => {
+                (operator.name().unwrap_or("and true"), Term::operation(operator, []).sort())
+            }
             Op::Slot(_) => unreachable!("internal error: an instance with a variable"),
         };
         let parts: Vec<String> = parts.iter().map(|&part| self.name(part, names, script)).collect();

@@ -32,7 +32,8 @@ pub struct Pattern {
 
 #[derive(Debug)]
 pub struct Compiled {
-    /// The number of variables, and the number of slots: these variables, and those that only triggers have.
+    /// The number of variables, and the number of slots: these variables, and those that only
+    /// triggers have.
     pub variables: usize,
     pub slots: usize,
     pub premise: Id,
@@ -52,9 +53,11 @@ impl Compiled {
     pub fn new(axiom: &Axiom, arena: &mut Arena) -> Self {
         let (mut slots, conclusion, mut asks) = (axiom.variables(), axiom.skolemized(), false);
         let variables = slots.len();
-        conclusion.visit(&mut |term| asks |= matches!(term.head(), Head::Operator(Operator::Ask(_))));
+        conclusion
+            .visit(&mut |term| asks |= matches!(term.head(), Head::Operator(Operator::Ask(_))));
         let formula = arena.add(&axiom.premise.clone().implies(conclusion.clone()), &mut slots);
-        let (premise, conclusion) = (arena.add(&axiom.premise, &mut slots), arena.add(&conclusion, &mut slots));
+        let (premise, conclusion) =
+            (arena.add(&axiom.premise, &mut slots), arena.add(&conclusion, &mut slots));
         let mut triggers = Vec::new();
         for alternative in &axiom.triggers {
             let mut patterns = Vec::new();
@@ -73,10 +76,15 @@ impl Compiled {
                     .flat_map(|one| &one.arguments)
                     .any(|one| matches!(one, Argument::Slot(at) if *at == slot))
             };
-            assert!((0..variables).all(binds), "internal error: the triggers of {} lack a variable", axiom.name);
+            assert!(
+                (0..variables).all(binds),
+                "internal error: the triggers of {} lack a variable",
+                axiom.name
+            );
             triggers.push(patterns.into());
         }
-        let slot = |variable: &Term| slots.iter().position(|slot| slot == variable).unwrap_or_default();
+        let slot =
+            |variable: &Term| slots.iter().position(|slot| slot == variable).unwrap_or_default();
         let symmetric = axiom.symmetric.as_ref().map(|pair| pair.each_ref().map(slot));
         let (cost, is_lazy) = (axiom.cost.into(), axiom.is_lazy);
         Compiled {
@@ -93,7 +101,8 @@ impl Compiled {
         }
     }
 
-    /// If an alternative is a single atom that matches all arguments, returns the values of the variables for these.
+    /// If an alternative is a single atom that matches all arguments, returns the values of the
+    /// variables for these.
     pub fn unfolding(&self, alternative: usize, arguments: &[Id]) -> Option<Vec<Id>> {
         let [pattern] = &self.triggers[alternative][..] else { return None };
         let mut terms = vec![0; self.variables];
@@ -114,7 +123,9 @@ fn flatten(
     patterns: &mut Vec<Pattern>,
 ) {
     let whole = arena.add(term, slots);
-    let (Op::Function(function), parts) = arena.node(whole) else { panic!("internal error: {term} is no trigger") };
+    let (Op::Function(function), parts) = arena.node(whole) else {
+        panic!("internal error: {term} is no trigger")
+    };
     let (mut arguments, mut nested) = (Vec::new(), Vec::new());
     for (&id, part) in parts.iter().zip(term.parts()) {
         arguments.push(match arena.node(id).0 {
@@ -128,5 +139,7 @@ fn flatten(
         });
     }
     patterns.push(Pattern { function, kind, arguments, result });
-    nested.into_iter().for_each(|(part, slot)| flatten(part, (Kind::Present, Some(slot)), arena, slots, patterns));
+    nested.into_iter().for_each(|(part, slot)| {
+        flatten(part, (Kind::Present, Some(slot)), arena, slots, patterns)
+    });
 }

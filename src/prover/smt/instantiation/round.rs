@@ -1,11 +1,13 @@
 //! Reads a model of the solver, and selects further instances.
 //!
-//! Most of a model does not matter. A round starts at the axioms without variables, and notes only the facts that make them
-//! true. These facts match triggers, and the facts that make those instances true are noted in turn, cheapest first.
+//! Most of a model does not matter. A round starts at the axioms without variables, and notes only
+//! the facts that make them true. These facts match triggers, and the facts that make those
+//! instances true are noted in turn, cheapest first.
 //!
-//! An instance that the solver does not know is evaluated on the noted facts. If they do not make it true, the solver gets it.
-//! A lazy axiom is an exception: its conclusion is noted on trial, and the solver gets the instance only if that leads to
-//! another instance or to a conflict. So the solver sees few of the facts that rules derive.
+//! An instance that the solver does not know is evaluated on the noted facts. If they do not make
+//! it true, the solver gets it. A lazy axiom is an exception: its conclusion is noted on trial, and
+//! the solver gets the instance only if that leads to another instance or to a conflict. So the
+//! solver sees few of the facts that rules derive.
 
 use super::arena::{Id, Op};
 use super::compile::{Argument, Kind, Pattern};
@@ -28,7 +30,8 @@ const VISITS: u64 = 8;
 /// The further cost of the causes of a fact that keeps a rule from deriving its head.
 const OBSTACLE: u8 = 3;
 
-/// A fact that a round has noted: the value of a function for some arguments. Truth values are 0 and 1.
+/// A fact that a round has noted: the value of a function for some arguments. Truth values are 0
+/// and 1.
 #[derive(Debug, Clone)]
 pub struct Shown {
     /// The function or the predicate.
@@ -58,7 +61,8 @@ pub struct Picture {
 #[derive(Debug)]
 struct Origin {
     term: Id,
-    /// If the fact is on trial: the lazy instance that derives it, and the facts that have triggered this instance.
+    /// If the fact is on trial: the lazy instance that derives it, and the facts that have
+    /// triggered this instance.
     support: Option<(u32, Rc<[u32]>)>,
     /// The least cost at which its causes are wanted.
     asked_at: u32,
@@ -110,7 +114,12 @@ fn compute(operator: Operator, operands: &[i64]) -> i64 {
 }
 
 impl<'r> Round<'r> {
-    pub fn new(instances: &'r mut Instances, solver: &'r mut GroundSolver, number: u32, effort: Effort) -> Self {
+    pub fn new(
+        instances: &'r mut Instances,
+        solver: &'r mut GroundSolver,
+        number: u32,
+        effort: Effort,
+    ) -> Self {
         let (facts, origins, queue) = Default::default();
         let (known, tables, values) = Default::default();
         Round {
@@ -184,7 +193,8 @@ impl<'r> Round<'r> {
         value
     }
 
-    /// Returns the value of a term if the noted facts determine it. With `is_closed`, other atoms are false.
+    /// Returns the value of a term if the noted facts determine it. With `is_closed`, other atoms
+    /// are false.
     fn noted(&mut self, id: Id, binding: &Binding, is_closed: bool) -> Option<i64> {
         let (op, count) = (self.instances.arena.node(id).0, self.instances.arena.node(id).1.len());
         if let Some(&(value, true)) = self.values.get(&id) {
@@ -192,7 +202,9 @@ impl<'r> Round<'r> {
         }
         self.visits += 1;
         self.instances.work += u64::from(self.visits.is_multiple_of(VISITS));
-        let part = |round: &mut Self, at: usize| round.noted(round.instances.arena.node(id).1[at], binding, is_closed);
+        let part = |round: &mut Self, at: usize| {
+            round.noted(round.instances.arena.node(id).1[at], binding, is_closed)
+        };
         match op {
             Op::Slot(slot) => binding[slot as usize].map(|(_, value)| value),
             Op::Integer(value) => Some(value),
@@ -212,12 +224,16 @@ impl<'r> Round<'r> {
                 (0..count).try_for_each(|at| part(self, at).map(|value| operands[at] = value))?;
                 Some(compute(operator, &operands[..count]))
             }
-            Op::Function(function) if count == 0 && !self.instances.arena.is_predicate(function) => {
+            Op::Function(function)
+                if count == 0 && !self.instances.arena.is_predicate(function) =>
+            {
                 Some(self.modeled(id))
             }
             Op::Function(function) => {
-                let arguments: Vec<i64> = (0..count).map(|at| part(self, at)).collect::<Option<_>>()?;
-                let value = self.fact(function, &arguments).map(|fact| self.facts[fact as usize].value);
+                let arguments: Vec<i64> =
+                    (0..count).map(|at| part(self, at)).collect::<Option<_>>()?;
+                let value =
+                    self.fact(function, &arguments).map(|fact| self.facts[fact as usize].value);
                 value.or((is_closed && self.instances.arena.is_predicate(function)).then_some(0))
             }
         }
@@ -226,7 +242,11 @@ impl<'r> Round<'r> {
     fn add_fact(&mut self, function: u32, arguments: Vec<i64>, value: i64, origin: Origin) -> u32 {
         let (fact, arguments) = (self.facts.len() as u32, Rc::<[i64]>::from(arguments));
         self.known.entry(function).or_default().insert(arguments.clone(), fact);
-        let kind = if value == 0 && self.instances.arena.is_predicate(function) { Kind::Absent } else { Kind::Present };
+        let kind = if value == 0 && self.instances.arena.is_predicate(function) {
+            Kind::Absent
+        } else {
+            Kind::Present
+        };
         let function = self.instances.arena.function(function).clone();
         self.facts.push(Shown {
             function,
@@ -249,10 +269,14 @@ impl<'r> Round<'r> {
         let (op, parts) = self.instances.arena.node(id);
         let (parts, is_noted) = (parts.to_vec(), self.values[&id].1);
         match op {
-            Op::Operator(operator @ (Operator::And | Operator::Or)) if value == i64::from(operator == Operator::Or) => {
-                let deciding: Vec<Id> = parts.into_iter().filter(|&part| self.modeled(part) == value).collect();
-                let known =
-                    deciding.iter().find(|&&part| deciding.len() > 1 && self.noted(part, &[], false) == Some(value));
+            Op::Operator(operator @ (Operator::And | Operator::Or))
+                if value == i64::from(operator == Operator::Or) =>
+            {
+                let deciding: Vec<Id> =
+                    parts.into_iter().filter(|&part| self.modeled(part) == value).collect();
+                let known = deciding.iter().find(|&&part| {
+                    deciding.len() > 1 && self.noted(part, &[], false) == Some(value)
+                });
                 known.or(deciding.first()).into_iter().for_each(|&part| self.note(part));
             }
             Op::Operator(Operator::Ask(cost)) => {
@@ -273,7 +297,9 @@ impl<'r> Round<'r> {
                             Origin { term: id, support: None, asked_at: u32::MAX },
                         )
                     }
-                    Some(fact) if self.facts[fact as usize].value != value => self.assert_supports(&[fact]),
+                    Some(fact) if self.facts[fact as usize].value != value => {
+                        self.assert_supports(&[fact])
+                    }
                     Some(_) => {}
                 }
             }
@@ -286,10 +312,13 @@ impl<'r> Round<'r> {
         let (Op::Function(function), parts) = self.instances.arena.node(atom) else { return };
         let arguments: Option<Vec<i64>> =
             Vec::from(parts).into_iter().map(|part| self.noted(part, binding, false)).collect();
-        let Some(fact) = arguments.and_then(|arguments| self.fact(function, &arguments)) else { return };
+        let Some(fact) = arguments.and_then(|arguments| self.fact(function, &arguments)) else {
+            return;
+        };
         let (shown, origin) = (&mut self.facts[fact as usize], &mut self.origins[fact as usize]);
         if shown.value == 1 && self.cost + 1 + u32::from(cost) < origin.asked_at {
-            (shown.is_asked, shown.effect, origin.asked_at) = (true, self.effect, self.cost + 1 + u32::from(cost));
+            (shown.is_asked, shown.effect, origin.asked_at) =
+                (true, self.effect, self.cost + 1 + u32::from(cost));
             shown.is_root = self.cost == 0 && self.effect.is_none() && cost == 0;
             self.schedule(1 + u32::from(cost), Event::Fact(fact, Kind::Asked));
         }
@@ -313,38 +342,63 @@ impl<'r> Round<'r> {
     }
 
     fn match_fact(&mut self, fact: u32, kind: Kind) {
-        if kind == Kind::Asked && std::mem::replace(&mut self.facts[fact as usize].is_explained, true) {
+        if kind == Kind::Asked
+            && std::mem::replace(&mut self.facts[fact as usize].is_explained, true)
+        {
             return;
         }
-        let Op::Function(function) = self.instances.arena.node(self.origins[fact as usize].term).0 else { return };
+        let Op::Function(function) = self.instances.arena.node(self.origins[fact as usize].term).0
+        else {
+            return;
+        };
         let Some(watches) = self.instances.watches.get(&(function, kind)).cloned() else { return };
         self.tables.entry((function, kind)).or_default().push(fact);
         for [axiom, alternative, at] in watches {
             let compiled = &self.instances.axioms[axiom];
-            let (patterns, mut binding) = (compiled.triggers[alternative].clone(), vec![None; compiled.slots]);
+            let (patterns, mut binding) =
+                (compiled.triggers[alternative].clone(), vec![None; compiled.slots]);
             let has_facts = |one: &Pattern| self.tables.contains_key(&(one.function, one.kind));
             if patterns.iter().all(has_facts) && self.bind(&patterns[at], fact, &mut binding) {
-                let others: Vec<&Pattern> = patterns[..at].iter().chain(&patterns[at + 1..]).collect();
+                let others: Vec<&Pattern> =
+                    patterns[..at].iter().chain(&patterns[at + 1..]).collect();
                 self.join(axiom, &others, &binding, &mut vec![fact]);
             }
         }
     }
 
     fn bind(&mut self, pattern: &Pattern, fact: u32, binding: &mut Binding) -> bool {
-        let (term, values) = (self.origins[fact as usize].term, self.facts[fact as usize].arguments.clone());
-        let assign = |slot: &mut Option<(Id, i64)>, term: Id, value: i64| slot.get_or_insert((term, value)).1 == value;
-        pattern.result.is_none_or(|slot| assign(&mut binding[slot], term, self.facts[fact as usize].value))
-            && pattern.arguments.iter().zip(values.iter()).enumerate().all(|(at, (argument, &value))| match *argument {
-                Argument::Slot(slot) => assign(&mut binding[slot], self.instances.arena.node(term).1[at], value),
-                Argument::Constant(constant) => self.noted(constant, &[], false) == Some(value),
-            })
+        let (term, values) =
+            (self.origins[fact as usize].term, self.facts[fact as usize].arguments.clone());
+        let assign = |slot: &mut Option<(Id, i64)>, term: Id, value: i64| {
+            slot.get_or_insert((term, value)).1 == value
+        };
+        pattern
+            .result
+            .is_none_or(|slot| assign(&mut binding[slot], term, self.facts[fact as usize].value))
+            && pattern.arguments.iter().zip(values.iter()).enumerate().all(
+                |(at, (argument, &value))| match *argument {
+                    Argument::Slot(slot) => {
+                        assign(&mut binding[slot], self.instances.arena.node(term).1[at], value)
+                    }
+                    Argument::Constant(constant) => self.noted(constant, &[], false) == Some(value),
+                },
+            )
     }
 
-    fn join(&mut self, axiom: usize, patterns: &[&Pattern], binding: &Binding, matched: &mut Vec<u32>) {
-        let Some((&pattern, rest)) = patterns.split_first() else { return self.consider(axiom, binding, matched) };
+    fn join(
+        &mut self,
+        axiom: usize,
+        patterns: &[&Pattern],
+        binding: &Binding,
+        matched: &mut Vec<u32>,
+    ) {
+        let Some((&pattern, rest)) = patterns.split_first() else {
+            return self.consider(axiom, binding, matched);
+        };
         let table = &self.tables[&(pattern.function, pattern.kind)];
         let fits = |&fact: &u32| {
-            let mut pairs = pattern.arguments.iter().zip(self.facts[fact as usize].arguments.iter());
+            let mut pairs =
+                pattern.arguments.iter().zip(self.facts[fact as usize].arguments.iter());
             pairs.all(|(argument, value)| !matches!(*argument, Argument::Slot(slot) if binding[slot].is_some_and(|bound| bound.1 != *value)))
         };
         let fitting: Vec<u32> = table.iter().copied().filter(fits).collect();
@@ -362,8 +416,10 @@ impl<'r> Round<'r> {
     /// Schedules the instance for a match, unless the noted facts make it true.
     fn consider(&mut self, axiom: usize, binding: &Binding, matched: &[u32]) {
         let compiled = &self.instances.axioms[axiom];
-        let (premise, conclusion, asks, cost) = (compiled.premise, compiled.conclusion, compiled.asks, compiled.cost);
-        let terms: Vec<Id> = binding[..compiled.variables].iter().flatten().map(|(term, _)| *term).collect();
+        let (premise, conclusion, asks, cost) =
+            (compiled.premise, compiled.conclusion, compiled.asks, compiled.cost);
+        let terms: Vec<Id> =
+            binding[..compiled.variables].iter().flatten().map(|(term, _)| *term).collect();
         self.instances.work += 1;
         if compiled.symmetric.is_some_and(|[one, other]| terms[one] >= terms[other]) {
             return;
@@ -374,31 +430,48 @@ impl<'r> Round<'r> {
             return self.ask_for_obstacle(premise, binding);
         }
         let number = self.instances.number(axiom, &terms);
-        if std::mem::replace(&mut self.instances.all[number as usize].round, self.number) != self.number {
+        if std::mem::replace(&mut self.instances.all[number as usize].round, self.number)
+            != self.number
+        {
             self.schedule(cost, Event::Instance(number, matched.into()));
         }
     }
 
     /// If a premise is false only because it negates a fact, asks for the causes of this fact.
     fn ask_for_obstacle(&mut self, premise: Id, binding: &Binding) {
-        let (Op::Operator(Operator::And), parts) = self.instances.arena.node(premise) else { return };
-        let failing: Vec<Id> =
-            Vec::from(parts).into_iter().filter(|&part| self.noted(part, binding, false) == Some(0)).collect();
+        let (Op::Operator(Operator::And), parts) = self.instances.arena.node(premise) else {
+            return;
+        };
+        let failing: Vec<Id> = Vec::from(parts)
+            .into_iter()
+            .filter(|&part| self.noted(part, binding, false) == Some(0))
+            .collect();
         let obstacle = |literal: Id| {
-            let (Op::Operator(Operator::Not), &[negated]) = self.instances.arena.node(literal) else { return None };
-            let (Op::Operator(Operator::Ask(cost)), &[atom]) = self.instances.arena.node(negated) else { return None };
+            let (Op::Operator(Operator::Not), &[negated]) = self.instances.arena.node(literal)
+            else {
+                return None;
+            };
+            let (Op::Operator(Operator::Ask(cost)), &[atom]) = self.instances.arena.node(negated)
+            else {
+                return None;
+            };
             Some((atom, cost))
         };
-        let obstacles: Vec<(Id, u8)> = failing.into_iter().map(obstacle).collect::<Option<_>>().unwrap_or_default();
-        if let Some(&(atom, cost)) = obstacles.first().filter(|_| obstacles.len() == 1 || self.effort.is_exact()) {
+        let obstacles: Vec<(Id, u8)> =
+            failing.into_iter().map(obstacle).collect::<Option<_>>().unwrap_or_default();
+        if let Some(&(atom, cost)) =
+            obstacles.first().filter(|_| obstacles.len() == 1 || self.effort.is_exact())
+        {
             self.ask(atom, binding, cost + OBSTACLE);
         }
     }
 
     fn try_instance(&mut self, number: u32, triggers: Rc<[u32]>) {
         let instance = &self.instances.all[number as usize];
-        let (formula, compiled) = (instance.formula, &self.instances.axioms[instance.axiom as usize]);
-        self.effect = triggers.iter().map(|&fact| fact as usize).find(|&fact| self.facts[fact].is_explained);
+        let (formula, compiled) =
+            (instance.formula, &self.instances.axioms[instance.axiom as usize]);
+        self.effect =
+            triggers.iter().map(|&fact| fact as usize).find(|&fact| self.facts[fact].is_explained);
         self.instances.work += 2;
         if instance.is_asserted {
             if self.solver.knows(formula) {
@@ -407,8 +480,10 @@ impl<'r> Round<'r> {
             return;
         }
         let premise = compiled.premise;
-        let (lazy, terms) =
-            (compiled.is_lazy.then_some([compiled.premise, compiled.conclusion]), instance.terms.clone());
+        let (lazy, terms) = (
+            compiled.is_lazy.then_some([compiled.premise, compiled.conclusion]),
+            instance.terms.clone(),
+        );
         match (self.noted(formula, &[], false), lazy) {
             (Some(1), _) => {
                 if self.effort.is_exact() {
@@ -418,14 +493,21 @@ impl<'r> Round<'r> {
                 return self.ask_in(formula);
             }
             (None, Some(sides)) => {
-                let [premise, conclusion] = sides.map(|side| self.instances.arena.substitute(side, &terms));
+                let [premise, conclusion] =
+                    sides.map(|side| self.instances.arena.substitute(side, &terms));
                 let (op, parts) = self.instances.arena.node(conclusion);
                 let arguments: Option<Vec<i64>> =
                     Vec::from(parts).into_iter().map(|part| self.noted(part, &[], false)).collect();
                 match (self.noted(premise, &[], !self.effort.is_exact()), op, arguments) {
                     (Some(0), ..) => return,
-                    (Some(_), Op::Function(function), Some(arguments)) if self.fact(function, &arguments).is_none() => {
-                        let origin = Origin { term: conclusion, support: Some((number, triggers)), asked_at: u32::MAX };
+                    (Some(_), Op::Function(function), Some(arguments))
+                        if self.fact(function, &arguments).is_none() =>
+                    {
+                        let origin = Origin {
+                            term: conclusion,
+                            support: Some((number, triggers)),
+                            asked_at: u32::MAX,
+                        };
                         self.add_fact(function, arguments, 1, origin);
                         return;
                     }

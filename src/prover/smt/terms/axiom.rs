@@ -1,4 +1,5 @@
-//! Axioms, with the hints that say which of their instances are worth trying. Hints never affect what an axiom means.
+//! Axioms, with the hints that say which of their instances are worth trying. Hints never affect
+//! what an axiom means.
 
 use super::{Head, Operator, Term};
 
@@ -11,14 +12,18 @@ pub enum Trigger {
     Absent(Term),
     /// The atom is true, and its causes are wanted ([`Operator::Ask`]).
     Asked(Term),
-    /// The solver gets a formula with this atom or term. Its arguments must be the variables of the axiom.
+    /// The solver gets a formula with this atom or term. Its arguments must be the variables of the
+    /// axiom.
     Mentioned(Term),
 }
 
 impl Trigger {
     /// The atom or the term.
     pub fn term(&self) -> &Term {
-        let (Trigger::Present(term) | Trigger::Absent(term) | Trigger::Asked(term) | Trigger::Mentioned(term)) = self;
+        let (Trigger::Present(term)
+        | Trigger::Absent(term)
+        | Trigger::Asked(term)
+        | Trigger::Mentioned(term)) = self;
         term
     }
 }
@@ -53,19 +58,27 @@ pub struct Axiom {
     pub premise: Term,
     /// A formula. Its quantifiers must not be negated.
     pub conclusion: Term,
-    /// Alternatives. An instance is tried if all triggers of one match. They must bind all variables.
+    /// Alternatives. An instance is tried if all triggers of one match. They must bind all
+    /// variables.
     pub triggers: Vec<Vec<Trigger>>,
-    /// Two variables in which the axiom is symmetric. They get different terms, and each pair of them only in one order.
+    /// Two variables in which the axiom is symmetric. They get different terms, and each pair of
+    /// them only in one order.
     pub symmetric: Option<[Term; 2]>,
     /// How much later than their triggers the instances are tried.
     pub cost: u8,
-    /// Whether the conclusion is an atom that the solver needs to know only if it leads to a conflict.
+    /// Whether the conclusion is an atom that the solver needs to know only if it leads to a
+    /// conflict.
     pub is_lazy: bool,
 }
 
 impl Axiom {
     /// Creates an axiom without cost that is true in every run. It has one list of triggers.
-    pub fn new(name: impl Into<String>, triggers: Vec<Trigger>, premise: Term, conclusion: Term) -> Axiom {
+    pub fn new(
+        name: impl Into<String>,
+        triggers: Vec<Trigger>,
+        premise: Term,
+        conclusion: Term,
+    ) -> Axiom {
         let (name, comment, triggers) = (name.into(), String::new(), vec![triggers]);
         Axiom {
             name,
@@ -94,11 +107,14 @@ impl Axiom {
     /// Returns the free variables, in the order in which they first occur.
     pub fn variables(&self) -> Vec<Term> {
         let mut variables = Vec::new();
-        [&self.premise, &self.conclusion].iter().for_each(|formula| formula.add_variables(&mut variables));
+        [&self.premise, &self.conclusion]
+            .iter()
+            .for_each(|formula| formula.add_variables(&mut variables));
         variables
     }
 
-    /// Returns the conclusion without quantifiers. Each bound variable becomes a new function of the free ones (Skolem).
+    /// Returns the conclusion without quantifiers. Each bound variable becomes a new function of
+    /// the free ones (Skolem).
     ///
     /// # Panics
     /// Panics if a quantifier is negated, which is an internal error.
@@ -106,15 +122,29 @@ impl Axiom {
         self.without_quantifiers(&self.conclusion, &self.variables(), true, &mut 0)
     }
 
-    fn without_quantifiers(&self, formula: &Term, free: &[Term], is_positive: bool, count: &mut usize) -> Term {
+    fn without_quantifiers(
+        &self,
+        formula: &Term,
+        free: &[Term],
+        is_positive: bool,
+        count: &mut usize,
+    ) -> Term {
         match (formula.head(), formula.parts()) {
             (Head::Exists, [bound @ .., body]) => {
-                assert!(is_positive, "internal error: the axiom {} negates a quantifier", self.name);
+                assert!(
+                    is_positive,
+                    "internal error: the axiom {} negates a quantifier",
+                    self.name
+                );
                 let mut witness = |variable: &Term| {
                     *count += 1;
                     (
                         variable.clone(),
-                        Term::apply(format!("{}?{variable}.{count}", self.name), free.to_vec(), variable.sort()),
+                        Term::apply(
+                            format!("{}?{variable}.{count}", self.name),
+                            free.to_vec(),
+                            variable.sort(),
+                        ),
                     )
                 };
                 let images: Vec<(Term, Term)> = bound.iter().map(&mut witness).collect();
@@ -122,7 +152,9 @@ impl Axiom {
             }
             (Head::Operator(operator @ (Operator::And | Operator::Or | Operator::Not)), parts) => {
                 let is_positive = is_positive != (*operator == Operator::Not);
-                let parts = parts.iter().map(|part| self.without_quantifiers(part, free, is_positive, count));
+                let parts = parts
+                    .iter()
+                    .map(|part| self.without_quantifiers(part, free, is_positive, count));
                 Term::operation(*operator, parts.collect::<Vec<_>>())
             }
             _ => formula.clone(),

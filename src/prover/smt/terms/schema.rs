@@ -1,7 +1,8 @@
 //! Reads axiom schemas from a file in SMT-LIB, and instantiates them (`theories/README.md`).
 //!
-//! A sort of the file stands for a list of sorts, such as the columns of a relation. So a variable or a function of this sort
-//! stands for a list of terms. A [`Scope`] says what the sorts and functions are.
+//! A sort of the file stands for a list of sorts, such as the columns of a relation. So a variable
+//! or a function of this sort stands for a list of terms. A [`Scope`] says what the sorts and
+//! functions are.
 
 use super::{Axiom, Operator, Sort, Term, Trigger};
 use std::collections::BTreeMap;
@@ -14,7 +15,8 @@ pub trait Scope {
     /// Returns the sorts for a sort that the file declares.
     fn sorts(&self, name: &str) -> Vec<Sort>;
 
-    /// Applies a function that the file declares. If its result has several sorts, their numbers are appended to `name`.
+    /// Applies a function that the file declares. If its result has several sorts, their numbers
+    /// are appended to `name`.
     fn apply(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Term;
 }
 
@@ -57,7 +59,8 @@ impl Theory {
     /// Reads a text.
     ///
     /// # Panics
-    /// Panics if its parentheses do not match. Theories are part of Watershed, so that is an internal error.
+    /// Panics if its parentheses do not match. Theories are part of Watershed, so that is an
+    /// internal error.
     pub fn read(text: &str) -> Theory {
         let code: Vec<&str> = text.lines().filter_map(|line| line.split(';').next()).collect();
         let mut open = vec![Vec::new()];
@@ -68,7 +71,9 @@ impl Theory {
                 word => Some(Tree::Word(word.to_string())),
             };
             match tree {
-                Some(tree) => open.last_mut().expect("internal error: a theory closes too much").push(tree),
+                Some(tree) => {
+                    open.last_mut().expect("internal error: a theory closes too much").push(tree)
+                }
                 None => open.push(Vec::new()),
             }
         }
@@ -76,7 +81,9 @@ impl Theory {
         for command in &open[0] {
             if let Some([name, _, result]) = command.operands("declare-fun") {
                 theory.functions.insert(name.word().to_string(), result.word().to_string());
-            } else if let Some((schema, [_, name])) = command.operands("assert").map(|named| named[0].annotated()) {
+            } else if let Some((schema, [_, name])) =
+                command.operands("assert").map(|named| named[0].annotated())
+            {
                 theory.schemas.insert(name.word().to_string(), schema.clone());
             }
         }
@@ -108,12 +115,18 @@ impl Theory {
         (axiom.is_lazy, axiom.triggers) = (lazy.is_some(), Vec::new());
         for [key, value] in attributes.as_chunks().0 {
             match key.word() {
-                ":weight" => axiom.cost = value.word().parse().expect("internal error: a weight is no number"),
+                ":weight" => {
+                    axiom.cost =
+                        value.word().parse().expect("internal error: a weight is no number")
+                }
                 _ => {
                     let (pair, patterns): (Vec<_>, Vec<_>) =
                         value.list().iter().partition(|one| one.operands(SYMMETRIC).is_some());
-                    axiom.symmetric = pair.first().map(|pair| [1, 2].map(|at| reader.one(&pair.list()[at])));
-                    axiom.triggers.push(patterns.into_iter().map(|pattern| reader.trigger(pattern)).collect());
+                    axiom.symmetric =
+                        pair.first().map(|pair| [1, 2].map(|at| reader.one(&pair.list()[at])));
+                    axiom.triggers.push(
+                        patterns.into_iter().map(|pattern| reader.trigger(pattern)).collect(),
+                    );
                 }
             }
         }
@@ -149,8 +162,10 @@ impl Reader<'_> {
         let mut bound = Vec::new();
         for binder in binders.list() {
             let (name, sorts) = (binder.list()[0].word(), self.sorts(binder.list()[1].word()));
-            let terms: Vec<Term> =
-                numbered(name, sorts).into_iter().map(|(name, sort)| Term::variable(name, sort)).collect();
+            let terms: Vec<Term> = numbered(name, sorts)
+                .into_iter()
+                .map(|(name, sort)| Term::variable(name, sort))
+                .collect();
             bound.extend_from_slice(&terms);
             self.variables.insert(name.to_string(), terms);
         }
@@ -175,8 +190,10 @@ impl Reader<'_> {
             let bound = self.bind(bound);
             return vec![self.one(body).for_some(bound)];
         }
-        let (name, operands) =
-            tree.list().split_first().map_or((tree.word(), &[][..]), |(first, rest)| (first.word(), rest));
+        let (name, operands) = tree
+            .list()
+            .split_first()
+            .map_or((tree.word(), &[][..]), |(first, rest)| (first.word(), rest));
         if let Some(terms) = self.variables.get(name) {
             return terms.clone();
         }
@@ -184,7 +201,9 @@ impl Reader<'_> {
         let all = rows.concat();
         if let Some(result) = self.theory.functions.get(name) {
             let results = numbered(name, self.sorts(result)).into_iter();
-            return results.map(|(name, sort)| self.scope.apply(&name, all.clone(), sort)).collect();
+            return results
+                .map(|(name, sort)| self.scope.apply(&name, all.clone(), sort))
+                .collect();
         }
         let at = |index: usize| all[index].clone();
         vec![match name {
@@ -201,9 +220,11 @@ impl Reader<'_> {
             "+" => Term::operation(Operator::Add, all),
             "-" => Term::operation(Operator::Subtract, all),
             "ask" => at(0).asked(0),
-            number => {
-                Term::integer(number.parse().unwrap_or_else(|_| panic!("internal error: a theory has `{number}`")))
-            }
+            number => Term::integer(
+                number
+                    .parse()
+                    .unwrap_or_else(|_| panic!("internal error: a theory has `{number}`")),
+            ),
         }]
     }
 }

@@ -1,16 +1,17 @@
-//! For given prices, finds heights that satisfy (1), or a cycle with a positive gain. It searches for longest walks
-//! by label correction (Bellman, Ford, Moore).
+//! For given prices, finds heights that satisfy (1), or a cycle with a positive gain. It searches
+//! for longest walks by label correction (Bellman, Ford, Moore).
 //!
-//! Every height starts at 0. If a transition violates (1), the height of its target is raised to h(from) + gain, and
-//! the transition becomes the *parent* of the target.
+//! Every height starts at 0. If a transition violates (1), the height of its target is raised to
+//! h(from) + gain, and the transition becomes the *parent* of the target.
 //!
-//! A cycle of parents has a positive gain. To see this, consider the moment when its last transition became a parent.
-//! At that moment, (1) failed for this transition, and held with ≥ instead of ≤ for the others. So the sum of the
-//! gains is greater than 0.
+//! A cycle of parents has a positive gain. To see this, consider the moment when its last
+//! transition became a parent. At that moment, (1) failed for this transition, and held with ≥
+//! instead of ≤ for the others. So the sum of the gains is greater than 0.
 //!
-//! As long as there is no cycle of parents, each height is the gain of a path of parents. So if some cycle has a
-//! positive gain, the heights would grow without bound, and a cycle of parents must appear. The algorithm looks for
-//! one each time it has processed as many states as there are. That costs no more than processing them.
+//! As long as there is no cycle of parents, each height is the gain of a path of parents. So if
+//! some cycle has a positive gain, the heights would grow without bound, and a cycle of parents
+//! must appear. The algorithm looks for one each time it has processed as many states as there are.
+//! That costs no more than processing them.
 
 use super::quotient::{Arc, Quotient};
 use semantics::budget::{Bound, Budget};
@@ -20,7 +21,8 @@ use std::collections::VecDeque;
 pub enum Search {
     /// A height for each state of the quotient, such that (1) holds.
     Heights(Vec<i64>),
-    /// The gain of a cycle, as one number per message. At the given prices, its value is greater than 0.
+    /// The gain of a cycle, as one number per message. At the given prices, its value is greater
+    /// than 0.
     Cycle(Vec<i128>),
     /// Some numbers may not fit into 64 bits.
     OutOfRange,
@@ -68,12 +70,14 @@ pub fn search(quotient: &Quotient, prices: &[i64], budget: &Budget) -> Result<Se
     Ok(Search::Heights(heights))
 }
 
-/// Returns the value of each gain at these prices, or `None` if heights may overflow. Without a cycle of parents, a
-/// height is at most the number of states times the greatest value. A cycle of parents may be found only after as
-/// many further steps, and one step may raise a state twice.
+/// Returns the value of each gain at these prices, or `None` if heights may overflow. Without a
+/// cycle of parents, a height is at most the number of states times the greatest value. A cycle of
+/// parents may be found only after as many further steps, and one step may raise a state twice.
 fn worth(quotient: &Quotient, prices: &[i64]) -> Option<Vec<i64>> {
     let of = |gain: &Vec<i64>| {
-        gain.iter().zip(prices).try_fold(0i64, |sum, (&gain, &price)| sum.checked_add(gain.checked_mul(price)?))
+        gain.iter()
+            .zip(prices)
+            .try_fold(0i64, |sum, (&gain, &price)| sum.checked_add(gain.checked_mul(price)?))
     };
     let worth: Vec<i64> = quotient.gains.iter().map(of).collect::<Option<_>>()?;
     let most = worth.iter().map(|worth| worth.unsigned_abs()).max().unwrap_or(0);

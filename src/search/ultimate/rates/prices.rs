@@ -1,19 +1,21 @@
-//! Finds prices at which all transitions together lose as much as possible, while no known cycle has a positive gain.
-//! This is the simplex method, in integers.
+//! Finds prices at which all transitions together lose as much as possible, while no known cycle
+//! has a positive gain. This is the simplex method, in integers.
 //!
-//! Let w be the gain of a circulation that uses all transitions. Let c_1, c_2, … be the gains of the cycles known so
-//! far. Gains are vectors with one number per message. The goal is to find prices 0 ≤ λ ≤ 1 with λ·c_k ≤ 0 that
-//! maximize −λ·w. The dual problem minimizes the number of missing copies when cycles are added to balance w:
+//! Let w be the gain of a circulation that uses all transitions. Let c_1, c_2, … be the gains of
+//! the cycles known so far. Gains are vectors with one number per message. The goal is to find
+//! prices 0 ≤ λ ≤ 1 with λ·c_k ≤ 0 that maximize −λ·w. The dual problem minimizes the number of
+//! missing copies when cycles are added to balance w:
 //!
 //! > minimize Σ_m u_m where u_m − s_m + Σ_k y_k·c_k,m = −w_m for each message m, and u, s, y ≥ 0.
 //!
-//! It has one row per message, and each new cycle adds a column. The current prices are the multipliers of the rows.
-//! A cycle can enter the basis if its gain at these prices is positive. If nothing is missing, w and the cycles
-//! together are balanced.
+//! It has one row per message, and each new cycle adds a column. The current prices are the
+//! multipliers of the rows. A cycle can enter the basis if its gain at these prices is positive. If
+//! nothing is missing, w and the cycles together are balanced.
 //!
-//! All numbers are integers over a common denominator, the determinant of the basis (Edmonds, Bareiss). The divisions
-//! below are exact. Overflow is checked. Ties are broken lexicographically, so no basis occurs twice (Dantzig, Orden
-//! and Wolfe). There are finitely many cycles, so the method terminates.
+//! All numbers are integers over a common denominator, the determinant of the basis (Edmonds,
+//! Bareiss). The divisions below are exact. Overflow is checked. Ties are broken lexicographically,
+//! so no basis occurs twice (Dantzig, Orden and Wolfe). There are finitely many cycles, so the
+//! method terminates.
 
 /// The basis of the simplex method.
 pub struct Prices {
@@ -25,8 +27,8 @@ pub struct Prices {
 struct Row {
     /// 1 if the variable of this row is one of the missing copies u, otherwise 0.
     cost: i128,
-    /// The value of the variable, and then the row of the inverse of the basis. All are multiplied by the
-    /// denominator. This vector is lexicographically positive.
+    /// The value of the variable, and then the row of the inverse of the basis. All are multiplied
+    /// by the denominator. This vector is lexicographically positive.
     entries: Vec<i128>,
 }
 
@@ -47,14 +49,20 @@ impl Prices {
         self.rows.iter().all(|row| row.cost == 0 || row.entries[0] == 0)
     }
 
-    /// Returns the current prices as integers without a common factor. Returns `None` if numbers become too large.
+    /// Returns the current prices as integers without a common factor. Returns `None` if numbers
+    /// become too large.
     pub fn current(&mut self) -> Option<Vec<i64>> {
         loop {
             let multipliers = self.multipliers()?;
-            let outside = multipliers.iter().position(|&price| price < 0 || price > self.denominator);
+            let outside =
+                multipliers.iter().position(|&price| price < 0 || price > self.denominator);
             let Some(message) = outside else {
-                let factor = multipliers.iter().fold(0, |a, &b| greatest_common_divisor(a, b)).max(1);
-                return multipliers.iter().map(|price| i64::try_from(price / factor).ok()).collect();
+                let factor =
+                    multipliers.iter().fold(0, |a, &b| greatest_common_divisor(a, b)).max(1);
+                return multipliers
+                    .iter()
+                    .map(|price| i64::try_from(price / factor).ok())
+                    .collect();
             };
             let mut column = vec![0; self.rows.len()];
             let is_short = multipliers[message] > 0;
@@ -63,7 +71,8 @@ impl Prices {
         }
     }
 
-    /// Adds a cycle with a positive gain at the current prices. Returns `None` if numbers become too large.
+    /// Adds a cycle with a positive gain at the current prices. Returns `None` if numbers become
+    /// too large.
     pub fn enter(&mut self, cycle: &[i128]) -> Option<()> {
         self.pivot(cycle, 0)
     }
@@ -82,10 +91,13 @@ impl Prices {
     fn pivot(&mut self, column: &[i128], cost: i128) -> Option<()> {
         let weight = |row: &Row| {
             let terms = row.entries[1..].iter().zip(column);
-            terms.filter(|&(_, &c)| c != 0).try_fold(0i128, |sum, (&e, &c)| sum.checked_add(e.checked_mul(c)?))
+            terms
+                .filter(|&(_, &c)| c != 0)
+                .try_fold(0i128, |sum, (&e, &c)| sum.checked_add(e.checked_mul(c)?))
         };
         let weights: Vec<i128> = self.rows.iter().map(weight).collect::<Option<_>>()?;
-        // Find the smallest ratio of row to weight. The objective has a lower bound, so some weight is positive.
+        // Find the smallest ratio of row to weight. The objective has a lower bound, so some weight
+        // is positive.
         let mut leaving: Option<usize> = None;
         for at in (0..self.rows.len()).filter(|&at| weights[at] > 0) {
             let is_less = match leaving {
@@ -101,10 +113,12 @@ impl Prices {
         let (before, rest) = self.rows.split_at_mut(leaving);
         let (row, after) = rest.split_first_mut()?;
         row.cost = cost;
-        let others = before.iter_mut().zip(&weights).chain(after.iter_mut().zip(&weights[leaving + 1..]));
+        let others =
+            before.iter_mut().zip(&weights).chain(after.iter_mut().zip(&weights[leaving + 1..]));
         for (other, &weight) in others {
             for (entry, &pivot) in other.entries.iter_mut().zip(&row.entries) {
-                *entry = entry.checked_mul(by)?.checked_sub(pivot.checked_mul(weight)?)? / self.denominator;
+                *entry = entry.checked_mul(by)?.checked_sub(pivot.checked_mul(weight)?)?
+                    / self.denominator;
             }
         }
         self.denominator = by;

@@ -1,15 +1,16 @@
 //! Reduces a component to a small quotient that has the same certificates.
 //!
-//! 1. Copies of a message can be missing only if some transition draws the message from ω without sending it. Only
-//!    these messages are considered.
-//! 2. A transition is *free* if it loses none of these messages. If a cycle of free transitions gains a message, the
-//!    price of this message is 0 in every certificate. The reason is that no cycle may have a positive gain. Such
-//!    messages are removed. Then more transitions are free, and the step is repeated. Usually, no messages remain.
-//! 3. Now cycles of free transitions gain nothing. Along such a cycle, the sum of (1) is 0 ≤ 0. So (1) holds with
-//!    equality, and all heights on the cycle are equal. Therefore each strongly connected part of the free
-//!    transitions becomes one state.
-//! 4. If several transitions have the same source, target and gain, one of them is enough. Transitions from a state
-//!    to itself that gain nothing are removed.
+//! 1. Copies of a message can be missing only if some transition draws the message from ω without
+//!    sending it. Only these messages are considered.
+//! 2. A transition is *free* if it loses none of these messages. If a cycle of free transitions
+//!    gains a message, the price of this message is 0 in every certificate. The reason is that no
+//!    cycle may have a positive gain. Such messages are removed. Then more transitions are free,
+//!    and the step is repeated. Usually, no messages remain.
+//! 3. Now cycles of free transitions gain nothing. Along such a cycle, the sum of (1) is 0 ≤ 0. So
+//!    (1) holds with equality, and all heights on the cycle are equal. Therefore each strongly
+//!    connected part of the free transitions becomes one state.
+//! 4. If several transitions have the same source, target and gain, one of them is enough.
+//!    Transitions from a state to itself that gain nothing are removed.
 
 use crate::explore::components::components;
 use crate::sorting::SharedSort;
@@ -41,22 +42,27 @@ pub struct Arc {
 }
 
 impl Quotient {
-    /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some state, sorted. Returns
-    /// `None` if no message can run short. Then nothing can be dropped.
+    /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some
+    /// state, sorted. Returns `None` if no message can run short. Then nothing can be dropped.
     pub fn of(part: &Component, omega: &[Message], marks: &Marks) -> Option<Quotient> {
         let (kinds, gains) = kinds(part, omega, marks);
-        let mut live: Vec<usize> = (0..omega.len()).filter(|&m| gains.iter().any(|gain| gain[m] < 0)).collect();
+        let mut live: Vec<usize> =
+            (0..omega.len()).filter(|&m| gains.iter().any(|gain| gain[m] < 0)).collect();
         let (group, groups) = loop {
             if live.is_empty() {
                 return None;
             }
-            let free: Vec<bool> = gains.iter().map(|gain| live.iter().all(|&m| gain[m] >= 0)).collect();
+            let free: Vec<bool> =
+                gains.iter().map(|gain| live.iter().all(|&m| gain[m] >= 0)).collect();
             let (group, groups) = condense(part, |edge| free[kinds[edge] as usize]);
             let mut inside = vec![false; gains.len()];
             for (edge, &kind) in part.edges.iter().zip(&kinds) {
-                inside[kind as usize] |= free[kind as usize] && group[edge.from as usize] == group[edge.to as usize];
+                inside[kind as usize] |=
+                    free[kind as usize] && group[edge.from as usize] == group[edge.to as usize];
             }
-            let short = |&m: &usize| !gains.iter().zip(&inside).any(|(gain, &inside)| inside && gain[m] > 0);
+            let short = |&m: &usize| {
+                !gains.iter().zip(&inside).any(|(gain, &inside)| inside && gain[m] > 0)
+            };
             let left: Vec<usize> = live.iter().copied().filter(short).collect();
             if left.len() == live.len() {
                 break (group, groups);
@@ -78,17 +84,20 @@ impl Quotient {
             to: group[edge.to as usize],
             gain: numbers[kind as usize],
         };
-        let says_nothing = |arc: &Arc| arc.from == arc.to && distinct[arc.gain as usize].iter().all(|&gain| gain == 0);
-        let mut arcs: Vec<Arc> = part.edges.iter().zip(&kinds).map(arc).filter(|arc| !says_nothing(arc)).collect();
+        let says_nothing = |arc: &Arc| {
+            arc.from == arc.to && distinct[arc.gain as usize].iter().all(|&gain| gain == 0)
+        };
+        let mut arcs: Vec<Arc> =
+            part.edges.iter().zip(&kinds).map(arc).filter(|arc| !says_nothing(arc)).collect();
         arcs.shared_sort();
         arcs.dedup();
         let messages = live.iter().map(|&m| omega[m]).collect();
         Some(Quotient { messages, gains: distinct, group, groups, arcs })
     }
 
-    /// Returns the gain of a circulation that uses every transition. It combines one closed walk for each transition:
-    /// from the first state to the transition, and back to the first state. The walks follow the trees of two
-    /// breadth-first searches.
+    /// Returns the gain of a circulation that uses every transition. It combines one closed walk
+    /// for each transition: from the first state to the transition, and back to the first state.
+    /// The walks follow the trees of two breadth-first searches.
     pub fn gain_of_all(&self) -> Vec<i128> {
         let mut uses = vec![1u64; self.arcs.len()];
         for backward in [false, true] {
@@ -134,8 +143,8 @@ impl Quotient {
     }
 }
 
-/// Numbers the distinct pairs of delivered and sent messages. Returns the number for each transition, and the gain
-/// for each number.
+/// Numbers the distinct pairs of delivered and sent messages. Returns the number for each
+/// transition, and the gain for each number.
 fn kinds(part: &Component, omega: &[Message], marks: &Marks) -> (Vec<u32>, Vec<Vec<i64>>) {
     let mut numbers: FxHashMap<(u32, u32), u32> = FxHashMap::default();
     let mut gains: Vec<Vec<i64>> = Vec::new();
@@ -157,8 +166,9 @@ fn kinds(part: &Component, omega: &[Message], marks: &Marks) -> (Vec<u32>, Vec<V
     (kinds, gains)
 }
 
-/// Computes the strongly connected components of the graph with only the transitions for which `keep` returns true.
-/// `keep` receives the index of a transition. Returns the component of each state, and the number of components.
+/// Computes the strongly connected components of the graph with only the transitions for which
+/// `keep` returns true. `keep` receives the index of a transition. Returns the component of each
+/// state, and the number of components.
 fn condense(part: &Component, keep: impl Fn(usize) -> bool) -> (Vec<u32>, usize) {
     let mut targets: Vec<u32> = Vec::new();
     let mut starts: Vec<usize> = Vec::with_capacity(part.states.len() + 1);

@@ -1,5 +1,5 @@
-//! Compares the analysis with its definition, on small random components. The definition lists all cycles, and finds
-//! prices by Fourier-Motzkin elimination.
+//! Compares the analysis with its definition, on small random components. The definition lists all
+//! cycles, and finds prices by Fourier-Motzkin elimination.
 
 use super::*;
 use crate::system::{BufferId, Choice, NodeId};
@@ -9,13 +9,15 @@ use std::collections::BTreeSet;
 
 const MESSAGES: usize = 4;
 
-/// A transition: its source, its target, and for each message whether it is delivered and whether it is sent.
+/// A transition: its source, its target, and for each message whether it is delivered and whether
+/// it is sent.
 type Plain = (u32, u32, [bool; MESSAGES], [bool; MESSAGES]);
 
 /// Creates a component. `choice.rest` identifies each transition.
 fn part(states: u32, list: &[Plain], marks: &mut Marks) -> Component {
     let mut set = |members: &[bool; MESSAGES]| {
-        let members: Vec<Message> = (0..MESSAGES as u32).filter(|&message| members[message as usize]).collect();
+        let members: Vec<Message> =
+            (0..MESSAGES as u32).filter(|&message| members[message as usize]).collect();
         marks.messages.intern(&members)
     };
     let mut edges: Vec<Edge> = (0u32..)
@@ -37,14 +39,21 @@ fn names(edges: &[Edge]) -> BTreeSet<u32> {
     edges.iter().map(|edge| edge.choice.rest.0).collect()
 }
 
-/// Repeats [`usable`] as the search for fair components does. Returns the remaining transitions, and the greatest
-/// number of nested rounds that dropped something.
-fn by_certificates(part: Component, omega: &[bool; MESSAGES], marks: &Marks) -> (BTreeSet<u32>, usize) {
-    let in_flight: Vec<(Message, InFlight)> =
-        (0u32..).zip(omega).map(|(message, &omega)| (message, InFlight { always: false, omega })).collect();
+/// Repeats [`usable`] as the search for fair components does. Returns the remaining transitions,
+/// and the greatest number of nested rounds that dropped something.
+fn by_certificates(
+    part: Component,
+    omega: &[bool; MESSAGES],
+    marks: &Marks,
+) -> (BTreeSet<u32>, usize) {
+    let in_flight: Vec<(Message, InFlight)> = (0u32..)
+        .zip(omega)
+        .map(|(message, &omega)| (message, InFlight { always: false, omega }))
+        .collect();
     let mut left = BTreeSet::new();
     let mut most = 0;
-    let mut open: Vec<(Component, usize)> = split(&part).into_iter().map(|part| (part, 0)).collect();
+    let mut open: Vec<(Component, usize)> =
+        split(&part).into_iter().map(|part| (part, 0)).collect();
     while let Some((part, rounds)) = open.pop() {
         most = most.max(rounds);
         match usable(&part, &in_flight, marks, &Budget::default()).expect("no bound") {
@@ -60,8 +69,8 @@ fn by_certificates(part: Component, omega: &[bool; MESSAGES], marks: &Marks) -> 
     (left, most)
 }
 
-/// Computes the remaining transitions from the definition: in each strongly connected part, drops the transitions
-/// whose cycles are all in no balanced circulation.
+/// Computes the remaining transitions from the definition: in each strongly connected part, drops
+/// the transitions whose cycles are all in no balanced circulation.
 fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> BTreeSet<u32> {
     let mut left = BTreeSet::new();
     let mut open = split(part);
@@ -89,7 +98,13 @@ fn by_definition(part: &Component, list: &[Plain], omega: &[bool; MESSAGES]) -> 
         if used.iter().all(|&used| used) {
             left.extend(names(&part.edges));
         } else {
-            let edges = part.edges.iter().zip(&used).filter(|&(_, &used)| used).map(|(edge, _)| *edge).collect();
+            let edges = part
+                .edges
+                .iter()
+                .zip(&used)
+                .filter(|&(_, &used)| used)
+                .map(|(edge, _)| *edge)
+                .collect();
             open.extend(split(&Component { states: part.states, edges }));
         }
     }
@@ -117,11 +132,12 @@ fn simple_cycles(part: &Component) -> Vec<Vec<usize>> {
     cycles
 }
 
-/// Whether some λ ≥ 0 satisfies λ·gain ≤ 0 for all `gains` and λ·lost < 0, which can be scaled to λ·lost ≤ −1. By
-/// Farkas' lemma, this is true exactly if no balanced circulation contains the cycle `lost`. Eliminates one price
-/// after another from the inequalities a·λ ≤ b.
+/// Whether some λ ≥ 0 satisfies λ·gain ≤ 0 for all `gains` and λ·lost < 0, which can be scaled to
+/// λ·lost ≤ −1. By Farkas' lemma, this is true exactly if no balanced circulation contains the
+/// cycle `lost`. Eliminates one price after another from the inequalities a·λ ≤ b.
 fn is_beyond_help(gains: &[Vec<i128>], lost: &[i128]) -> bool {
-    let mut system: BTreeSet<(Vec<i128>, i128)> = gains.iter().map(|gain| (gain.clone(), 0)).collect();
+    let mut system: BTreeSet<(Vec<i128>, i128)> =
+        gains.iter().map(|gain| (gain.clone(), 0)).collect();
     system.insert((lost.to_vec(), -1));
     for m in 0..MESSAGES {
         let mut negated = vec![0; MESSAGES];
@@ -129,12 +145,14 @@ fn is_beyond_help(gains: &[Vec<i128>], lost: &[i128]) -> bool {
         system.insert((negated, 0));
     }
     for m in 0..MESSAGES {
-        let (with, mut next): (BTreeSet<_>, BTreeSet<_>) = system.into_iter().partition(|(row, _)| row[m] != 0);
+        let (with, mut next): (BTreeSet<_>, BTreeSet<_>) =
+            system.into_iter().partition(|(row, _)| row[m] != 0);
         for (up, b) in with.iter().filter(|(row, _)| row[m] > 0) {
             for (down, c) in with.iter().filter(|(row, _)| row[m] < 0) {
                 let x = -down[m];
                 let y = up[m];
-                let mut row: Vec<i128> = up.iter().zip(down).map(|(up, down)| x * up + y * down).collect();
+                let mut row: Vec<i128> =
+                    up.iter().zip(down).map(|(up, down)| x * up + y * down).collect();
                 let mut bound = x * b + y * c;
                 let factor = row.iter().fold(bound.abs(), |a, &b| gcd(a, b.abs())).max(1);
                 for entry in row.iter_mut() {
@@ -178,7 +196,8 @@ proptest! {
         prop_assert!(rounds <= MESSAGES);
     }
 
-    /// An arbitrary certificate is either rejected or valid. If it is valid, it agrees with the definition.
+    /// An arbitrary certificate is either rejected or valid. If it is valid, it agrees with the
+    /// definition.
     #[test]
     fn a_wrong_certificate_drops_nothing_that_is_used(
         (states, list) in small(),
@@ -227,8 +246,8 @@ fn planted_certificates_are_refused() {
     assert_eq!(right.tight(&part, &marks), Some(vec![true, false]));
 }
 
-/// Two cycles must be weighed against each other, with short and long cycles. One turns 2 a into 5 b. The other turns
-/// 5 b into 3, 2 or 1 a.
+/// Two cycles must be weighed against each other, with short and long cycles. One turns 2 a into 5
+/// b. The other turns 5 b into 3, 2 or 1 a.
 #[test]
 fn prices_other_than_one_are_found() {
     let exchange = |a: usize, b: usize, gains_b: bool| -> Vec<Plain> {
@@ -245,14 +264,19 @@ fn prices_other_than_one_are_found() {
     let joined = |one: Vec<Plain>, other: Vec<Plain>| {
         let shift = one.len() as u32 - 1;
         let far = |state: u32| if state == 0 { 0 } else { state + shift };
-        let moved = other.into_iter().map(|(from, to, delivered, sent)| (far(from), far(to), delivered, sent));
+        let moved = other
+            .into_iter()
+            .map(|(from, to, delivered, sent)| (far(from), far(to), delivered, sent));
         let list: Vec<Plain> = one.into_iter().chain(moved).collect();
         let states = list.iter().map(|edge| edge.0).max().expect("not empty") + 1;
         (states, list)
     };
     for (gained, scale) in [(3, 1), (2, 1), (1, 1), (3, 1000), (2, 1000), (1, 1000)] {
         let kept = gained >= 2;
-        let (states, list) = joined(exchange(2 * scale, 5 * scale, true), exchange(gained * scale, 5 * scale, false));
+        let (states, list) = joined(
+            exchange(2 * scale, 5 * scale, true),
+            exchange(gained * scale, 5 * scale, false),
+        );
         let mut marks = Marks::default();
         let part = part(states, &list, &mut marks);
         let (left, rounds) = by_certificates(part.clone(), &[true; MESSAGES], &marks);
@@ -264,13 +288,14 @@ fn prices_other_than_one_are_found() {
     }
 }
 
-/// A large component. Each of its rings gains one a at the end. It also loses one a at every second step, or can
-/// avoid that.
+/// A large component. Each of its rings gains one a at the end. It also loses one a at every second
+/// step, or can avoid that.
 #[test]
 fn a_long_ring_is_decided() {
     let length = 200_000u32;
     for (last, kept) in [(A, true), (NONE, false)] {
-        let mut list: Vec<Plain> = (0..length).map(|at| (at, at + 1, if at % 2 == 0 { A } else { B }, B)).collect();
+        let mut list: Vec<Plain> =
+            (0..length).map(|at| (at, at + 1, if at % 2 == 0 { A } else { B }, B)).collect();
         list.push((length, 0, NONE, A));
         list.extend((0..length / 2).map(|at| (2 * at, 2 * at + 1, A, last)));
         list.push((length, 0, NONE, last));

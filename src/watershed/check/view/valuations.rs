@@ -9,7 +9,8 @@ use verify::valuations::{Decided, Searched};
 /// The maximum number of cases that are listed.
 const MAX_CASES: usize = 12;
 
-/// Returns the start of a positive verdict, which says for which values it holds. It is empty without unknown inputs.
+/// Returns the start of a positive verdict, which says for which values it holds. It is empty
+/// without unknown inputs.
 pub fn scope(searched: Option<&Searched>) -> &'static str {
     match searched {
         Some(searched) if searched.has_assumptions => {
@@ -31,7 +32,13 @@ pub fn rows(searched: &Searched, lists_cases: bool) -> Vec<Row> {
         return rows;
     }
     let mut summary = counted(searched.cases.len() as u64, "case");
-    for verdict in [Verdict::Confluent, Verdict::Holds, Verdict::Diffluent, Verdict::Violated, Verdict::Inconclusive] {
+    for verdict in [
+        Verdict::Confluent,
+        Verdict::Holds,
+        Verdict::Diffluent,
+        Verdict::Violated,
+        Verdict::Inconclusive,
+    ] {
         let cases = searched.cases.iter().filter(|case| case.verdict == verdict).count();
         if cases > 0 {
             let _ = write!(summary, ", {cases} {}", verdict.name());
@@ -46,7 +53,10 @@ pub fn rows(searched: &Searched, lists_cases: bool) -> Vec<Row> {
         rows.push(Row::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
     }
     if lists_cases && searched.cases.len() > listed {
-        rows.push(Row::new("", format!("and {} more (`--format json` lists them)", searched.cases.len() - listed)));
+        rows.push(Row::new(
+            "",
+            format!("and {} more (`--format json` lists them)", searched.cases.len() - listed),
+        ));
     }
     rows
 }

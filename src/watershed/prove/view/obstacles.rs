@@ -9,12 +9,14 @@ use std::collections::BTreeMap;
 use verify::problem::Goals;
 use verify::{Goal, Problem};
 
-/// Returns a warning for each obstacle to the goals of a problem, and for each item that the other goals need but the prover
-/// leaves out.
+/// Returns a warning for each obstacle to the goals of a problem, and for each item that the other
+/// goals need but the prover leaves out.
 pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
     let Problem { program, analysis, .. } = problem;
     let needs_prover = |goal: &Goal| match *goal {
-        Goal::Outcome => analysis.theorem.is_none() || !program.is_within(analysis::theorem::supports),
+        Goal::Outcome => {
+            analysis.theorem.is_none() || !program.is_within(analysis::theorem::supports)
+        }
         Goal::Property(index) => program.properties[index].kind != PropertyKind::Reachable,
     };
 
@@ -28,7 +30,9 @@ pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
         }
     }
 
-    let mut warnings = Vec::from_iter(blocked.iter().map(|(obstacle, goals)| cannot_prove(program, *obstacle, goals)));
+    let mut warnings = Vec::from_iter(
+        blocked.iter().map(|(obstacle, goals)| cannot_prove(program, *obstacle, goals)),
+    );
     if others.count() > 0 {
         let task = problem.proof_task(&others);
         warnings.extend(untranslated(task).into_iter().map(|item| left_out(program, item)));
@@ -42,19 +46,27 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
     let (reason, help) = match obstacle {
         Obstacle::NoSolver => ("in a build without Z3", "build watershed with the feature `z3`"),
         Obstacle::TooLarge => (too_large.as_str(), use_check),
-        Obstacle::NoInstance => {
-            ("without an instance that satisfies the assumptions", "add a network and facts that satisfy them")
+        Obstacle::NoInstance => (
+            "without an instance that satisfies the assumptions",
+            "add a network and facts that satisfy them",
+        ),
+        Obstacle::Synchronous(_) => {
+            ("in synchronous rounds", "`watershed faults` checks such programs")
         }
-        Obstacle::Synchronous(_) => ("in synchronous rounds", "`watershed faults` checks such programs"),
-        Obstacle::EndlessRecursion(_) => ("if a recursion may compute new values forever", use_check),
-        Obstacle::ConfluenceWithoutFairness => {
-            ("with faults, `timely` or `must`", "for replicas, `converge` can be proved with all of these but crashes")
+        Obstacle::EndlessRecursion(_) => {
+            ("if a recursion may compute new values forever", use_check)
         }
+        Obstacle::ConfluenceWithoutFairness => (
+            "with faults, `timely` or `must`",
+            "for replicas, `converge` can be proved with all of these but crashes",
+        ),
         Obstacle::HistoryWithoutFairness => (
             "on history if there are faults, `timely`, `must` or a `may` rule without a limit",
             "state the property in terms of what nodes keep",
         ),
-        Obstacle::LivenessWithCrashes => ("if nodes can crash", "with `--crashes`, only `never` can be proved"),
+        Obstacle::LivenessWithCrashes => {
+            ("if nodes can crash", "with `--crashes`, only `never` can be proved")
+        }
     };
 
     let name = |goal: &Goal| match goal {
@@ -67,15 +79,21 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
         (Obstacle::Synchronous(span) | Obstacle::EndlessRecursion(span), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "in this rule")
         }
-        (_, Goal::Property(index)) => {
-            Diagnostic::at(codes::CANNOT_PROVE, program.properties[index].span, message, "can only be refuted")
-        }
+        (_, Goal::Property(index)) => Diagnostic::at(
+            codes::CANNOT_PROVE,
+            program.properties[index].span,
+            message,
+            "can only be refuted",
+        ),
         (_, Goal::Outcome) => Diagnostic::new(codes::CANNOT_PROVE, message),
     };
     warning.help(help)
 }
 
-fn left_out(program: &Program, Untranslated { span, reason, relation }: Untranslated) -> Diagnostic {
+fn left_out(
+    program: &Program,
+    Untranslated { span, reason, relation }: Untranslated,
+) -> Diagnostic {
     let help = match relation {
         Some(relation) if !program.helpers.contains(&relation) && !program.is_hidden(relation) => {
             format!("a proof has to hold whatever facts `{}` has", program.relation(relation).name)

@@ -1,4 +1,5 @@
-//! Which guard of a rule fails, and why. Most guards that fail only do their job, so this also judges how suspicious one is.
+//! Which guard of a rule fails, and why. Most guards that fail only do their job, so this also
+//! judges how suspicious one is.
 
 use super::{Kind, LIKELY, MAX_DISTANCE, POSSIBLE, Path, Question, Search, UNLIKELY};
 use crate::provenance::Pattern;
@@ -32,11 +33,15 @@ impl<'a> Search<'a> {
         moment: usize,
     ) -> Vec<Refusal<'a>> {
         let scope = self.run.scope_at(moment);
-        let Err((at, bindings)) = self.clauses.solve(clause, start, scope.facts) else { return Vec::new() };
+        let Err((at, bindings)) = self.clauses.solve(clause, start, scope.facts) else {
+            return Vec::new();
+        };
         let refusal = |binding: Binding| {
             let denied = clause.body[at].pattern(&binding);
             let blocker = denied.and_then(|denied| matching(scope.facts, &denied).next());
-            let blockers = Vec::from_iter(blocker.filter(|fact| !self.clauses.is_generated(fact.relation)).cloned());
+            let blockers = Vec::from_iter(
+                blocker.filter(|fact| !self.clauses.is_generated(fact.relation)).cloned(),
+            );
             let effect = (clause, narrowed(wanted, &clause.head(&binding)));
             Refusal { effect, clause, at, binding, blockers, counts: Vec::new() }
         };
@@ -69,7 +74,11 @@ impl<'a> Search<'a> {
                 Some(step) if is_handler => clauses.on(&step.triggers),
                 _ => String::new(),
             };
-            let text = format!("{}{on}: {}", clauses.missing_effect(clause, effect), clauses.unmet(refusal, step));
+            let text = format!(
+                "{}{on}: {}",
+                clauses.missing_effect(clause, effect),
+                clauses.unmet(refusal, step)
+            );
             let is_view = clause.action == Action::Derive && !clauses.is_offer(clause);
             let kind = if is_far(refusal) {
                 if is_view && self.follows_obstacle(path) { Kind::Effect } else { Kind::Link }
@@ -95,8 +104,9 @@ impl<'a> Search<'a> {
         if let Some(pattern) = guard.pattern(&refusal.binding) {
             let last = self.last_moment(moment, &pattern);
             // If the obstacle goes away later, it matters more why there is no second attempt.
-            let is_lasting =
-                last == self.end || clauses.events.contains(&pattern.relation) || run.steps[moment].in_loop;
+            let is_lasting = last == self.end
+                || clauses.events.contains(&pattern.relation)
+                || run.steps[moment].in_loop;
             let path = path.plus(if is_far(refusal) {
                 0
             } else if is_lasting {
@@ -133,7 +143,9 @@ impl<'a> Search<'a> {
                 self.ask(path, Question::Lacks { pattern: group, moment });
             } else {
                 self.ask(path, Question::Has { fact: fact.clone(), moment });
-                if clauses.is_offer(refusal.clause) && clauses.keys(fact.relation).is_some_and(|keys| keys > 0) {
+                if clauses.is_offer(refusal.clause)
+                    && clauses.keys(fact.relation).is_some_and(|keys| keys > 0)
+                {
                     // Another row might have passed the test.
                     let pattern = clauses.any(fact.relation, Some(fact.values[0]));
                     self.ask(path.plus(LIKELY), Question::Lacks { pattern, moment });
@@ -163,14 +175,20 @@ impl<'a> Search<'a> {
     }
 
     /// Estimates how normal it is that a guard fails. Returns `None` if it is beside the point.
-    fn distance_to_refusal(&self, refusal: &Refusal<'_>, node: Value, moment: usize) -> Option<usize> {
+    fn distance_to_refusal(
+        &self,
+        refusal: &Refusal<'_>,
+        node: Value,
+        moment: usize,
+    ) -> Option<usize> {
         let Search { clauses, run, .. } = *self;
         let (clause, effect) = &refusal.effect;
         let scope = Scope { node: Some(node), ..run.scope_at(moment) };
         let guard = refusal.guard();
         let missing = if guard.is_positive() { guard.pattern(&refusal.binding) } else { None };
 
-        // A write would change nothing if the fact is already there, or if the rule itself needs it.
+        // A write would change nothing if the fact is already there, or if the rule itself needs
+        // it.
         let is_rewrite = clause.action == Action::Write
             && !effect.values.contains(&None)
             && (matching(scope.facts, effect).next().is_some() || missing.as_ref() == Some(effect));
@@ -186,11 +204,19 @@ impl<'a> Search<'a> {
             if self.is_to_itself(refusal, node) {
                 return None;
             }
-            return Some(if lacks_role || is_other_shape { 2 * UNLIKELY } else { POSSIBLE + LIKELY });
+            return Some(if lacks_role || is_other_shape {
+                2 * UNLIKELY
+            } else {
+                POSSIBLE + LIKELY
+            });
         }
 
         let same_kind = clauses.any(clause.target, effect.values[0]);
-        if run.steps.get(moment).is_some_and(|step| step.sent.iter().any(|(message, _)| same_kind.matches(message))) {
+        if run
+            .steps
+            .get(moment)
+            .is_some_and(|step| step.sent.iter().any(|(message, _)| same_kind.matches(message)))
+        {
             // The step sends such a message, only with other values.
             return Some(UNLIKELY);
         }
@@ -206,8 +232,9 @@ impl<'a> Search<'a> {
         let Some(missing) = missing else { return Some(0) };
         let is_circular = moment == self.end && clauses.is_offer(clause) && self.is_stuck(&missing);
         // The rule does fire, and the node has never known the value that is asked for.
-        let is_hypothetical =
-            moment < self.end && self.never_has(node, &missing) && !clauses.heads(scope, clause).is_empty();
+        let is_hypothetical = moment < self.end
+            && self.never_has(node, &missing)
+            && !clauses.heads(scope, clause).is_empty();
         Some(if is_circular {
             POSSIBLE
         } else if is_hypothetical {
@@ -217,21 +244,25 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Counts the signs that a node is not the one that should apply a rule: it never has what the rule reads, or it would
-    /// send a message to itself.
+    /// Counts the signs that a node is not the one that should apply a rule: it never has what the
+    /// rule reads, or it would send a message to itself.
     pub(super) fn implausibility(&self, refusal: &Refusal<'_>, node: Value) -> usize {
         let needed = refusal.clause.body.iter().filter(|literal| literal.is_positive());
         let patterns = needed.filter_map(|literal| literal.pattern(&refusal.binding));
-        let with_relations = patterns.flat_map(|pattern| [self.clauses.any(pattern.relation, None), pattern]);
+        let with_relations =
+            patterns.flat_map(|pattern| [self.clauses.any(pattern.relation, None), pattern]);
         let signs = with_relations.filter(|pattern| self.never_has(node, pattern)).count();
-        let is_excluded =
-            self.is_to_itself(refusal, node) || self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
+        let is_excluded = self.is_to_itself(refusal, node)
+            || self.trigger(refusal.clause).is_none() && self.ignores_state(refusal);
         if is_excluded { signs + 3 } else { signs }
     }
 
-    /// Whether a rule sends a message, or is a helper in a step whose trigger has had a reply that was lost.
+    /// Whether a rule sends a message, or is a helper in a step whose trigger has had a reply that
+    /// was lost.
     fn owes_reply(&self, clause: &Clause, step: &Step<'_>) -> bool {
-        let has_lost_reply = |earlier: &Step<'_>| earlier.triggers == step.triggers && earlier.lost().next().is_some();
+        let has_lost_reply = |earlier: &Step<'_>| {
+            earlier.triggers == step.triggers && earlier.lost().next().is_some()
+        };
         match clause.action {
             Action::Send => true,
             Action::Derive => self.steps_back_from(step.index).any(has_lost_reply),
@@ -251,20 +282,24 @@ impl<'a> Search<'a> {
             && matching(&step.before, &self.clauses.slot(&refused)).any(|row| *row > refused)
     }
 
-    /// Whether the state that makes a guard fail in a step stays as it is, so that a retry would fail too.
+    /// Whether the state that makes a guard fail in a step stays as it is, so that a retry would
+    /// fail too.
     pub(super) fn is_final(&self, refusal: &Refusal<'_>, step: &Step<'_>) -> bool {
         let guards = refusal.clause.body[..=refusal.at].iter().skip(1);
         let mut read = guards.filter_map(Literal::relation);
-        read.all(|relation| self.last_moment(step.index, &self.clauses.any(relation, Some(step.node))) == self.end)
+        read.all(|relation| {
+            self.last_moment(step.index, &self.clauses.any(relation, Some(step.node))) == self.end
+        })
     }
 
     /// Whether a step gets a message that its node has already acted on.
     pub(super) fn is_duplicate(&self, step: &Step<'_>) -> bool {
-        let has_message = step.received.iter().any(|(message, _)| !self.clauses.is_tick(message.relation));
+        let has_message =
+            step.received.iter().any(|(message, _)| !self.clauses.is_tick(message.relation));
         has_message
-            && self
-                .steps_back_from(step.index)
-                .any(|earlier| earlier.triggers == step.triggers && earlier.before != earlier.written)
+            && self.steps_back_from(step.index).any(|earlier| {
+                earlier.triggers == step.triggers && earlier.before != earlier.written
+            })
     }
 
     fn never_has(&self, node: Value, pattern: &Pattern) -> bool {
@@ -274,21 +309,27 @@ impl<'a> Search<'a> {
 
     fn is_to_itself(&self, refusal: &Refusal<'_>, node: Value) -> bool {
         let (clause, effect) = &refusal.effect;
-        let is_message =
-            clause.action == Action::Send && !self.clauses.is_tick(clause.target) && !self.clauses.is_offer(clause);
+        let is_message = clause.action == Action::Send
+            && !self.clauses.is_tick(clause.target)
+            && !self.clauses.is_offer(clause);
         let picks_itself = self.clauses.is_offer(clause)
             && refusal.guard().relation().is_none()
             && effect.values[1..].contains(&Some(node));
         is_message && effect.values[0] == Some(node) || picks_itself
     }
 
-    /// Whether a guard tests only constants and the trigger, as one does that selects a role or a handler.
+    /// Whether a guard tests only constants and the trigger, as one does that selects a role or a
+    /// handler.
     fn ignores_state(&self, refusal: &Refusal<'_>) -> bool {
         let guard = refusal.guard();
-        let mut state = refusal.clause.body[..refusal.at].iter().filter(|literal| literal.needs(&self.clauses.varying));
+        let mut state = refusal.clause.body[..refusal.at]
+            .iter()
+            .filter(|literal| literal.needs(&self.clauses.varying));
         match guard.relation() {
             Some(relation) => self.clauses.is_constant(relation),
-            None => !state.any(|atom| atom.variables().iter().any(|variable| guard.variables().contains(variable))),
+            None => !state.any(|atom| {
+                atom.variables().iter().any(|variable| guard.variables().contains(variable))
+            }),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Compares two replicas that disagree. A difference in a view, such as a sum, comes down to stored rows, and the history
-//! of a row usually tells which replica has missed an update.
+//! Compares two replicas that disagree. A difference in a view, such as a sum, comes down to stored
+//! rows, and the history of a row usually tells which replica has missed an update.
 
 use super::{Kind, LIKELY, POSSIBLE, Path, Question, Search, UNLIKELY};
 use crate::provenance::Pattern;
@@ -35,8 +35,13 @@ fn row<'f>(facts: &'f Facts, slot: &Pattern, node: Value) -> Option<&'f [Value]>
 }
 
 impl<'a> Search<'a> {
-    /// If the claim is that two nodes disagree, starts a topic for each side of the rows on which they differ.
-    pub(super) fn compare_replicas(&mut self, explanation: &mut Explanation<'_>, claim: &Claim) -> Vec<DifferingRow> {
+    /// If the claim is that two nodes disagree, starts a topic for each side of the rows on which
+    /// they differ.
+    pub(super) fn compare_replicas(
+        &mut self,
+        explanation: &mut Explanation<'_>,
+        claim: &Claim,
+    ) -> Vec<DifferingRow> {
         let Some((fact, peer)) = self.disagreement(claim) else { return Vec::new() };
         self.is_convergence = true;
         let node = fact.values[0];
@@ -44,7 +49,9 @@ impl<'a> Search<'a> {
         let mut rows = Vec::new();
         for (number, slot) in self.differing_slots(fact, peer).iter().take(MAX_ROWS).enumerate() {
             let mut sides = [(peer, node), (node, peer)];
-            sides.sort_by_key(|&(own, other)| (self.is_ahead(slot, own, other), self.credibility(slot, own, other)));
+            sides.sort_by_key(|&(own, other)| {
+                (self.is_ahead(slot, own, other), self.credibility(slot, own, other))
+            });
             let first_topic = explanation.topics.len();
             for (side, (own, other)) in sides.into_iter().enumerate() {
                 let path = Path::root(explanation.topics.len()).plus(number * POSSIBLE);
@@ -73,15 +80,21 @@ impl<'a> Search<'a> {
             if self.is_convergence {
                 return Some((fact, *claim.nodes.iter().find(|&&node| node != fact.values[0])?));
             }
-            for (_, other) in claim.unwanted.iter().filter(|(_, other)| other.relation == fact.relation) {
+            for (_, other) in
+                claim.unwanted.iter().filter(|(_, other)| other.relation == fact.relation)
+            {
                 let mut columns = fact.values.iter().zip(&other.values).skip(1);
-                let is_compared = columns
-                    .any(|(own, its)| own != its && claim.compared.contains(own) && claim.compared.contains(its));
+                let is_compared = columns.any(|(own, its)| {
+                    own != its && claim.compared.contains(own) && claim.compared.contains(its)
+                });
                 if is_compared && other.values[0] != fact.values[0] {
                     return Some((fact, other.values[0]));
                 }
             }
-            let (_, copy) = claim.wanted.iter().find(|(_, wanted)| at_node(wanted, fact.values[0]).matches(fact))?;
+            let (_, copy) = claim
+                .wanted
+                .iter()
+                .find(|(_, wanted)| at_node(wanted, fact.values[0]).matches(fact))?;
             Some((fact, copy.values[0]?))
         })
     }
@@ -92,18 +105,28 @@ impl<'a> Search<'a> {
         let node = fact.values[0];
         if clauses.stored.contains(&fact.relation) {
             let slot = clauses.slot(fact);
-            return if row(&run.last, &slot, node) == row(&run.last, &slot, peer) { Vec::new() } else { vec![slot] };
+            return if row(&run.last, &slot, node) == row(&run.last, &slot, peer) {
+                Vec::new()
+            } else {
+                vec![slot]
+            };
         }
 
         let read = clauses.reads(fact.relation);
-        let rows = run.last.iter().filter(|row| read.contains(&row.relation) && clauses.stored.contains(&row.relation));
+        let rows = run
+            .last
+            .iter()
+            .filter(|row| read.contains(&row.relation) && clauses.stored.contains(&row.relation));
         let mut slots = distinct(rows.map(|row| at_node(&clauses.slot(row), node)));
         slots.retain(|slot| row(&run.last, slot, node) != row(&run.last, slot, peer));
 
         let support = clauses.behind(run.snapshot(), fact);
         let is_used = |slot: &Pattern| {
             support.facts.iter().any(|used| slot.matches(used))
-                || support.absent.iter().any(|absent| absent.relation == slot.relation && absent.overlaps(slot))
+                || support
+                    .absent
+                    .iter()
+                    .any(|absent| absent.relation == slot.relation && absent.overlaps(slot))
         };
         if slots.iter().any(is_used) {
             slots.retain(is_used);
@@ -111,12 +134,15 @@ impl<'a> Search<'a> {
         slots
     }
 
-    /// Whether a node has moved on from the row with which another ends. If both have, the one that did so without a
-    /// message is the origin of the update. If both got their rows from one sender, the later message is the newer one.
+    /// Whether a node has moved on from the row with which another ends. If both have, the one that
+    /// did so without a message is the origin of the update. If both got their rows from one
+    /// sender, the later message is the newer one.
     fn is_ahead(&self, slot: &Pattern, node: Value, other: Value) -> bool {
         let run = self.run;
         let program = self.clauses.program;
-        let cell = |node| Some(Fact { relation: slot.relation, values: row(&run.last, slot, node)?.into() });
+        let cell = |node| {
+            Some(Fact { relation: slot.relation, values: row(&run.last, slot, node)?.into() })
+        };
         if program.relation(slot.relation).lattice.is_some()
             && let (Some(own), Some(theirs)) = (cell(node), cell(other))
         {
@@ -125,7 +151,9 @@ impl<'a> Search<'a> {
 
         let has_passed = |node: Value, other: Value| {
             let theirs = row(&run.last, slot, other);
-            run.steps.iter().any(|step| step.node == node && row(&step.before, slot, node) == theirs)
+            run.steps
+                .iter()
+                .any(|step| step.node == node && row(&step.before, slot, node) == theirs)
         };
         let sender = |node| Some(&run.steps[self.last_change(slot, node)?.received.first()?.1]);
         if has_passed(node, other) == has_passed(other, node)
@@ -140,19 +168,29 @@ impl<'a> Search<'a> {
     }
 
     fn last_change(&self, slot: &Pattern, node: Value) -> Option<&'a Step<'a>> {
-        self.run.steps.iter().rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node))
+        self.run
+            .steps
+            .iter()
+            .rfind(|step| row(&step.before, slot, node) != row(&step.after, slot, node))
     }
 
     /// Whether a node has made the last change to its row without a message.
     fn is_origin(&self, slot: &Pattern, node: Value) -> bool {
-        self.last_change(slot, node).is_some_and(|step| step.received.is_empty() && !step.restarts())
+        self.last_change(slot, node)
+            .is_some_and(|step| step.received.is_empty() && !step.restarts())
     }
 
-    /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority is probably right, or else the origin.
+    /// Returns the distance at which to doubt the row of a node. If neither is ahead, the majority
+    /// is probably right, or else the origin.
     fn credibility(&self, slot: &Pattern, node: Value, other: Value) -> usize {
         let last = &self.run.last;
         let copies = |node| {
-            self.clauses.program.nodes.iter().filter(|&&any| row(last, slot, any) == row(last, slot, node)).count()
+            self.clauses
+                .program
+                .nodes
+                .iter()
+                .filter(|&&any| row(last, slot, any) == row(last, slot, node))
+                .count()
         };
         if self.is_ahead(slot, other, node) || copies(node) < copies(other) {
             return 0;
@@ -163,21 +201,36 @@ impl<'a> Search<'a> {
         if self.is_origin(slot, node) && !self.is_origin(slot, other) { POSSIBLE } else { 0 }
     }
 
-    /// Cites the views that a claim compares, in case they read rows on which replicas are meant to differ.
+    /// Cites the views that a claim compares, in case they read rows on which replicas are meant to
+    /// differ.
     pub(super) fn note_views(&mut self, claim: &Claim) {
         let Search { clauses, run, .. } = *self;
-        for (topic, fact) in claim.unwanted.iter().filter(|(_, fact)| !clauses.stored.contains(&fact.relation)) {
-            if let Some((clause, _)) = clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
+        for (topic, fact) in
+            claim.unwanted.iter().filter(|(_, fact)| !clauses.stored.contains(&fact.relation))
+        {
+            if let Some((clause, _)) =
+                clauses.derivations(run.snapshot(), fact, &[Action::Derive]).next()
                 && !clause.observes()
             {
                 let text = format!("derives {}", clauses.fact(fact));
-                self.note_at(Path::root(*topic).plus(UNLIKELY), Kind::Effect, self.end, fact.values[0], text, clause);
+                self.note_at(
+                    Path::root(*topic).plus(UNLIKELY),
+                    Kind::Effect,
+                    self.end,
+                    fact.values[0],
+                    text,
+                    clause,
+                );
             }
         }
     }
 
-    /// Looks for a missing rule: a message changes the state on which a row depends, but leaves the row alone.
-    pub(super) fn note_spared(&mut self, DifferingRow { fact: row, path, is_ahead, .. }: &DifferingRow) {
+    /// Looks for a missing rule: a message changes the state on which a row depends, but leaves the
+    /// row alone.
+    pub(super) fn note_spared(
+        &mut self,
+        DifferingRow { fact: row, path, is_ahead, .. }: &DifferingRow,
+    ) {
         let path = path.plus(LIKELY);
         let Search { clauses, run, .. } = *self;
         if clauses.keys(row.relation).is_none() {
@@ -186,7 +239,10 @@ impl<'a> Search<'a> {
         let begin = run.writer(row, self.end).map_or(0, |step| step.index + 1);
         let related = &clauses.reads(row.relation)[1..];
 
-        for step in run.steps[begin..].iter().filter(|step| step.written.contains(row) && !step.received.is_empty()) {
+        for step in run.steps[begin..]
+            .iter()
+            .filter(|step| step.written.contains(row) && !step.received.is_empty())
+        {
             let Some(changed) = step
                 .changes()
                 .filter(|fact| related.contains(&fact.relation))
@@ -194,20 +250,31 @@ impl<'a> Search<'a> {
             else {
                 continue;
             };
-            let affected = clauses.with_views(step.triggers.iter().map(|one| one.relation).collect());
-            let has_handler = clauses.of(row.relation).flat_map(Clause::reads).any(|read| affected.contains(&read));
+            let affected =
+                clauses.with_views(step.triggers.iter().map(|one| one.relation).collect());
+            let has_handler = clauses
+                .of(row.relation)
+                .flat_map(Clause::reads)
+                .any(|read| affected.contains(&read));
             let kept = format!(
                 "changes {}{}, but keeps {}",
                 clauses.name(changed.relation),
                 clauses.on(&step.triggers),
                 clauses.fact(row)
             );
-            let cause = clauses.support_of_effect(run, step, changed, &[Action::Write, Action::Derive, Action::Delete]);
+            let cause = clauses.support_of_effect(
+                run,
+                step,
+                changed,
+                &[Action::Write, Action::Derive, Action::Delete],
+            );
             let chain = self.rules_to_cite(cause.unwrap_or_default().chain);
 
             if !has_handler {
-                let [table, message] = [row, &step.triggers[0]].map(|fact| clauses.name(fact.relation));
-                let text = format!("keeps {}: no rule for {table} reacts to {message}", clauses.fact(row));
+                let [table, message] =
+                    [row, &step.triggers[0]].map(|fact| clauses.name(fact.relation));
+                let text =
+                    format!("keeps {}: no rule for {table} reacts to {message}", clauses.fact(row));
                 let path = self.note(path, Kind::Obstacle, Some(step), text, chain);
                 return self.ask(
                     path.plus(LIKELY),
@@ -217,7 +284,10 @@ impl<'a> Search<'a> {
             let is_explained = self.findings.iter().any(|finding| {
                 finding.citation.step == Some(step.index)
                     && finding.path.distance <= UNLIKELY
-                    && finding.refusal.as_ref().is_some_and(|refusal| refusal.clause.target == row.relation)
+                    && finding
+                        .refusal
+                        .as_ref()
+                        .is_some_and(|refusal| refusal.clause.target == row.relation)
             });
             if is_explained {
                 return;
@@ -245,18 +315,24 @@ impl<'a> Search<'a> {
         other: Value,
     ) {
         let Search { clauses, run, end: moment, .. } = *self;
-        let [own, theirs] = [node, other].map(|node| matching(&run.last, &at_node(slot, node)).next());
+        let [own, theirs] =
+            [node, other].map(|node| matching(&run.last, &at_node(slot, node)).next());
         let [name, other_name] = [node, other].map(|node| clauses.program.show_value(node));
 
         let doubt = path.plus(self.credibility(slot, node, other));
         if self.is_ahead(slot, node, other) {
             self.stuck.push(at_node(slot, node));
-            let path = path.plus(if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY });
+            let path =
+                path.plus(if self.is_origin(slot, node) { UNLIKELY + LIKELY } else { LIKELY });
             if let Some(own) = own {
                 explanation.start_topic(0, &format!("{name} has {}", clauses.fact(own)), true);
                 self.ask(path, Question::Wrote { fact: own.clone(), moment });
             } else {
-                explanation.start_topic(0, &format!("{name} has no {}", clauses.pattern(slot)), false);
+                explanation.start_topic(
+                    0,
+                    &format!("{name} has no {}", clauses.pattern(slot)),
+                    false,
+                );
                 self.note_removal(path, &at_node(slot, node), moment);
             }
         } else if let Some(theirs) = theirs {
@@ -274,7 +350,11 @@ impl<'a> Search<'a> {
             };
             self.ask(doubt, question);
         } else if let Some(own) = own {
-            explanation.start_topic(0, &format!("{name} has {}, which {other_name} lacks", clauses.fact(own)), true);
+            explanation.start_topic(
+                0,
+                &format!("{name} has {}, which {other_name} lacks", clauses.fact(own)),
+                true,
+            );
             self.ask(doubt, Question::Has { fact: own.clone(), moment });
         }
     }

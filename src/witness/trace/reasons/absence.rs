@@ -13,10 +13,17 @@ impl<'a> Explanation<'a> {
     pub(super) fn lacks(&mut self, pattern: &Pattern, mut search: Search) {
         let clauses = self.clauses;
         let (steps, later) = self.run().steps.split_at(search.end);
-        let is_storable = |one: &&Fact| clauses.stored.contains(&one.relation) && clauses.slot(one) == Pattern::of(one);
+        let is_storable = |one: &&Fact| {
+            clauses.stored.contains(&one.relation) && clauses.slot(one) == Pattern::of(one)
+        };
         for step in steps.iter().rev() {
             let is_latest = |one: &&Fact| self.run().latest_with(one) == Some(step.index);
-            let arrived = step.triggers.iter().filter(|one| pattern.matches(one)).filter(is_storable).find(is_latest);
+            let arrived = step
+                .triggers
+                .iter()
+                .filter(|one| pattern.matches(one))
+                .filter(is_storable)
+                .find(is_latest);
             let mut had = matching(&step.before, pattern).chain(step.forgotten()).chain(arrived);
             if let Some(lost) = step.lost().find(|message| pattern.matches(message)) {
                 self.cite_loss(step, lost);
@@ -31,18 +38,25 @@ impl<'a> Explanation<'a> {
             search.begin = step.index + 1;
             break;
         }
-        let brings = |step: &&Step<'_>| step.received.iter().any(|(message, _)| pattern.matches(message));
+        let brings =
+            |step: &&Step<'_>| step.received.iter().any(|(message, _)| pattern.matches(message));
         if let Some(step) = later.iter().skip(1).find(brings).filter(|_| search.begin == 0) {
             self.cite(step, format!("receives {}, too late", clauses.pattern(pattern)), Vec::new());
         }
         let sources: Vec<&Clause> =
             clauses.of(pattern.relation).filter(|clause| clause.action != Action::Delete).collect();
         self.refused(pattern, &sources, search);
-        let last = steps.iter().rfind(brings).filter(|step| !step.in_loop && !step.has_effect() && search.is_deep);
+        let last = steps
+            .iter()
+            .rfind(brings)
+            .filter(|step| !step.in_loop && !step.has_effect() && search.is_deep);
         if let Some(step) = last.filter(|_| self.citations.is_empty()) {
             self.cite(
                 step,
-                format!("receives {} for the last time, and stores nothing new", clauses.pattern(pattern)),
+                format!(
+                    "receives {} for the last time, and stores nothing new",
+                    clauses.pattern(pattern)
+                ),
                 Vec::new(),
             );
         }
@@ -75,9 +89,15 @@ impl<'a> Explanation<'a> {
         let clauses = self.clauses;
         let run = self.run();
         let mut steps: Vec<&Step<'_>> = run.steps[search.begin..search.end].iter().collect();
-        steps.retain(|step| !step.triggers.is_empty() && !step.results().any(|fact| pattern.matches(fact)));
         steps.retain(|step| {
-            !step.record.sent.iter().any(|timer| pattern.matches(&located(clauses.program, timer.node, &timer.fact)))
+            !step.triggers.is_empty() && !step.results().any(|fact| pattern.matches(fact))
+        });
+        steps.retain(|step| {
+            !step
+                .record
+                .sent
+                .iter()
+                .any(|timer| pattern.matches(&located(clauses.program, timer.node, &timer.fact)))
         });
         // Two runs have parted before their loops.
         steps.sort_by_key(|step| step.in_loop == (self.runs.len() == 2));
@@ -86,14 +106,16 @@ impl<'a> Explanation<'a> {
             let effects = sources.iter().map(|&clause| (clause, pattern.clone()));
             if nodes.len() < 2
                 && !nodes.contains(&step.node)
-                && matching(run.scope(step.index).facts, pattern).all(|fact| step.before.contains(fact))
+                && matching(run.scope(step.index).facts, pattern)
+                    .all(|fact| step.before.contains(fact))
                 && let Some(refusal) = clauses.refusal(run.scope(step.index), effects)
             {
                 nodes.push(step.node);
                 self.cite_refusal(step, refusal, search);
             }
         }
-        let is_view = !clauses.stored.contains(&pattern.relation) && !clauses.events.contains(&pattern.relation);
+        let is_view = !clauses.stored.contains(&pattern.relation)
+            && !clauses.events.contains(&pattern.relation);
         if nodes.is_empty() && (search.is_deep || is_view) {
             sources.iter().for_each(|clause| self.ask_what_is_missing(clause, pattern, search));
         }
@@ -109,8 +131,10 @@ impl<'a> Explanation<'a> {
             return self.ask_first(Question::Lacks(clauses.any(count, Some(step.node)), search));
         }
         let blocker = refusal.blockers.first();
-        let compared = blocker.filter(|_| refusal.guard().relation().is_none() && refusal.counts.is_empty());
-        let having = compared.map(|fact| format!(", having {}", clauses.fact(fact))).unwrap_or_default();
+        let compared =
+            blocker.filter(|_| refusal.guard().relation().is_none() && refusal.counts.is_empty());
+        let having =
+            compared.map(|fact| format!(", having {}", clauses.fact(fact))).unwrap_or_default();
         self.cite(
             step,
             format!("{}{}{having}", clauses.omission(step, &refusal), clauses.on(&step.triggers)),
@@ -122,53 +146,81 @@ impl<'a> Explanation<'a> {
                 self.ask(Question::Spared(fact.clone(), step.index));
             }
         }
-        if let Some(missing) = refusal.guard().pattern(&refusal.binding).filter(|_| refusal.guard().is_positive()) {
+        if let Some(missing) =
+            refusal.guard().pattern(&refusal.binding).filter(|_| refusal.guard().is_positive())
+        {
             self.ask(Question::Lacks(missing, search));
         }
         if let Some(fact) = blocker {
-            self.ask(Question::Has(fact.clone(), if step.in_loop { search.end } else { step.index + 1 }));
+            self.ask(Question::Has(
+                fact.clone(),
+                if step.in_loop { search.end } else { step.index + 1 },
+            ));
         }
         self.ask_senders(step, &step.triggers);
         self.refusals.entry((self.topics[self.topic].run, step.index)).or_insert(refusal);
     }
 
-    /// Returns a step in which a test of the destination stops such a message, as when a broadcast skips a peer.
+    /// Returns a step in which a test of the destination stops such a message, as when a broadcast
+    /// skips a peer.
     fn skipping(&self, clause: &Clause, wanted: &Pattern) -> Option<&'a Step<'a>> {
         let (clauses, run) = (self.clauses, self.run());
         let to = wanted.values[0].filter(|_| clause.action == Action::Send)?;
         let address = clause.start(&clauses.any(wanted.relation, Some(to)), None)?;
         let sends = |step: &&Step<'_>| step.sent.iter().any(|(message, _)| wanted.matches(message));
         let senders = distinct(run.steps.iter().filter(sends).map(|step| step.node));
-        run.steps.iter().filter(|step| step.node != to && !senders.contains(&step.node)).find(|step| {
-            let facts = run.scope(step.index).facts;
-            let solve = |start| clauses.solve(clause, start, facts).err();
-            let Some((at, _)) = clause.start(wanted, Some(step.node)).and_then(solve) else { return false };
-            let guard = &clause.body[at];
-            let is_fixed =
-                guard.relation().is_none_or(|read| !clauses.varying.contains(&read) && !clauses.events.contains(&read));
-            let mut needed = clause.body.iter().filter(|one| one.is_positive()).filter_map(|one| one.relation());
-            let is_sender = needed.all(|read| matching(facts, &clauses.any(read, None)).next().is_some());
-            // In a sparse topology, the nodes that do have a link are the ones to ask.
-            let has_link = guard.pattern(&address).is_some_and(|link| matching(&run.last, &link).next().is_some());
-            is_sender
-                && is_fixed
-                && !has_link
-                && guard.variables().iter().any(|variable| address[variable.0 as usize].is_some())
-        })
+        run.steps.iter().filter(|step| step.node != to && !senders.contains(&step.node)).find(
+            |step| {
+                let facts = run.scope(step.index).facts;
+                let solve = |start| clauses.solve(clause, start, facts).err();
+                let Some((at, _)) = clause.start(wanted, Some(step.node)).and_then(solve) else {
+                    return false;
+                };
+                let guard = &clause.body[at];
+                let is_fixed = guard.relation().is_none_or(|read| {
+                    !clauses.varying.contains(&read) && !clauses.events.contains(&read)
+                });
+                let mut needed = clause
+                    .body
+                    .iter()
+                    .filter(|one| one.is_positive())
+                    .filter_map(|one| one.relation());
+                let is_sender =
+                    needed.all(|read| matching(facts, &clauses.any(read, None)).next().is_some());
+                // In a sparse topology, the nodes that do have a link are the ones to ask.
+                let has_link = guard
+                    .pattern(&address)
+                    .is_some_and(|link| matching(&run.last, &link).next().is_some());
+                is_sender
+                    && is_fixed
+                    && !has_link
+                    && guard
+                        .variables()
+                        .iter()
+                        .any(|variable| address[variable.0 as usize].is_some())
+            },
+        )
     }
 
-    /// No step came close to using a clause, so this asks about its triggers, or else about the literal that fails in the end.
+    /// No step came close to using a clause, so this asks about its triggers, or else about the
+    /// literal that fails in the end.
     fn ask_what_is_missing(&mut self, clause: &'a Clause, wanted: &Pattern, search: Search) {
         let clauses = self.clauses;
         let facts = &self.run().last;
         let Some(start) = clause.start(wanted, None) else { return };
         if let Some((step, to)) = self.skipping(clause, wanted).zip(wanted.values[0]) {
-            let text = format!("sends no {} to {}", clauses.pattern(wanted), clauses.program.show_value(to));
+            let text = format!(
+                "sends no {} to {}",
+                clauses.pattern(wanted),
+                clauses.program.show_value(to)
+            );
             self.cite(step, text, vec![clause]);
         }
         let positive = clause.body.iter().filter(|literal| literal.is_positive());
-        let triggers = positive.clone().filter(|literal| clause.gathers || literal.needs(&clauses.events));
-        let mut missing: Vec<Pattern> = triggers.filter_map(|literal| literal.pattern(&start)).collect();
+        let triggers =
+            positive.clone().filter(|literal| clause.gathers || literal.needs(&clauses.events));
+        let mut missing: Vec<Pattern> =
+            triggers.filter_map(|literal| literal.pattern(&start)).collect();
         if missing.is_empty()
             && let Err((at, bindings)) = clauses.solve(clause, start.clone(), facts)
         {
@@ -179,11 +231,17 @@ impl<'a> Explanation<'a> {
                         && clause.action == Action::Derive
                         && !clauses.is_generated(clause.target) =>
                 {
-                    if let Some(step) = matching(facts, &event).find_map(|fact| self.run().latest_with(fact)) {
+                    if let Some(step) =
+                        matching(facts, &event).find_map(|fact| self.run().latest_with(fact))
+                    {
                         let step = &self.run().steps[step];
                         self.cite(
                             step,
-                            format!("blocks {}{}", clauses.name(clause.target), clauses.on(&step.triggers)),
+                            format!(
+                                "blocks {}{}",
+                                clauses.name(clause.target),
+                                clauses.on(&step.triggers)
+                            ),
                             vec![clause],
                         );
                     }
@@ -193,7 +251,11 @@ impl<'a> Explanation<'a> {
                         .next()
                         .map(|fact| clauses.behind(self.run().snapshot(), fact))
                         .unwrap_or_default();
-                    support.facts.into_iter().take(2).for_each(|fact| self.ask(Question::Has(fact, search.end)));
+                    support
+                        .facts
+                        .into_iter()
+                        .take(2)
+                        .for_each(|fact| self.ask(Question::Has(fact, search.end)));
                     missing = support.absent;
                 }
                 None => {

@@ -1,8 +1,9 @@
 //! Keeps `{}` out of the places where it would make a rule nonmonotonic (lattices §4).
 //!
-//! In the types `max` and `min`, `{}` is ⊥, but comparisons and the functions `min` and `max` put it between tuples and other
-//! sets. So `S >= 100` would be true of a record's field that is still ⊥, and become false when the field gets the value 1. A
-//! cell that is ⊥ matches no atom, and likewise a rule does not apply if it would order ⊥ together with a value that grows.
+//! In the types `max` and `min`, `{}` is ⊥, but comparisons and the functions `min` and `max` put
+//! it between tuples and other sets. So `S >= 100` would be true of a record's field that is still
+//! ⊥, and become false when the field gets the value 1. A cell that is ⊥ matches no atom, and
+//! likewise a rule does not apply if it would order ⊥ together with a value that grows.
 
 use super::Checker;
 use crate::function::Function;
@@ -12,7 +13,8 @@ use crate::program::{Comparator, Condition, Expr, Relation, Rule, Term, Value, V
 impl Checker<'_> {
     /// Returns the conditions `E != {}` that a checked rule needs.
     pub(super) fn guards(&self, rule: &Rule, relations: &[Relation]) -> Vec<Condition> {
-        let mut ordered: Vec<&Expr> = rule.exprs().flat_map(|expr| self.ordered_operands(expr)).collect();
+        let mut ordered: Vec<&Expr> =
+            rule.exprs().flat_map(|expr| self.ordered_operands(expr)).collect();
         for condition in &rule.conditions {
             if let Condition::Compare { left, right, .. } = condition {
                 ordered.extend(
@@ -24,7 +26,10 @@ impl Checker<'_> {
             }
         }
         let is_stored = |variable| {
-            let mut merging = rule.positive.iter().filter(|atom| relations[atom.relation.0 as usize].lattice.is_some());
+            let mut merging = rule
+                .positive
+                .iter()
+                .filter(|atom| relations[atom.relation.0 as usize].lattice.is_some());
             merging.any(|atom| atom.terms.last() == Some(&Term::Variable(variable)))
         };
         let guard = |expr: &Expr| Condition::Compare {
@@ -42,10 +47,13 @@ impl Checker<'_> {
         let mut operands = Vec::new();
         for part in expr.parts().filter(|part| self.infer(part).is_ok_and(|found| found.grows)) {
             match part {
-                Expr::Apply(Function::Min | Function::Max, _) => operands.extend(self.candidates(part)),
+                Expr::Apply(Function::Min | Function::Max, _) => {
+                    operands.extend(self.candidates(part))
+                }
                 Expr::Apply(Function::Own(own), arguments) => {
                     let typed = arguments.iter().zip(&own.meaning.parameters);
-                    let total = typed.filter(|(_, lattice)| lattice.as_ref().is_some_and(Lattice::is_total));
+                    let total = typed
+                        .filter(|(_, lattice)| lattice.as_ref().is_some_and(Lattice::is_total));
                     operands.extend(total.flat_map(|(argument, _)| self.candidates(argument)));
                 }
                 _ => {}
@@ -54,13 +62,17 @@ impl Checker<'_> {
         operands
     }
 
-    /// Returns the parts of an operand that need a guard. An integer is below `{}`, so it never makes a maximum `{}`, and a
-    /// minimum with it is not. Leaving such arithmetic out matters, because a guard would evaluate it before a negated atom of
-    /// the rule has excluded a runtime error.
+    /// Returns the parts of an operand that need a guard. An integer is below `{}`, so it never
+    /// makes a maximum `{}`, and a minimum with it is not. Leaving such arithmetic out matters,
+    /// because a guard would evaluate it before a negated atom of the rule has excluded a runtime
+    /// error.
     fn candidates<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
-        let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else { return vec![expr] };
-        let has_integer =
-            parts.iter().any(|part| part.is_arithmetic() || matches!(part, Expr::Constant(Value::Int(_))));
+        let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else {
+            return vec![expr];
+        };
+        let has_integer = parts
+            .iter()
+            .any(|part| part.is_arithmetic() || matches!(part, Expr::Constant(Value::Int(_))));
         if self.grows_in_total_order(expr) || has_integer && *function == Function::Max {
             parts.iter().flat_map(|part| self.candidates(part)).collect()
         } else if has_integer {
@@ -71,7 +83,8 @@ impl Checker<'_> {
     }
 
     fn grows_in_total_order(&self, expr: &Expr) -> bool {
-        self.infer(expr).is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
+        self.infer(expr)
+            .is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
     }
 }
 
@@ -80,7 +93,9 @@ pub(super) fn is_possible(expr: &Expr, is_stored: &dyn Fn(VariableId) -> bool) -
     match expr {
         Expr::Constant(value) => value.elements() == Some(&[]),
         Expr::Variable(variable) => !is_stored(*variable),
-        Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum | Function::Tuple, _) => false,
+        Expr::Negate(_)
+        | Expr::Binary(..)
+        | Expr::Apply(Function::Size | Function::Sum | Function::Tuple, _) => false,
         Expr::Apply(..) => true,
     }
 }

@@ -2,17 +2,18 @@
 //!
 //! A **channel** is an async rule that sends messages. Timers are no channels.
 //!
-//! **When is a relation complete at a node?** Its facts come from static facts, from events of the node, and from
-//! channels that flow into it *locally*. To find these channels, follow deductive and inductive rules backward, up to
-//! the first async rule on each path. The relation is complete when these channels are complete at the node, and all
-//! events of the node have been given.
+//! **When is a relation complete at a node?** Its facts come from static facts, from events of the
+//! node, and from channels that flow into it *locally*. To find these channels, follow deductive
+//! and inductive rules backward, up to the first async rule on each path. The relation is complete
+//! when these channels are complete at the node, and all events of the node have been given.
 //!
-//! **When is a channel complete at a node?** Each sender must have sent all its messages, and they must have arrived. A
-//! sender has sent all its messages if the relations in the body of the async rule are complete at the sender. Channels
-//! on a cycle of the dependency graph wait for each other, so they end together ([`Group`]).
+//! **When is a channel complete at a node?** Each sender must have sent all its messages, and they
+//! must have arrived. A sender has sent all its messages if the relations in the body of the async
+//! rule are complete at the sender. Channels on a cycle of the dependency graph wait for each
+//! other, so they end together ([`Group`]).
 //!
-//! A **point** is a rule that negates or aggregates a relation, or reads its final value with `exact`, if the relation is
-//! not complete from the first step on.
+//! A **point** is a rule that negates or aggregates a relation, or reads its final value with
+//! `exact`, if the relation is not complete from the first step on.
 
 use analysis::{Dependencies, Sign};
 use dedalus::program::{InitialFact, Kind, Program, RelationId, RuleId, RuleKind, When};
@@ -28,7 +29,8 @@ pub struct Awaits {
 }
 
 impl Awaits {
-    /// Returns whether there is nothing to wait for. Then the relation is complete from the first step on.
+    /// Returns whether there is nothing to wait for. Then the relation is complete from the first
+    /// step on.
     pub fn is_empty(&self) -> bool {
         self.channels.is_empty() && !self.events
     }
@@ -44,10 +46,11 @@ impl Awaits {
 pub struct Channel {
     /// The async rule.
     pub rule: RuleId,
-    /// What must end before a sender has sent all messages of the channel. Channels of the same group are not included.
+    /// What must end before a sender has sent all messages of the channel. Channels of the same
+    /// group are not included.
     pub awaits: Awaits,
-    /// The index of the channel's group in [`Channels::groups`], if its messages can lead to more messages of the
-    /// channel.
+    /// The index of the channel's group in [`Channels::groups`], if its messages can lead to more
+    /// messages of the channel.
     pub group: Option<usize>,
 }
 
@@ -60,7 +63,8 @@ pub struct Group {
     pub awaits: Awaits,
 }
 
-/// A rule that negates or aggregates relations that are not complete from the first step on, or reads their final values.
+/// A rule that negates or aggregates relations that are not complete from the first step on, or
+/// reads their final values.
 #[derive(Debug, Clone)]
 pub struct Point {
     /// The rule.
@@ -81,7 +85,8 @@ pub struct Channels {
 }
 
 impl Channels {
-    /// Finds the channels, groups and points of a program. The time is quadratic in the number of relations.
+    /// Finds the channels, groups and points of a program. The time is quadratic in the number of
+    /// relations.
     pub fn of(program: &Program, dependencies: &Dependencies) -> Self {
         let given = given_as_events(program);
         let by_rule: BTreeMap<RuleId, usize> = (0..program.rules.len() as u32)
@@ -97,8 +102,9 @@ impl Channels {
         let local: Vec<Awaits> = (0..program.relations.len() as u32)
             .map(|id| flows_into(program, &given, &by_rule, &heading, RelationId(id)))
             .collect();
-        let on_cycle =
-            |rule: &dedalus::program::Rule| rule.reads().any(|read| dependencies.on_cycle(read, rule.head.relation));
+        let on_cycle = |rule: &dedalus::program::Rule| {
+            rule.reads().any(|read| dependencies.on_cycle(read, rule.head.relation))
+        };
         let mut groups: Vec<Group> = Vec::new();
         let mut group_of: BTreeMap<usize, usize> = BTreeMap::new();
         let mut channels = Vec::new();
@@ -132,16 +138,19 @@ impl Channels {
         Channels { channels, groups, points }
     }
 
-    /// Returns the indexes of the channels that must be sealed so that `points` can wait. This includes the channels
-    /// for which other channels wait.
+    /// Returns the indexes of the channels that must be sealed so that `points` can wait. This
+    /// includes the channels for which other channels wait.
     pub fn needed(&self, points: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
-        let mut stack: Vec<usize> = points.into_iter().flat_map(|point| self.points[point].awaits().channels).collect();
+        let mut stack: Vec<usize> =
+            points.into_iter().flat_map(|point| self.points[point].awaits().channels).collect();
         let mut needed = BTreeSet::new();
         while let Some(channel) = stack.pop() {
             if needed.insert(channel) {
                 let channel = &self.channels[channel];
                 stack.extend(&channel.awaits.channels);
-                stack.extend(channel.group.into_iter().flat_map(|group| &self.groups[group].channels));
+                stack.extend(
+                    channel.group.into_iter().flat_map(|group| &self.groups[group].channels),
+                );
             }
         }
         needed
@@ -162,12 +171,14 @@ impl Point {
     }
 }
 
-/// Returns for each relation whether its facts are given as events, in the files or in other instances. Indexed by
-/// [`RelationId`].
+/// Returns for each relation whether its facts are given as events, in the files or in other
+/// instances. Indexed by [`RelationId`].
 pub fn given_as_events(program: &Program) -> Vec<bool> {
-    let mut given: Vec<bool> = program.relations.iter().map(|relation| relation.kind == Kind::Event).collect();
-    let late =
-        |fact: &&InitialFact| matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised;
+    let mut given: Vec<bool> =
+        program.relations.iter().map(|relation| relation.kind == Kind::Event).collect();
+    let late = |fact: &&InitialFact| {
+        matches!(fact.when, When::Step(_)) && !program.relation(fact.fact.relation).normalised
+    };
     for fact in program.facts.iter().filter(late) {
         given[fact.fact.relation.0 as usize] = true;
     }
@@ -210,7 +221,13 @@ fn points(dependencies: &Dependencies, local: &[Awaits]) -> Vec<Point> {
         }
     }
     let with_awaits = |relations: BTreeSet<RelationId>| {
-        relations.into_iter().map(|relation| (relation, local[relation.0 as usize].clone())).collect()
+        relations
+            .into_iter()
+            .map(|relation| (relation, local[relation.0 as usize].clone()))
+            .collect()
     };
-    found.into_iter().map(|(rule, relations)| Point { rule, reads: with_awaits(relations) }).collect()
+    found
+        .into_iter()
+        .map(|(rule, relations)| Point { rule, reads: with_awaits(relations) })
+        .collect()
 }

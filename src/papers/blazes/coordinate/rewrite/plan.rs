@@ -5,36 +5,40 @@ use std::collections::{BTreeMap, BTreeSet};
 /// How nodes learn that a channel is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Acknowledge {
-    /// Addressees acknowledge each message, and a sender tells all nodes when all its messages are acknowledged. The
-    /// published rewrite P(S) does this.
+    /// Addressees acknowledge each message, and a sender tells all nodes when all its messages are
+    /// acknowledged. The published rewrite P(S) does this.
     Messages,
     /// Senders announce how many messages they have sent, and addressees count.
     Counts,
 }
 
-/// The rules that wait for complete relations, and how the channels behind these relations are sealed.
+/// The rules that wait for complete relations, and how the channels behind these relations are
+/// sealed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Sealing {
     /// The points that wait, by index into [`super::Channels::points`].
     pub points: BTreeSet<usize>,
-    /// The points among them that wait only for the sender that the rule names, instead of all senders. A point without
-    /// such a sender ([`super::seal::named_sender`]) waits for all.
+    /// The points among them that wait only for the sender that the rule names, instead of all
+    /// senders. A point without such a sender ([`super::seal::named_sender`]) waits for all.
     pub by_sender: BTreeSet<usize>,
-    /// How each needed channel is sealed, by index. Channels of a group are not included, because they vote.
+    /// How each needed channel is sealed, by index. Channels of a group are not included, because
+    /// they vote.
     pub channels: BTreeMap<usize, Acknowledge>,
-    /// Whether inductive rules keep their `@next`. P(S) reads them as deductive rules, which silences some programs: a
-    /// fact that means "already sent" then holds from the first step on. If they keep `@next`, the proof for seals does
-    /// not apply. Then only the check of the instance shows that the plan works.
+    /// Whether inductive rules keep their `@next`. P(S) reads them as deductive rules, which
+    /// silences some programs: a fact that means "already sent" then holds from the first step on.
+    /// If they keep `@next`, the proof for seals does not apply. Then only the check of the
+    /// instance shows that the plan works.
     pub keeps_steps: bool,
 }
 
 /// Where messages are put in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Queue {
-    /// Senders number their messages to each node, and the node takes them in this order, one in each step.
+    /// Senders number their messages to each node, and the node takes them in this order, one in
+    /// each step.
     Sender,
-    /// One node collects all messages. Then it sends them on with numbers, in an order that does not depend on when
-    /// they arrived.
+    /// One node collects all messages. Then it sends them on with numbers, in an order that does
+    /// not depend on when they arrived.
     Sequencer,
 }
 
@@ -43,9 +47,11 @@ pub enum Queue {
 pub enum Copies {
     /// Once, however often the program sends it.
     One,
-    /// Once for each step in which the program sends it. So two payments of the same amount are two messages.
+    /// Once for each step in which the program sends it. So two payments of the same amount are two
+    /// messages.
     All,
-    /// Once, but the message goes out with its number whenever the program sends it again. So retries still work.
+    /// Once, but the message goes out with its number whenever the program sends it again. So
+    /// retries still work.
     Retries,
 }
 

@@ -1,39 +1,43 @@
-//! Writes seals: rules that negate or aggregate a relation wait until this relation is complete. The method is that of
-//! *Confluence analysis for distributed programs*, §4.2.
+//! Writes seals: rules that negate or aggregate a relation wait until this relation is complete.
+//! The method is that of *Confluence analysis for distributed programs*, §4.2.
 //!
-//! If a rule of the plan negates or aggregates `p`, the atom `p_done()` is added to its body. This atom holds at a node
-//! when the channels that flow into `p` there are complete, and the events of the node are over. The messages of these
-//! channels are sent only once, and name their sender. There are three ways to find out that a channel is complete:
+//! If a rule of the plan negates or aggregates `p`, the atom `p_done()` is added to its body. This
+//! atom holds at a node when the channels that flow into `p` there are complete, and the events of
+//! the node are over. The messages of these channels are sent only once, and name their sender.
+//! There are three ways to find out that a channel is complete:
 //!
-//! - *Acknowledgements*, the published way. Addressees acknowledge each message. A sender tells all nodes when its body
-//!   is complete and no acknowledgement is missing. A node has all messages when all nodes have told it so. To check
-//!   this, it walks through all nodes in the order `<`.
-//! - *Counts*. When its body is complete, a sender tells each node how many messages it has for it. A node has all
-//!   messages when it has received this number from each sender. This needs no acknowledgements, and one round instead
-//!   of three.
+//! - *Acknowledgements*, the published way. Addressees acknowledge each message. A sender tells all
+//!   nodes when its body is complete and no acknowledgement is missing. A node has all messages
+//!   when all nodes have told it so. To check this, it walks through all nodes in the order `<`.
+//! - *Counts*. When its body is complete, a sender tells each node how many messages it has for it.
+//!   A node has all messages when it has received this number from each sender. This needs no
+//!   acknowledgements, and one round instead of three.
 //! - *Votes*, for channels that feed each other ([`super::vote`]).
 //!
 //! **Why seals are correct** if all such rules wait:
 //!
-//! 1. Inductive rules other than exact persistence are read as deductive (Lemma 4). Otherwise a chain of steps would be
-//!    sealed too early (semantics §6, item 5). Events and messages are made permanent. So within a node, everything
-//!    that is derived without negation only grows. One local step derives everything that follows from the facts of the
-//!    node.
-//! 2. If a rule reads a relation through a negation, it has a guard for this relation. So it derives nothing until the
-//!    relation is complete. From then on, it derives what the stratified semantics says.
-//! 3. By induction along the channels: when `p_done()` holds, `p` has all facts that it will ever have, and these are
-//!    the facts of the stratified model.
+//! 1. Inductive rules other than exact persistence are read as deductive (Lemma 4). Otherwise a
+//!    chain of steps would be sealed too early (semantics §6, item 5). Events and messages are made
+//!    permanent. So within a node, everything that is derived without negation only grows. One
+//!    local step derives everything that follows from the facts of the node.
+//! 2. If a rule reads a relation through a negation, it has a guard for this relation. So it
+//!    derives nothing until the relation is complete. From then on, it derives what the stratified
+//!    semantics says.
+//! 3. By induction along the channels: when `p_done()` holds, `p` has all facts that it will ever
+//!    have, and these are the facts of the stratified model.
 //! 4. In each fair run, `p_done()` holds at some time, because no seal waits for itself.
 //!
-//! If a plan guards only some of these rules, the argument holds only if the other rules do no harm. So each rewritten
-//! program is explored.
+//! If a plan guards only some of these rules, the argument holds only if the other rules do no
+//! harm. So each rewritten program is explored.
 //!
-//! **Columns that merge.** A rule with `exact p` waits in the same way as one with `notin p`. If the messages of a channel
-//! merge, each value that was to be sent counts as one message ([`RewriteContext::values`]).
+//! **Columns that merge.** A rule with `exact p` waits in the same way as one with `notin p`. If
+//! the messages of a channel merge, each value that was to be sent counts as one message
+//! ([`RewriteContext::values`]).
 //!
-//! **Differences from the paper.** Inductive rules are read as deductive, and each message counts once. A relation is
-//! sealed by the channels that flow into it at a node, so relations on the way need no seals. Messages carry their
-//! sender. A vote compares the numbers of received messages, not rounds without news.
+//! **Differences from the paper.** Inductive rules are read as deductive, and each message counts
+//! once. A relation is sealed by the channels that flow into it at a node, so relations on the way
+//! need no seals. Messages carry their sender. A vote compares the numbers of received messages,
+//! not rounds without news.
 
 use crate::coordinate::rewrite::channels::{Awaits, Channels, given_as_events};
 use crate::coordinate::rewrite::plan::{Acknowledge, Sealing};
@@ -42,7 +46,8 @@ use crate::coordinate::rewrite::writer::{GeneratedLiteral, Suffix, Writer, at, e
 use crate::coordinate::rewrite::{order, vote};
 use analysis::persistence;
 use dedalus::program::{
-    Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, RuleId, RuleKind, Spelling, Term, VariableId,
+    Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, RuleId, RuleKind, Spelling, Term,
+    VariableId,
 };
 use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast;
@@ -69,7 +74,8 @@ pub(super) struct RewriteContext<'p> {
     pub(super) channels: &'p Channels,
     /// For each channel, the prefix of the names of its relations.
     pub(super) called: Vec<ChannelNames>,
-    /// For each relation, the prefix of names that are derived from its name. No two relations have the same prefix.
+    /// For each relation, the prefix of names that are derived from its name. No two relations have
+    /// the same prefix.
     stems: Vec<String>,
     /// The declarations of relations that merge a column.
     lattices: Vec<ast::Lattice>,
@@ -77,9 +83,15 @@ pub(super) struct RewriteContext<'p> {
 
 impl<'p> RewriteContext<'p> {
     /// Chooses the names. `trees` are the trees of the program.
-    pub(super) fn new(program: &'p Program, trees: &[Ast], names: &'p Names, channels: &'p Channels) -> Self {
+    pub(super) fn new(
+        program: &'p Program,
+        trees: &[Ast],
+        names: &'p Names,
+        channels: &'p Channels,
+    ) -> Self {
         let head = |rule: RuleId| program.rules[rule.0 as usize].head.relation;
-        let mut taken: BTreeSet<String> = program.relations.iter().map(|relation| relation.name.clone()).collect();
+        let mut taken: BTreeSet<String> =
+            program.relations.iter().map(|relation| relation.name.clone()).collect();
         let mut fresh = |wish: String| {
             let mut name = wish;
             while !taken.insert(name.clone()) {
@@ -112,10 +124,11 @@ impl<'p> RewriteContext<'p> {
             };
             called.push(ChannelNames { base });
         }
-        let lattices = trees.iter().flat_map(|tree| &tree.items).filter_map(|item| match &item.kind {
-            ItemKind::Declaration(Declaration::Lattice(lattice)) => Some(lattice.clone()),
-            _ => None,
-        });
+        let lattices =
+            trees.iter().flat_map(|tree| &tree.items).filter_map(|item| match &item.kind {
+                ItemKind::Declaration(Declaration::Lattice(lattice)) => Some(lattice.clone()),
+                _ => None,
+            });
         RewriteContext { program, names, channels, called, stems, lattices: lattices.collect() }
     }
 
@@ -142,13 +155,16 @@ impl<'p> RewriteContext<'p> {
         self.part(channel, if self.merges(channel) { "value" } else { "to" })
     }
 
-    /// Writes what connects [`Self::derived`] with the relation `to`, from which the messages are sent.
+    /// Writes what connects [`Self::derived`] with the relation `to`, from which the messages are
+    /// sent.
     ///
-    /// If a column merges, `to` has a fact for each value that the program would have sent. So all other rules can send,
-    /// count and acknowledge values as if they were plain.
+    /// If a column merges, `to` has a fact for each value that the program would have sent. So all
+    /// other rules can send, count and acknowledge values as if they were plain.
     pub(super) fn values(&self, channel: usize, writer: &mut Writer<'_>) {
         let name = &self.relation(channel).name;
-        let Some(declared) = self.lattices.iter().find(|lattice| lattice.name.text == *name) else { return };
+        let Some(declared) = self.lattices.iter().find(|lattice| lattice.name.text == *name) else {
+            return;
+        };
         let mut lattice = declared.clone();
         let value = self.derived(channel);
         lattice.name.text.clone_from(&value);
@@ -156,8 +172,13 @@ impl<'p> RewriteContext<'p> {
         lattice.keys.insert(usize::from(self.program.spelling == Spelling::FirstColumn), addressee);
         writer.declare(Declaration::Lattice(lattice));
         let columns = self.columns(channel);
-        let columns: Vec<&str> = std::iter::once("N").chain(columns.iter().map(String::as_str)).collect();
-        writer.rule(at("L", &self.part(channel, "to"), &columns), Suffix::Now, &[exactly("L", &value, &columns)]);
+        let columns: Vec<&str> =
+            std::iter::once("N").chain(columns.iter().map(String::as_str)).collect();
+        writer.rule(
+            at("L", &self.part(channel, "to"), &columns),
+            Suffix::Now,
+            &[exactly("L", &value, &columns)],
+        );
     }
 
     /// Returns the name of the relation that holds at a node when `relation` is complete there.
@@ -184,13 +205,14 @@ impl<'p> RewriteContext<'p> {
         if awaits.events {
             literals.push(at(location, &self.input_end(), &[]));
         }
-        let complete: BTreeSet<String> = awaits.channels.iter().map(|&channel| self.complete(channel)).collect();
+        let complete: BTreeSet<String> =
+            awaits.channels.iter().map(|&channel| self.complete(channel)).collect();
         literals.extend(complete.iter().map(|relation| at(location, relation, &[])));
         literals
     }
 
-    /// Writes the rules that send each message of a channel once, with its sender. The last rule derives the original
-    /// fact from the message.
+    /// Writes the rules that send each message of a channel once, with its sender. The last rule
+    /// derives the original fact from the message.
     pub(super) fn messages(&self, channel: usize, writer: &mut Writer<'_>) {
         let columns = self.columns(channel);
         let with = |first: &[&'static str]| -> Vec<&str> {
@@ -200,16 +222,24 @@ impl<'p> RewriteContext<'p> {
         let from_to = with(&["N"]);
         let named = with(&["L"]);
         let bare = with(&[]);
-        writer.rule(at("N", &message, &named), Suffix::Async, &[at("L", &to, &from_to), no("L", &sent, &from_to)]);
+        writer.rule(
+            at("N", &message, &named),
+            Suffix::Async,
+            &[at("L", &to, &from_to), no("L", &sent, &from_to)],
+        );
         writer.rule(at("L", &sent, &from_to), Suffix::Next, &[at("L", &to, &from_to)]);
         writer.keep(&sent, &from_to);
         writer.keep(&message, &named);
         let anyone = with(&["_"]);
-        writer.rule(at("N", &self.relation(channel).name, &bare), Suffix::Now, &[at("N", &message, &anyone)]);
+        writer.rule(
+            at("N", &self.relation(channel).name, &bare),
+            Suffix::Now,
+            &[at("N", &message, &anyone)],
+        );
     }
 
-    /// Writes the rules that acknowledge the messages of a channel. Returns the name of the relation that holds at a
-    /// sender while an acknowledgement is missing.
+    /// Writes the rules that acknowledge the messages of a channel. Returns the name of the
+    /// relation that holds at a sender while an acknowledgement is missing.
     pub(super) fn acknowledgements(&self, channel: usize, writer: &mut Writer<'_>) -> String {
         let columns = self.columns(channel);
         let with = |first: &[&'static str]| -> Vec<&str> {
@@ -218,25 +248,41 @@ impl<'p> RewriteContext<'p> {
         let [to, message, ack, acked, waiting] =
             ["to", "msg", "ack", "acked", "waiting"].map(|part| self.part(channel, part));
         let (named, from_to) = (with(&["L"]), with(&["N"]));
-        writer.rule(at("L", &ack, &from_to), Suffix::Async, &[at("N", &message, &named), no("N", &acked, &named)]);
+        writer.rule(
+            at("L", &ack, &from_to),
+            Suffix::Async,
+            &[at("N", &message, &named), no("N", &acked, &named)],
+        );
         writer.rule(at("N", &acked, &named), Suffix::Next, &[at("N", &message, &named)]);
         writer.keep(&ack, &from_to);
-        writer.rule(at("L", &waiting, &[]), Suffix::Now, &[at("L", &to, &from_to), no("L", &ack, &from_to)]);
+        writer.rule(
+            at("L", &waiting, &[]),
+            Suffix::Now,
+            &[at("L", &to, &from_to), no("L", &ack, &from_to)],
+        );
         waiting
     }
 
-    /// Writes the rules for `complete`, which holds at a node if `each` holds there for all nodes. The rules walk
-    /// through all nodes in the order `<`.
+    /// Writes the rules for `complete`, which holds at a node if `each` holds there for all nodes.
+    /// The rules walk through all nodes in the order `<`.
     fn for_all_nodes(&self, channel: usize, each: &str, writer: &mut Writer<'_>) {
         let walk = writer.walk();
         let [upto, complete] = ["upto", "complete"].map(|part| self.part(channel, part));
-        writer.rule(at("N", &upto, &["X"]), Suffix::Now, &[at("N", &walk.first, &["X"]), at("N", each, &["X"])]);
+        writer.rule(
+            at("N", &upto, &["X"]),
+            Suffix::Now,
+            &[at("N", &walk.first, &["X"]), at("N", each, &["X"])],
+        );
         writer.rule(
             at("N", &upto, &["Y"]),
             Suffix::Now,
             &[at("N", &upto, &["X"]), at("N", &walk.following, &["X", "Y"]), at("N", each, &["Y"])],
         );
-        writer.rule(at("N", &complete, &[]), Suffix::Now, &[at("N", &upto, &["X"]), at("N", &walk.last, &["X"])]);
+        writer.rule(
+            at("N", &complete, &[]),
+            Suffix::Now,
+            &[at("N", &upto, &["X"]), at("N", &walk.last, &["X"])],
+        );
     }
 
     fn sealed_by_acknowledgements(&self, channel: usize, writer: &mut Writer<'_>) {
@@ -256,8 +302,8 @@ impl<'p> RewriteContext<'p> {
         self.for_all_nodes(channel, &all, writer);
     }
 
-    /// Writes the rules of the relation `count(node, number)`, which counts a sender's messages for each node. Returns
-    /// its name.
+    /// Writes the rules of the relation `count(node, number)`, which counts a sender's messages for
+    /// each node. Returns its name.
     pub(super) fn counted(&self, channel: usize, from: &str, writer: &mut Writer<'_>) -> String {
         let columns = self.columns(channel);
         let [some, count] = ["some", "count"].map(|part| self.part(channel, part));
@@ -265,10 +311,18 @@ impl<'p> RewriteContext<'p> {
         let with = |first: &[&'static str]| -> Vec<&str> {
             first.iter().copied().chain(columns.iter().map(String::as_str)).collect()
         };
-        writer.rule(at("L", &count, &["N", &number_of(&columns)]), Suffix::Now, &[at("L", from, &with(&["N"]))]);
+        writer.rule(
+            at("L", &count, &["N", &number_of(&columns)]),
+            Suffix::Now,
+            &[at("L", from, &with(&["N"]))],
+        );
         let anything: Vec<&str> = std::iter::once("N").chain(columns.iter().map(|_| "_")).collect();
         writer.rule(at("L", &some, &["N"]), Suffix::Now, &[at("L", from, &anything)]);
-        writer.rule(at("L", &count, &["N", "0"]), Suffix::Now, &[at("L", &everyone, &["N"]), no("L", &some, &["N"])]);
+        writer.rule(
+            at("L", &count, &["N", "0"]),
+            Suffix::Now,
+            &[at("L", &everyone, &["N"]), no("L", &some, &["N"])],
+        );
         count
     }
 
@@ -287,10 +341,19 @@ impl<'p> RewriteContext<'p> {
         writer.rule(at("L", &told, &[]), Suffix::Next, &body);
         writer.keep(&told, &[]);
         writer.keep(&total, &["X", "C"]);
-        let named: Vec<&str> = std::iter::once("L").chain(columns.iter().map(String::as_str)).collect();
-        writer.rule(at("N", &have, &["L", &number_of(&columns)]), Suffix::Now, &[at("N", &message, &named)]);
+        let named: Vec<&str> =
+            std::iter::once("L").chain(columns.iter().map(String::as_str)).collect();
+        writer.rule(
+            at("N", &have, &["L", &number_of(&columns)]),
+            Suffix::Now,
+            &[at("N", &message, &named)],
+        );
         writer.rule(at("N", &whole, &["L"]), Suffix::Now, &[at("N", &total, &["L", "0"])]);
-        writer.rule(at("N", &whole, &["L"]), Suffix::Now, &[at("N", &total, &["L", "C"]), at("N", &have, &["L", "C"])]);
+        writer.rule(
+            at("N", &whole, &["L"]),
+            Suffix::Now,
+            &[at("N", &total, &["L", "C"]), at("N", &have, &["L", "C"])],
+        );
         if for_all {
             self.for_all_nodes(channel, &whole, writer);
         }
@@ -306,17 +369,19 @@ fn number_of(columns: &[String]) -> String {
     }
 }
 
-/// Returns the sender that the rule of a point names, if the rule has to wait for this sender only. The result is a
-/// variable or a constant of the rule.
+/// Returns the sender that the rule of a point names, if the rule has to wait for this sender only.
+/// The result is a variable or a constant of the rule.
 ///
-/// This requires that all facts of the relation are messages of one channel, which is in no group and sends its sender
-/// in a column. All atoms of the rule on this relation must have the same sender there. If the rule aggregates them, it
-/// must group by the sender.
+/// This requires that all facts of the relation are messages of one channel, which is in no group
+/// and sends its sender in a column. All atoms of the rule on this relation must have the same
+/// sender there. If the rule aggregates them, it must group by the sender.
 pub fn named_sender(program: &Program, channels: &Channels, point: usize) -> Option<ast::Expr> {
     let point = &channels.points[point];
     let [(relation, awaits)] = point.reads.as_slice() else { return None };
     let mut awaited = awaits.channels.iter();
-    let (Some(&channel), None, false) = (awaited.next(), awaited.next(), awaits.events) else { return None };
+    let (Some(&channel), None, false) = (awaited.next(), awaited.next(), awaits.events) else {
+        return None;
+    };
     let channel = &channels.channels[channel];
     let sending = &program.rules[channel.rule.0 as usize];
     let heads = |(id, rule): (RuleId, &dedalus::program::Rule)| {
@@ -334,16 +399,25 @@ pub fn named_sender(program: &Program, channels: &Channels, point: usize) -> Opt
     let is_sender = |term: &HeadTerm| matches!(term, HeadTerm::Expr(Expr::Variable(variable)) if *variable == sender);
     let column = sending.head.terms.iter().position(is_sender)?;
     let rule = &program.rules[point.rule.0 as usize];
-    let negated =
-        rule.negative.iter().filter(|atom| atom.relation == *relation).map(|atom| match &atom.terms[column] {
-            NegatedTerm::Expr(Expr::Variable(variable)) => written(program, rule, Term::Variable(*variable)),
-            NegatedTerm::Expr(Expr::Constant(value)) => written(program, rule, Term::Constant(*value)),
+    let negated = rule.negative.iter().filter(|atom| atom.relation == *relation).map(|atom| {
+        match &atom.terms[column] {
+            NegatedTerm::Expr(Expr::Variable(variable)) => {
+                written(program, rule, Term::Variable(*variable))
+            }
+            NegatedTerm::Expr(Expr::Constant(value)) => {
+                written(program, rule, Term::Constant(*value))
+            }
             _ => None,
-        });
+        }
+    });
     let grouped = |variable: VariableId| {
-        rule.head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(other)) if *other == variable))
+        rule.head
+            .terms
+            .iter()
+            .any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(other)) if *other == variable))
     };
-    let aggregated = rule.positive.iter().filter(|atom| rule.head.is_aggregated() && atom.relation == *relation);
+    let aggregated =
+        rule.positive.iter().filter(|atom| rule.head.is_aggregated() && atom.relation == *relation);
     let aggregated = aggregated.map(|atom| match atom.terms[column] {
         Term::Variable(variable) if grouped(variable) => written(program, rule, atom.terms[column]),
         _ => None,
@@ -370,7 +444,8 @@ fn written(program: &Program, rule: &dedalus::program::Rule, term: Term) -> Opti
     Some(ast::Expr { kind: ast::ExprKind::Term(kind), span: Span::new(FileId(0), 0, 0) })
 }
 
-/// Adds guards to the rules that wait, and writes the rules that seal their channels. Returns the changed items.
+/// Adds guards to the rules that wait, and writes the rules that seal their channels. Returns the
+/// changed items.
 pub(super) fn sealed(
     context: &RewriteContext<'_>,
     surgery: &Surgery<'_>,
@@ -383,14 +458,15 @@ pub(super) fn sealed(
     let channel_of: BTreeMap<RuleId, usize> =
         needed.iter().map(|&index| (channels.channels[index].rule, index)).collect();
     let (guards, done) = guards(context, plan);
-    // If events become permanent, their messages would be sent forever. So the channels without a seal send each
-    // message only once.
+    // If events become permanent, their messages would be sent forever. So the channels without a
+    // seal send each message only once.
     let once: BTreeSet<usize> = match lacking(program).is_empty() {
         true => BTreeSet::new(),
         false => (0..channels.channels.len()).filter(|channel| !needed.contains(channel)).collect(),
     };
     let items = order::once(context, surgery, &once, items, writer);
-    let lasting: BTreeSet<&str> = lacking(program).iter().map(|relation| relation.name.as_str()).collect();
+    let lasting: BTreeSet<&str> =
+        lacking(program).iter().map(|relation| relation.name.as_str()).collect();
     let mut kept = Vec::new();
     for mut item in items {
         if let ItemKind::Declaration(Declaration::Event(names)) = &mut item.kind {
@@ -412,7 +488,10 @@ pub(super) fn sealed(
         let resolved = &program.rules[id.0 as usize];
         if let Some(&channel) = channel_of.get(&id) {
             rule = surgery.sending(id, &rule, &context.derived(channel));
-        } else if !plan.keeps_steps && resolved.kind == RuleKind::Inductive && !resolved.is_exact_persistence() {
+        } else if !plan.keeps_steps
+            && resolved.kind == RuleKind::Inductive
+            && !resolved.is_exact_persistence()
+        {
             rule.head.time = None;
         }
         kept.push(Item { kind: ItemKind::Rule(Box::new(rule)), ..item });
@@ -421,9 +500,15 @@ pub(super) fn sealed(
     for (relation, awaits) in &done {
         let name = &program.relation(*relation).name;
         writer.comment(&format!("`{name}` is complete at a node:"));
-        writer.rule(at("N", &context.done(*relation), &[]), Suffix::Now, &context.awaited(awaits, "N"));
+        writer.rule(
+            at("N", &context.done(*relation), &[]),
+            Suffix::Now,
+            &context.awaited(awaits, "N"),
+        );
     }
-    if needed.iter().any(|&channel| channels.awaits_events(channel)) || done.values().any(|awaits| awaits.events) {
+    if needed.iter().any(|&channel| channels.awaits_events(channel))
+        || done.values().any(|awaits| awaits.events)
+    {
         input_ends(context, writer);
     }
     write_seals(context, plan, &needed, &done, writer);
@@ -465,28 +550,36 @@ fn write_seals(
     writer: &mut Writer<'_>,
 ) {
     let channels = &context.channels;
-    // If inductive rules keep `@next`, a message may be due in one step only. It is kept, so that later steps can count
-    // and acknowledge it.
-    // The same is true of values that merge: when the last one is due, the earlier ones must still be counted.
+    // If inductive rules keep `@next`, a message may be due in one step only. It is kept, so that
+    // later steps can count and acknowledge it. The same is true of values that merge: when the
+    // last one is due, the earlier ones must still be counted.
     let said_stays = |channel: usize, writer: &mut Writer<'_>| {
         context.values(channel, writer);
         if plan.keeps_steps || context.merges(channel) {
             let columns = context.columns(channel);
-            let columns: Vec<&str> = std::iter::once("N").chain(columns.iter().map(String::as_str)).collect();
+            let columns: Vec<&str> =
+                std::iter::once("N").chain(columns.iter().map(String::as_str)).collect();
             writer.keep(&context.part(channel, "to"), &columns);
         }
     };
-    // If rules wait for single senders only, no rule needs to know whether all nodes have sent their messages.
-    let awaited_by_points: BTreeSet<usize> = done.values().flat_map(|awaits| &awaits.channels).copied().collect();
+    // If rules wait for single senders only, no rule needs to know whether all nodes have sent
+    // their messages.
+    let awaited_by_points: BTreeSet<usize> =
+        done.values().flat_map(|awaits| &awaits.channels).copied().collect();
     let for_all = |channel: usize| {
-        let by_channels = || needed.iter().any(|&other| channels.channels[other].awaits.channels.contains(&channel));
+        let by_channels = || {
+            needed.iter().any(|&other| channels.channels[other].awaits.channels.contains(&channel))
+        };
         awaited_by_points.contains(&channel) || by_channels()
     };
     let mut voted = BTreeSet::new();
     for &channel in needed {
         if let Some(group) = channels.channels[channel].group {
             if voted.insert(group) {
-                channels.groups[group].channels.iter().for_each(|&channel| said_stays(channel, writer));
+                channels.groups[group]
+                    .channels
+                    .iter()
+                    .for_each(|&channel| said_stays(channel, writer));
                 vote::voted(context, group, writer);
             }
             continue;
@@ -534,16 +627,19 @@ fn keep_what_comes(context: &RewriteContext<'_>, writer: &mut Writer<'_>) {
     if lacking.is_empty() {
         return;
     }
-    writer.comment("Events and messages are kept, so that they are still there when the last one has arrived.");
+    writer.comment(
+        "Events and messages are kept, so that they are still there when the last one has arrived.",
+    );
     for relation in lacking {
-        let columns: Vec<String> = (1..=relation.arity).map(|column| format!("X{column}")).collect();
+        let columns: Vec<String> =
+            (1..=relation.arity).map(|column| format!("X{column}")).collect();
         let columns: Vec<&str> = columns.iter().map(String::as_str).collect();
         writer.keep(&relation.name, &columns);
     }
 }
 
-/// Writes the facts that say when the events of each node are over. Such a fact is an event itself, and is given
-/// together with the last event. A node without events gets it in step 1.
+/// Writes the facts that say when the events of each node are over. Such a fact is an event itself,
+/// and is given together with the last event. A node without events gets it in step 1.
 pub(super) fn input_ends(context: &RewriteContext<'_>, writer: &mut Writer<'_>) {
     let input_end = context.input_end();
     writer.comment(&format!(

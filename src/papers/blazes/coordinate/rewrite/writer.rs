@@ -11,8 +11,8 @@ use std::fmt::Write as _;
 use watershed::rewrite::comments;
 use watershed::rewrite::names::Names;
 
-/// An atom or a comparison of a generated rule. An atom always has a location here. The text omits the location if it
-/// is not needed.
+/// An atom or a comparison of a generated rule. An atom always has a location here. The text omits
+/// the location if it is not needed.
 #[derive(Debug, Clone)]
 pub struct GeneratedLiteral {
     relation: String,
@@ -148,22 +148,35 @@ impl<'p> Writer<'p> {
     }
 
     /// Writes a fact of one node. `suffix` is empty, or a step such as `@1`.
-    pub fn fact(&mut self, node: dedalus::program::NodeId, relation: &str, columns: &[&str], suffix: &str) {
+    pub fn fact(
+        &mut self,
+        node: dedalus::program::NodeId,
+        relation: &str,
+        columns: &[&str],
+        suffix: &str,
+    ) {
         let mark = self.mark();
         let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
         let node = self.program.show_node(node);
         let _ = writeln!(self.text, "{relation}({mark}{node}{columns}){suffix};");
     }
 
-    /// Returns whether a rule can omit its location. This requires that all atoms have the same location, and that no
-    /// column uses it.
-    fn may_leave_out(&self, head: &GeneratedLiteral, suffix: Suffix, body: &[GeneratedLiteral]) -> bool {
+    /// Returns whether a rule can omit its location. This requires that all atoms have the same
+    /// location, and that no column uses it.
+    fn may_leave_out(
+        &self,
+        head: &GeneratedLiteral,
+        suffix: Suffix,
+        body: &[GeneratedLiteral],
+    ) -> bool {
         let is_variable = |name: &str| name.starts_with(|c: char| c.is_ascii_uppercase());
         let word = |text: &str| {
-            text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_')).any(|word| word == head.location)
+            text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_'))
+                .any(|word| word == head.location)
         };
         let mentions = |said: &GeneratedLiteral| {
-            said.columns.iter().any(|column| word(column)) || (said.comparison && word(&said.relation))
+            said.columns.iter().any(|column| word(column))
+                || (said.comparison && word(&said.relation))
         };
         self.program.spelling == Spelling::Hash
             && suffix != Suffix::Async
@@ -184,8 +197,10 @@ impl<'p> Writer<'p> {
         if said.comparison {
             return said.relation.clone();
         }
-        let location = if silent { Vec::new() } else { vec![format!("{}{}", self.mark(), said.location)] };
-        let columns: Vec<String> = location.into_iter().chain(said.columns.iter().cloned()).collect();
+        let location =
+            if silent { Vec::new() } else { vec![format!("{}{}", self.mark(), said.location)] };
+        let columns: Vec<String> =
+            location.into_iter().chain(said.columns.iter().cloned()).collect();
         let not = match (said.negated, said.exact) {
             (true, _) => "notin ",
             (_, true) => "exact ",
@@ -203,11 +218,15 @@ impl<'p> Writer<'p> {
     /// Returns the names of the relations that walk through all nodes in the order `<`.
     pub fn walk(&mut self) -> Walk {
         self.reads_order_of_nodes = true;
-        Walk { first: self.name("first_node"), following: self.name("following_node"), last: self.name("last_node") }
+        Walk {
+            first: self.name("first_node"),
+            following: self.name("following_node"),
+            last: self.name("last_node"),
+        }
     }
 
-    /// Returns the text and the number of its rules. If they or the `changed` program use the network or the order of its
-    /// nodes, the text starts with the rules that define them.
+    /// Returns the text and the number of its rules. If they or the `changed` program use the
+    /// network or the order of its nodes, the text starts with the rules that define them.
     pub fn finish(mut self, changed: &Ast) -> (String, usize) {
         let everyone = self.name("everyone");
         parts(&changed.items, |part| {
@@ -218,14 +237,21 @@ impl<'p> Writer<'p> {
 
         if self.program.faults.restarts > 0 && !self.stored.is_empty() {
             self.comment("The coordination survives a restart.");
-            let _ =
-                writeln!(self.text, "durable {};", Vec::from_iter(self.stored.iter().map(String::as_str)).join(", "));
+            let _ = writeln!(
+                self.text,
+                "durable {};",
+                Vec::from_iter(self.stored.iter().map(String::as_str)).join(", ")
+            );
         }
         let written = std::mem::take(&mut self.text);
         if !self.reads_network.get() && !self.reads_order_of_nodes {
             return (written, self.rules);
         }
-        let has_builtin = self.program.relations.iter().all(|relation| relation.builtin || relation.name != "node");
+        let has_builtin = self
+            .program
+            .relations
+            .iter()
+            .all(|relation| relation.builtin || relation.name != "node");
         self.comment("The network, as every node knows it.");
         match self.program.spelling {
             Spelling::Hash if has_builtin => {
@@ -246,7 +272,11 @@ impl<'p> Writer<'p> {
             self.comment("The order of the nodes. A check \"for all nodes\" walks from the first to the last.");
             let (x, y) = (at("L", &everyone, &["X"]), at("L", &everyone, &["Y"]));
             let less = holds("X < Y".to_string());
-            self.rule(at("L", &greater, &["X"]), Suffix::Now, &[x.clone(), y.clone(), less.clone()]);
+            self.rule(
+                at("L", &greater, &["X"]),
+                Suffix::Now,
+                &[x.clone(), y.clone(), less.clone()],
+            );
             self.rule(at("L", &lesser, &["Y"]), Suffix::Now, &[x.clone(), y.clone(), less.clone()]);
             let z = at("L", &everyone, &["Z"]);
             let more = holds("Y < Z".to_string());

@@ -1,17 +1,20 @@
-//! Finds the components that are replicated on this instance: several copies of them see the same inputs.
+//! Finds the components that are replicated on this instance: several copies of them see the same
+//! inputs.
 //!
-//! A component is *replicated* if two conditions hold. Its rules may read changing relations at two or more nodes. And
-//! its copies share inputs: a message goes to several copies at once, or the copies send messages to each other. A
-//! message goes to several copies if it is sent to every node, or if a membership relation alone decides the addressee.
-//! If a column of the data decides which node gets it, the component is partitioned, not replicated.
+//! A component is *replicated* if two conditions hold. Its rules may read changing relations at two
+//! or more nodes. And its copies share inputs: a message goes to several copies at once, or the
+//! copies send messages to each other. A message goes to several copies if it is sent to every
+//! node, or if a membership relation alone decides the addressee. If a column of the data decides
+//! which node gets it, the component is partitioned, not replicated.
 //!
-//! The nodes at which a rule may fire are over-approximated. For each relation, this file computes the nodes at which
-//! it may hold. For each column, it computes the nodes that the column may name. In doubt, a component counts as
-//! replicated, which can only make labels more severe.
+//! The nodes at which a rule may fire are over-approximated. For each relation, this file computes
+//! the nodes at which it may hold. For each column, it computes the nodes that the column may name.
+//! In doubt, a component counts as replicated, which can only make labels more severe.
 
 use crate::flow::derive::owners::{Carried, Owners};
 use dedalus::program::{
-    Condition, Destination, Expr, HeadTerm, NodeId, Program, RelationId, Rule, RuleKind, Term, VariableId,
+    Condition, Destination, Expr, HeadTerm, NodeId, Program, RelationId, Rule, RuleKind, Term,
+    VariableId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,9 +35,15 @@ impl Sites {
         let all: Nodes = program.node_ids().collect();
         let mut sites = Sites {
             holds: vec![Nodes::new(); program.relations.len()],
-            names: program.relations.iter().map(|relation| vec![Nodes::new(); relation.arity]).collect(),
+            names: program
+                .relations
+                .iter()
+                .map(|relation| vec![Nodes::new(); relation.arity])
+                .collect(),
         };
-        for (at, relation) in program.relations.iter().enumerate().filter(|(_, relation)| relation.builtin) {
+        for (at, relation) in
+            program.relations.iter().enumerate().filter(|(_, relation)| relation.builtin)
+        {
             sites.holds[at] = all.clone();
             sites.names[at] = vec![all.clone(); relation.arity];
         }
@@ -89,7 +98,8 @@ impl Sites {
         here
     }
 
-    /// Returns the nodes that an expression of a rule may name, if the rule fires at the nodes `here`.
+    /// Returns the nodes that an expression of a rule may name, if the rule fires at the nodes
+    /// `here`.
     fn values(&self, program: &Program, rule: &Rule, here: &Nodes, expr: &Expr) -> Nodes {
         match expr {
             Expr::Constant(value) => program.node_of(*value).into_iter().collect(),
@@ -106,7 +116,8 @@ impl Sites {
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().enumerate() {
                 if *term == Term::Variable(variable) {
-                    nodes.retain(|node| self.names[atom.relation.0 as usize][column].contains(node));
+                    nodes
+                        .retain(|node| self.names[atom.relation.0 as usize][column].contains(node));
                 }
             }
         }
@@ -116,7 +127,8 @@ impl Sites {
     /// Returns the nodes at which rules of a component may read changing relations.
     pub fn runs(&self, program: &Program, owners: &Owners, component: usize) -> Nodes {
         let own = |(rule, owner): &(&Rule, &Option<usize>)| {
-            **owner == Some(component) && rule.reads().any(|relation| !owners.constant[relation.0 as usize])
+            **owner == Some(component)
+                && rule.reads().any(|relation| !owners.constant[relation.0 as usize])
         };
         let rules = program.rules.iter().zip(&owners.of_rule).filter(own);
         rules.flat_map(|(rule, _)| self.fires(program, rule)).collect()
@@ -130,10 +142,17 @@ impl Sites {
         (component, runs): (usize, &Nodes),
         inputs: &[Carried],
     ) -> bool {
-        runs.len() > 1 && inputs.iter().any(|&input| self.shared(program, owners, (component, runs), input))
+        runs.len() > 1
+            && inputs.iter().any(|&input| self.shared(program, owners, (component, runs), input))
     }
 
-    fn shared(&self, program: &Program, owners: &Owners, (component, runs): (usize, &Nodes), input: Carried) -> bool {
+    fn shared(
+        &self,
+        program: &Program,
+        owners: &Owners,
+        (component, runs): (usize, &Nodes),
+        input: Carried,
+    ) -> bool {
         let mut constants = BTreeSet::new();
         for (rule, owner) in program.rules.iter().zip(&owners.of_rule) {
             if rule.kind != RuleKind::Async || rule.head.relation != input.relation {
@@ -156,7 +175,11 @@ impl Sites {
                     constants.extend(to);
                 }
                 Destination::Everywhere if to.len() > 1 => return true,
-                Destination::At(expr) if to.len() > 1 && (own || many(program, owners, rule, expr)) => return true,
+                Destination::At(expr)
+                    if to.len() > 1 && (own || many(program, owners, rule, expr)) =>
+                {
+                    return true;
+                }
                 Destination::At(_) | Destination::Everywhere => {}
             }
         }
@@ -164,33 +187,39 @@ impl Sites {
     }
 }
 
-/// Returns whether the same message may go to several addressees. It may not if a column of the message names the
-/// addressee. It also may not if a membership relation has only one addressee for each row of data.
+/// Returns whether the same message may go to several addressees. It may not if a column of the
+/// message names the addressee. It also may not if a membership relation has only one addressee for
+/// each row of data.
 fn many(program: &Program, owners: &Owners, rule: &Rule, expr: &Expr) -> bool {
     let Expr::Variable(addressee) = expr else { return true };
-    let is_column =
-        rule.head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(v)) if v == addressee));
-    let computed = rule
-        .conditions
+    let is_column = rule
+        .head
+        .terms
         .iter()
-        .any(|condition| matches!(condition, Condition::Bind { variable, .. } if variable == addressee));
+        .any(|term| matches!(term, HeadTerm::Expr(Expr::Variable(v)) if v == addressee));
+    let computed = rule.conditions.iter().any(
+        |condition| matches!(condition, Condition::Bind { variable, .. } if variable == addressee),
+    );
     if is_column || rule.location == Some(Term::Variable(*addressee)) {
         return false;
     }
-    let naming = rule.positive.iter().filter(|atom| atom.terms.contains(&Term::Variable(*addressee)));
+    let naming =
+        rule.positive.iter().filter(|atom| atom.terms.contains(&Term::Variable(*addressee)));
     let naming: Vec<_> = naming.collect();
     // If a relation that changes names the addressee, each row is for the copy that it names.
     if naming.iter().any(|atom| !owners.constant[atom.relation.0 as usize]) {
         return false;
     }
     computed
-        || naming
-            .iter()
-            .all(|atom| has_several(program, atom.relation, |column| atom.terms[column] == Term::Variable(*addressee)))
+        || naming.iter().all(|atom| {
+            has_several(program, atom.relation, |column| {
+                atom.terms[column] == Term::Variable(*addressee)
+            })
+        })
 }
 
-/// Returns whether two facts of a constant relation at the same node differ only in the columns that name the
-/// addressee. A derived relation always counts as such.
+/// Returns whether two facts of a constant relation at the same node differ only in the columns
+/// that name the addressee. A derived relation always counts as such.
 fn has_several(program: &Program, relation: RelationId, names: impl Fn(usize) -> bool) -> bool {
     if !program.relation(relation).is_edb() || program.relation(relation).builtin {
         return true;

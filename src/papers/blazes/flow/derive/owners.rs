@@ -1,14 +1,16 @@
 //! Assigns rules to components, and finds the relations that are streams.
 //!
-//! A rule belongs to the component that names the relation of its head. There is one exception: the exact persistence
-//! rule of a relation that messages carry. It says that the relation is kept where it arrives, so it belongs to the
-//! components that read the relation. A rule that no component names is *outside*.
+//! A rule belongs to the component that names the relation of its head. There is one exception: the
+//! exact persistence rule of a relation that messages carry. It says that the relation is kept
+//! where it arrives, so it belongs to the components that read the relation. A rule that no
+//! component names is *outside*.
 //!
 //! A relation is a **stream** if it changes, and if one of these conditions is true:
 //!
 //! - Messages carry it.
 //! - A component reads it, and it comes from other rules or from events.
-//! - It leaves the system: it is declared as an output. If no outputs are declared, it leaves if nothing reads it.
+//! - It leaves the system: it is declared as an output. If no outputs are declared, it leaves if
+//!   nothing reads it.
 
 use crate::flow::read::program::Description;
 use analysis::Analysis;
@@ -54,8 +56,10 @@ impl Owners {
         findings: &mut Vec<Diagnostic>,
     ) -> Owners {
         let of_relation = named(program, description, findings);
-        let persists: Vec<bool> = program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
-        let (mut sent, mut guarded) = (vec![false; program.relations.len()], vec![false; program.relations.len()]);
+        let persists: Vec<bool> =
+            program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
+        let (mut sent, mut guarded) =
+            (vec![false; program.relations.len()], vec![false; program.relations.len()]);
         for (rule, &persists) in program.rules.iter().zip(&persists) {
             sent[rule.head.relation.0 as usize] |= rule.kind == RuleKind::Async;
             guarded[rule.head.relation.0 as usize] |= persists;
@@ -72,14 +76,17 @@ impl Owners {
             }
         }
         let constant = (0..program.relations.len() as u32).map(RelationId);
-        let constant = constant.map(|relation| analysis.polarity.flags(relation).is_constant()).collect();
+        let constant =
+            constant.map(|relation| analysis.polarity.flags(relation).is_constant()).collect();
         Owners { of_relation, of_rule, persists, sent, guarded, constant, readers }
     }
 
     /// Returns the streams, in the order of relations.
     pub fn streams(&self, program: &Program) -> Vec<Carried> {
         let mut read = vec![false; program.relations.len()];
-        for (rule, _) in program.rules.iter().zip(&self.persists).filter(|(_, persists)| !**persists) {
+        for (rule, _) in
+            program.rules.iter().zip(&self.persists).filter(|(_, persists)| !**persists)
+        {
             for relation in rule.reads().filter(|&relation| relation != rule.head.relation) {
                 read[relation.0 as usize] = true;
             }
@@ -87,7 +94,8 @@ impl Owners {
         let mut streams = Vec::new();
         let mut outside = vec![false; program.relations.len()];
         for (at, rule) in program.rules.iter().enumerate() {
-            outside[rule.head.relation.0 as usize] |= self.of_rule[at].is_none() && !self.persists[at];
+            outside[rule.head.relation.0 as usize] |=
+                self.of_rule[at].is_none() && !self.persists[at];
         }
         for (at, declared) in program.relations.iter().enumerate() {
             let relation = RelationId(at as u32);
@@ -96,7 +104,11 @@ impl Owners {
             }
             let from = self.of_relation[at];
             let external = outside[at] || declared.is_edb();
-            let leaves = if program.outputs_declared { program.outputs.contains(&relation) } else { !read[at] };
+            let leaves = if program.outputs_declared {
+                program.outputs.contains(&relation)
+            } else {
+                !read[at]
+            };
             let crosses = self.readers[at].iter().any(|&reader| from != Some(reader));
             let inside = from.is_some() || !self.readers[at].is_empty();
             if inside && (self.sent[at] || crosses || (leaves && from.is_some())) {
@@ -106,31 +118,42 @@ impl Owners {
         streams
     }
 
-    /// Returns the rules of a relation that belong to no component, without exact persistence rules.
+    /// Returns the rules of a relation that belong to no component, without exact persistence
+    /// rules.
     pub fn rules_outside<'a>(
         &'a self,
         program: &'a Program,
         relation: RelationId,
     ) -> impl Iterator<Item = RuleId> + 'a {
         let outside = move |&at: &usize| {
-            program.rules[at].head.relation == relation && self.of_rule[at].is_none() && !self.persists[at]
+            program.rules[at].head.relation == relation
+                && self.of_rule[at].is_none()
+                && !self.persists[at]
         };
         (0..program.rules.len()).filter(outside).map(|at| RuleId(at as u32))
     }
 
-    /// Returns whether a stream is an input of a component. A relation that the component derives itself is an input
-    /// only if messages carry it.
+    /// Returns whether a stream is an input of a component. A relation that the component derives
+    /// itself is an input only if messages carry it.
     pub fn is_input(&self, component: usize, stream: Carried) -> bool {
         let at = stream.relation.0 as usize;
-        self.readers[at].contains(&component) && (self.sent[at] || self.of_relation[at] != Some(component))
+        self.readers[at].contains(&component)
+            && (self.sent[at] || self.of_relation[at] != Some(component))
     }
 
-    /// Reports rules outside all components whose contribution to a stream may depend on message order.
-    pub fn races_outside(&self, program: &Program, analysis: &Analysis, streams: &[Carried]) -> Vec<Diagnostic> {
+    /// Reports rules outside all components whose contribution to a stream may depend on message
+    /// order.
+    pub fn races_outside(
+        &self,
+        program: &Program,
+        analysis: &Analysis,
+        streams: &[Carried],
+    ) -> Vec<Diagnostic> {
         let mut found = Vec::new();
         for stream in streams {
-            let Some(rule) =
-                self.rules_outside(program, stream.relation).find(|&rule| !analysis.polarity.derived(rule).occurs)
+            let Some(rule) = self
+                .rules_outside(program, stream.relation)
+                .find(|&rule| !analysis.polarity.derived(rule).occurs)
             else {
                 continue;
             };
@@ -150,26 +173,43 @@ impl Owners {
 }
 
 /// Returns the component that names each relation.
-fn named(program: &Program, description: &Description, findings: &mut Vec<Diagnostic>) -> Vec<Option<usize>> {
+fn named(
+    program: &Program,
+    description: &Description,
+    findings: &mut Vec<Diagnostic>,
+) -> Vec<Option<usize>> {
     let mut heads = vec![false; program.relations.len()];
     for rule in &program.rules {
         heads[rule.head.relation.0 as usize] = true;
     }
     let known = || {
-        program.relations.iter().zip(&heads).filter(|(_, heads)| **heads).map(|(relation, _)| relation.name.as_str())
+        program
+            .relations
+            .iter()
+            .zip(&heads)
+            .filter(|(_, heads)| **heads)
+            .map(|(relation, _)| relation.name.as_str())
     };
     let mut owners = vec![None; program.relations.len()];
     let mut first = BTreeMap::new();
     for (component, described) in description.components.iter().enumerate() {
         for (name, span) in &described.rules {
-            let Some(relation) = program.relation_named(name).filter(|relation| heads[relation.0 as usize]) else {
-                let message =
-                    format!("expected a relation that rules derive, found `{}`", crate::flow::yaml::clipped(name));
+            let Some(relation) =
+                program.relation_named(name).filter(|relation| heads[relation.0 as usize])
+            else {
+                let message = format!(
+                    "expected a relation that rules derive, found `{}`",
+                    crate::flow::yaml::clipped(name)
+                );
                 let help = match nearest(name, known()) {
                     Some(near) => format!("did you mean `{near}`?"),
-                    None => "a component consists of the rules that derive the relations it names".to_string(),
+                    None => "a component consists of the rules that derive the relations it names"
+                        .to_string(),
                 };
-                findings.push(Diagnostic::at(codes::NO_SUCH_RULES, *span, message, "no rule derives it").help(help));
+                findings.push(
+                    Diagnostic::at(codes::NO_SUCH_RULES, *span, message, "no rule derives it")
+                        .help(help),
+                );
                 continue;
             };
             if let Some(before) = first.insert(relation, *span) {

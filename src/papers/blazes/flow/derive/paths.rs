@@ -1,39 +1,45 @@
-//! Finds the paths through one component: which rules lead from an input to an output, and what they do on the way.
+//! Finds the paths through one component: which rules lead from an input to an output, and what
+//! they do on the way.
 //!
-//! A *way* starts at an input and goes from relation to relation, through positive or negated literals. It remembers:
+//! A *way* starts at an input and goes from relation to relation, through positive or negated
+//! literals. It remembers:
 //!
 //! - whether it passed a relation that inductive rules keep. Then the data is *written*.
 //! - a race that it passed ([`super::races`]), if any, and whether the result of the race is kept.
 //!
-//! **Several races.** A later race replaces an earlier race of the same step. The later race needs complete partitions,
-//! and they are complete only if everything before them is complete. But if the result of the earlier race is kept,
-//! both races remain, as two ways. Only then does the state itself depend on message order (`OW`). What is kept
-//! *before* a race is eventually the same in every run, so there are two paths, `CW` and `OR`.
+//! **Several races.** A later race replaces an earlier race of the same step. The later race needs
+//! complete partitions, and they are complete only if everything before them is complete. But if
+//! the result of the earlier race is kept, both races remain, as two ways. Only then does the state
+//! itself depend on message order (`OW`). What is kept *before* a race is eventually the same in
+//! every run, so there are two paths, `CW` and `OR`.
 //!
-//! **Rules that hide a race.** A rule that occurs derives the same facts in every run. So a way through it forgets a
-//! race of the same step. An example is a count that is compared with `>=`. The way does not forget a race whose result
-//! reached a stream, or a relation that is kept forever. The rule occurs only under the assumption that these are the
-//! same in every run, so it cannot justify the assumption.
+//! **Rules that hide a race.** A rule that occurs derives the same facts in every run. So a way
+//! through it forgets a race of the same step. An example is a count that is compared with `>=`.
+//! The way does not forget a race whose result reached a stream, or a relation that is kept
+//! forever. The rule occurs only under the assumption that these are the same in every run, so it
+//! cannot justify the assumption.
 //!
 //! # No race is missed
 //!
-//! Assume that no stream is sealed, and let o be a stream with the label `Async`. Then no way with a race leads to o,
-//! or to a stream on which o depends. Consider the flags of [`Races`] for the relations on which o depends. They were
-//! computed under assumptions. But they are also a solution of the type system without assumptions, because each
-//! assumption follows from the rules:
+//! Assume that no stream is sealed, and let o be a stream with the label `Async`. Then no way with
+//! a race leads to o, or to a stream on which o depends. Consider the flags of [`Races`] for the
+//! relations on which o depends. They were computed under assumptions. But they are also a solution
+//! of the type system without assumptions, because each assumption follows from the rules:
 //!
-//! 1. *Each stream occurs.* Suppose that a rule for the stream does not occur. It may have a literal that races, or it
-//!    may read a relation that does not occur. Otherwise, all its literals that change are marked as races
-//!    ([`fallback`]). In each case a way with a race leads to the stream, if any input reaches the rule. If no input
-//!    reaches the rule, it depends on no message. Then it is timed, so it occurs. Rules outside all components occur,
-//!    because [`super::owners`] rejects all others.
-//! 2. *Each relation that is kept forever inside a component is up and occurs.* All its rules occur. A rule that does
-//!    not occur would add a race to its ways, and this race would not be forgotten before o. The same argument applies
-//!    to streams that are read in the component that derives them.
+//! 1. *Each stream occurs.* Suppose that a rule for the stream does not occur. It may have a
+//!    literal that races, or it may read a relation that does not occur. Otherwise, all its
+//!    literals that change are marked as races ([`fallback`]). In each case a way with a race leads
+//!    to the stream, if any input reaches the rule. If no input reaches the rule, it depends on no
+//!    message. Then it is timed, so it occurs. Rules outside all components occur, because
+//!    [`super::owners`] rejects all others.
+//! 2. *Each relation that is kept forever inside a component is up and occurs.* All its rules
+//!    occur. A rule that does not occur would add a race to its ways, and this race would not be
+//!    forgotten before o. The same argument applies to streams that are read in the component that
+//!    derives them.
 //!
-//! So the greatest solution, which [`analysis::polarity`] computes, has these flags, too. By the lemma there, o occurs
-//! in all instances: its contents are the same in every fair run. [`super::check_against_polarity`] compares each
-//! answer with this result.
+//! So the greatest solution, which [`analysis::polarity`] computes, has these flags, too. By the
+//! lemma there, o occurs in all instances: its contents are the same in every fair run.
+//! [`super::check_against_polarity`] compares each answer with this result.
 
 use crate::flow::derive::owners::Owners;
 use crate::flow::derive::races::{Literal, Race, Races};
@@ -58,7 +64,8 @@ pub struct Mark {
     pub point: usize,
     /// Whether the result of the race is kept for a step or longer.
     pub stored: bool,
-    /// Whether the result of the race reached a relation that is assumed to be the same in every run.
+    /// Whether the result of the race reached a relation that is assumed to be the same in every
+    /// run.
     assumed: bool,
 }
 
@@ -67,7 +74,8 @@ pub struct Mark {
 pub struct Way {
     /// The input where the way starts.
     pub input: RelationId,
-    /// Whether the data is written before the first race. Without a race: whether it is written at all.
+    /// Whether the data is written before the first race. Without a race: whether it is written at
+    /// all.
     pub writes: bool,
     /// The race that the way remembers, if it passed any.
     pub mark: Option<Mark>,
@@ -114,7 +122,9 @@ impl Inside<'_> {
         }
         loop {
             self.lead(&mut ways, &at);
-            let Some(rule) = self.rules.iter().copied().find(|&rule| self.is_unexplained(&ways, &at, rule)) else {
+            let Some(rule) =
+                self.rules.iter().copied().find(|&rule| self.is_unexplained(&ways, &at, rule))
+            else {
                 return ways;
             };
             fallback(self, rule, &mut ways, &mut at);
@@ -140,7 +150,12 @@ impl Inside<'_> {
     }
 
     /// Returns the ways to the relations of the body, extended through this rule.
-    fn behind(&self, ways: &Ways, at: &BTreeMap<(RuleId, usize), usize>, id: RuleId) -> BTreeSet<Way> {
+    fn behind(
+        &self,
+        ways: &Ways,
+        at: &BTreeMap<(RuleId, usize), usize>,
+        id: RuleId,
+    ) -> BTreeSet<Way> {
         let rule = &self.program.rules[id.0 as usize];
         let head = rule.head.relation.0 as usize;
         // A relation that messages carry is kept where they arrive, not here.
@@ -173,13 +188,22 @@ impl Inside<'_> {
     /// Returns the ways to a relation in a body. An input starts a new way.
     fn before(&self, ways: &Ways, relation: RelationId) -> Vec<Way> {
         if self.inputs.contains(&relation) {
-            return vec![Way { input: relation, writes: self.kept[relation.0 as usize], mark: None }];
+            return vec![Way {
+                input: relation,
+                writes: self.kept[relation.0 as usize],
+                mark: None,
+            }];
         }
         ways.to.get(&relation).into_iter().flatten().copied().collect()
     }
 
     /// Returns whether a rule does not occur, although no way through it has a race.
-    fn is_unexplained(&self, ways: &Ways, at: &BTreeMap<(RuleId, usize), usize>, id: RuleId) -> bool {
+    fn is_unexplained(
+        &self,
+        ways: &Ways,
+        at: &BTreeMap<(RuleId, usize), usize>,
+        id: RuleId,
+    ) -> bool {
         if self.races.occurs(id) || self.owners.persists[id.0 as usize] {
             return false;
         }
@@ -190,9 +214,14 @@ impl Inside<'_> {
     }
 }
 
-/// Marks all literals of a rule that change as races. This is needed if nothing else explains why the rule does not
-/// occur. For example, it may read something that depends on local time.
-fn fallback(inside: &Inside<'_>, rule: RuleId, ways: &mut Ways, at: &mut BTreeMap<(RuleId, usize), usize>) {
+/// Marks all literals of a rule that change as races. This is needed if nothing else explains why
+/// the rule does not occur. For example, it may read something that depends on local time.
+fn fallback(
+    inside: &Inside<'_>,
+    rule: RuleId,
+    ways: &mut Ways,
+    at: &mut BTreeMap<(RuleId, usize), usize>,
+) {
     for literal in inside.races.changing(&inside.program.rules[rule.0 as usize]) {
         let point = Point { rule, literal, race: Race::Momentary };
         at.insert((rule, literal.index), ways.points.len());

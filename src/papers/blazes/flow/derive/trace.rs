@@ -1,13 +1,15 @@
 //! Traces columns back to the inputs of a component, through equal variables in its rules.
 //!
-//! A column j of a relation *stems from* column c of an input if the following is true. Each derivation that uses a
-//! fact of the input has the same value in j as this fact has in c. So a fact with a given value in j depends only on
-//! facts of the input that have the same value in c.
+//! A column j of a relation *stems from* column c of an input if the following is true. Each
+//! derivation that uses a fact of the input has the same value in j as this fact has in c. So a
+//! fact with a given value in j depends only on facts of the input that have the same value in c.
 //!
-//! The result is the greatest solution. All rules of a relation must agree on a column. So must all literals of a rule
-//! through which the input arrives.
+//! The result is the greatest solution. All rules of a relation must agree on a column. So must all
+//! literals of a rule through which the input arrives.
 
-use dedalus::program::{Condition, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, Term, VariableId};
+use dedalus::program::{
+    Condition, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, Term, VariableId,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// For each column of a relation, the columns of an input that it stems from.
@@ -20,8 +22,8 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Traces the relations that these rules derive from these inputs. The trace stops at each input, even if one of
-    /// the rules derives it.
+    /// Traces the relations that these rules derive from these inputs. The trace stops at each
+    /// input, even if one of the rules derives it.
     pub fn of(program: &Program, rules: &[RuleId], inputs: &BTreeSet<RelationId>) -> Trace {
         let mut trace = Trace::default();
         loop {
@@ -38,12 +40,19 @@ impl Trace {
     }
 
     /// Applies one rule. Returns whether that changed anything.
-    fn apply(&mut self, program: &Program, rule: &Rule, input: RelationId, inputs: &BTreeSet<RelationId>) -> bool {
+    fn apply(
+        &mut self,
+        program: &Program,
+        rule: &Rule,
+        input: RelationId,
+        inputs: &BTreeSet<RelationId>,
+    ) -> bool {
         let mut found: Option<Stems> = None;
         for (index, relation) in rule.reads().enumerate() {
             // If the input has not reached this relation yet, there is no restriction yet.
             let Some(stems) = self.read(program, relation, input, inputs) else { continue };
-            let here: Stems = rule.head.terms.iter().map(|term| stems_of(rule, term, index, &stems)).collect();
+            let here: Stems =
+                rule.head.terms.iter().map(|term| stems_of(rule, term, index, &stems)).collect();
             found = Some(match found {
                 None => here,
                 Some(before) => before.iter().zip(&here).map(|(a, b)| a & b).collect(),
@@ -64,8 +73,8 @@ impl Trace {
         }
     }
 
-    /// Returns the columns of the input from which the columns of a relation stem, for a rule that reads the relation.
-    /// Returns `None` if the input does not reach it.
+    /// Returns the columns of the input from which the columns of a relation stem, for a rule that
+    /// reads the relation. Returns `None` if the input does not reach it.
     fn read(
         &self,
         program: &Program,
@@ -75,13 +84,14 @@ impl Trace {
     ) -> Option<Stems> {
         if inputs.contains(&relation) {
             let own = |column| BTreeSet::from([column]);
-            return (relation == input).then(|| (0..program.relation(relation).arity).map(own).collect());
+            return (relation == input)
+                .then(|| (0..program.relation(relation).arity).map(own).collect());
         }
         self.stems.get(&(relation, input)).cloned()
     }
 
-    /// Returns the columns of `input` from which the given columns of `relation` stem, for a rule that reads the
-    /// relation.
+    /// Returns the columns of `input` from which the given columns of `relation` stem, for a rule
+    /// that reads the relation.
     pub fn columns(
         &self,
         program: &Program,
@@ -93,7 +103,8 @@ impl Trace {
         columns.iter().filter_map(|&column| stems.get(column)).flatten().copied().collect()
     }
 
-    /// Returns the columns of an input that a derived relation still has, each with its column in that relation.
+    /// Returns the columns of an input that a derived relation still has, each with its column in
+    /// that relation.
     pub fn kept(&self, relation: RelationId, input: RelationId) -> Vec<(usize, usize)> {
         let stems = self.stems.get(&(relation, input)).map_or(&[][..], Vec::as_slice);
         let pairs = stems.iter().enumerate();
@@ -101,7 +112,8 @@ impl Trace {
     }
 }
 
-/// Returns the columns of the input from which a column of the head stems, according to the literal with this index.
+/// Returns the columns of the input from which a column of the head stems, according to the literal
+/// with this index.
 fn stems_of(rule: &Rule, term: &HeadTerm, index: usize, stems: &Stems) -> BTreeSet<usize> {
     let HeadTerm::Expr(Expr::Variable(variable)) = term else { return BTreeSet::new() };
     let equal = equal_to(rule, *variable);
@@ -110,8 +122,7 @@ fn stems_of(rule: &Rule, term: &HeadTerm, index: usize, stems: &Stems) -> BTreeS
         (0..atom.terms.len()).filter(|&column| has(&atom.terms[column])).collect()
     } else {
         let terms = &rule.negative[index - rule.positive.len()].terms;
-        let has =
-            |term: &NegatedTerm| matches!(term, NegatedTerm::Expr(Expr::Variable(other)) if equal.contains(other));
+        let has = |term: &NegatedTerm| matches!(term, NegatedTerm::Expr(Expr::Variable(other)) if equal.contains(other));
         (0..terms.len()).filter(|&column| has(&terms[column])).collect()
     };
     columns.into_iter().flat_map(|column| stems[column].iter().copied()).collect()
@@ -124,7 +135,9 @@ fn equal_to(rule: &Rule, variable: VariableId) -> BTreeSet<VariableId> {
         let before = equal.len();
         for condition in &rule.conditions {
             let (left, right) = match condition {
-                Condition::Bind { variable, value: Expr::Variable(other), .. } => (*variable, *other),
+                Condition::Bind { variable, value: Expr::Variable(other), .. } => {
+                    (*variable, *other)
+                }
                 Condition::Compare {
                     comparator: dedalus::program::rule::Comparator::Eq,
                     left: Expr::Variable(left),

@@ -10,17 +10,19 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use witness::file::StepObject;
 
-/// Whether the contents of a stream are the same in every run. The contents are all facts that it ever carries.
+/// Whether the contents of a stream are the same in every run. The contents are all facts that it
+/// ever carries.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ContentsObject {
     /// `same`, `different`, or `open` if a limit was reached before two different runs were found.
     pub found: ContentsVerdict,
-    /// `explored` (this instance, in every message order), `theorem:<name>` (all instances) or `bound:<which>`.
+    /// `explored` (this instance, in every message order), `theorem:<name>` (all instances) or
+    /// `bound:<which>`.
     pub basis: String,
     /// Two runs with different contents.
     pub witness: Option<CarriedObject>,
-    /// The differences between copies of the component that derives the stream. `null` if no component with copies
-    /// derives it.
+    /// The differences between copies of the component that derives the stream. `null` if no
+    /// component with copies derives it.
     pub copies: Option<Vec<ApartObject>>,
 }
 
@@ -29,12 +31,13 @@ pub struct ContentsObject {
 pub struct CarriedObject {
     /// The fact that distinguishes the runs.
     pub fact: String,
-    /// `carried`: the stream carries the fact in the first run, and never in the second. `ultimate`: the fact becomes
-    /// permanently true in the first run, and not in the second.
+    /// `carried`: the stream carries the fact in the first run, and never in the second.
+    /// `ultimate`: the fact becomes permanently true in the first run, and not in the second.
     pub claim: ContentsClaim,
     /// The two runs. The claim is true in the first one.
     pub schedules: Vec<CarryingObject>,
-    /// The number of steps after which the runs first differ. Steps are counted over the stem and then the loop.
+    /// The number of steps after which the runs first differ. Steps are counted over the stem and
+    /// then the loop.
     pub critical: usize,
 }
 
@@ -68,23 +71,34 @@ pub struct ApartObject {
 }
 
 /// Returns the answer for each stream, or `None` if there is no program.
-pub fn contents(described: &Described, examined: &Examined) -> Option<BTreeMap<String, ContentsObject>> {
+pub fn contents(
+    described: &Described,
+    examined: &Examined,
+) -> Option<BTreeMap<String, ContentsObject>> {
     let Described::Derived(white) = described else { return None };
     let streams = white.derived.graph.streams.iter().zip(examined.evidence.as_ref()?);
-    Some(streams.map(|(stream, found)| (stream.name.clone(), object(&white.program, found))).collect())
+    Some(
+        streams
+            .map(|(stream, found)| (stream.name.clone(), object(&white.program, found)))
+            .collect(),
+    )
 }
 
 fn object(program: &Program, evidence: &Evidence) -> ContentsObject {
     let (found, basis, witness) = match &evidence.contents.found {
         Found::Same(basis) => (ContentsVerdict::Same, basis.to_string(), None),
-        Found::Different(difference) => (ContentsVerdict::Different, "explored".to_string(), Some(difference)),
+        Found::Different(difference) => {
+            (ContentsVerdict::Different, "explored".to_string(), Some(difference))
+        }
         Found::Open(bound) => (ContentsVerdict::Open, format!("bound:{bound}"), None),
     };
     ContentsObject {
         found,
         basis,
         witness: witness.map(|difference| carried_object(program, difference)),
-        copies: evidence.copies.then(|| evidence.apart.iter().map(|apart| apart_object(program, apart)).collect()),
+        copies: evidence
+            .copies
+            .then(|| evidence.apart.iter().map(|apart| apart_object(program, apart)).collect()),
     }
 }
 
@@ -92,7 +106,8 @@ fn carried_object(program: &Program, difference: &Difference) -> CarriedObject {
     let [first, second] = &difference.schedules;
     let run = |number: usize| {
         let run = &difference.runs[number];
-        let steps: Vec<StepObject> = run.records.iter().map(|record| StepObject::new(program, record)).collect();
+        let steps: Vec<StepObject> =
+            run.records.iter().map(|record| StepObject::new(program, record)).collect();
         let (stem, cycle) = steps.split_at(run.stem);
         CarryingObject {
             holds: number == 0,

@@ -1,5 +1,5 @@
-//! Reads descriptions that name a program. Each component is a set of rules of the program. [`mod@crate::flow::derive`]
-//! derives the streams and paths.
+//! Reads descriptions that name a program. Each component is a set of rules of the program.
+//! [`mod@crate::flow::derive`] derives the streams and paths.
 
 use crate::flow::graph::{Injective, Key};
 use crate::flow::read::shape::{Fields, Findings};
@@ -50,15 +50,15 @@ pub struct Remark {
     pub replicated: bool,
 }
 
-const COMPONENT_HELP: &str =
-    "a component of a program is `Name: { rules: [relation, other], rep: true }`; it derives these relations";
-const STREAM_HELP: &str =
-    "a stream of a program is `relation: { columns: [a, b], seal: [a], rep: true }`; the rules define its ends";
+const COMPONENT_HELP: &str = "a component of a program is `Name: { rules: [relation, other], rep: true }`; it derives these relations";
+const STREAM_HELP: &str = "a stream of a program is `relation: { columns: [a, b], seal: [a], rep: true }`; the rules define its ends";
 
-/// Returns the program files that a description names, each with its place. Returns `None` if it names no program.
+/// Returns the program files that a description names, each with its place. Returns `None` if it
+/// names no program.
 pub fn named_files(root: &Node) -> Option<Vec<(String, Span)>> {
     let Kind::Mapping(pairs) = &root.kind else { return None };
-    let named = |(key, _): &&(Node, Node)| matches!(&key.kind, Kind::Scalar(text, _) if text == "program");
+    let named =
+        |(key, _): &&(Node, Node)| matches!(&key.kind, Kind::Scalar(text, _) if text == "program");
     let (_, value) = pairs.iter().find(named)?;
     // In the paper's format, `program` may be the name of a component.
     let files: &[Node] = match &value.kind {
@@ -88,9 +88,12 @@ pub fn describe(sources: &SourceMap, file: FileId) -> (Description, Vec<Diagnost
             "streams" => description.streams = streams(value, &mut findings),
             "injective" => description.injective = injective(value, &mut findings),
             _ => {
-                let message =
-                    format!("expected program, components, streams or injective, found `{}`", yaml::clipped(name));
-                let help = "next to `program`, the top level has `components`, `streams` and `injective`";
+                let message = format!(
+                    "expected program, components, streams or injective, found `{}`",
+                    yaml::clipped(name)
+                );
+                let help =
+                    "next to `program`, the top level has `components`, `streams` and `injective`";
                 findings.at(codes::UNKNOWN_FIELD, span, message, "unknown key", help);
             }
         }
@@ -103,7 +106,9 @@ fn components(node: &Node, findings: &mut Findings) -> Vec<ComponentRules> {
     for (name, span, value) in findings.entries(node, "a mapping of components", COMPONENT_HELP) {
         let known: &[&[&'static str]] = &[&["rules"], &["rep", "Rep", "replicated"]];
         let expected = "a mapping that describes a component of the program";
-        let Some(fields) = findings.fields(value, expected, known, COMPONENT_HELP) else { continue };
+        let Some(fields) = findings.fields(value, expected, known, COMPONENT_HELP) else {
+            continue;
+        };
         let Some(rules) = fields.get("rules") else {
             findings.shape(value, "a component with `rules`", COMPONENT_HELP);
             continue;
@@ -118,7 +123,8 @@ fn components(node: &Node, findings: &mut Findings) -> Vec<ComponentRules> {
 fn streams(node: &Node, findings: &mut Findings) -> Vec<Remark> {
     let mut found = Vec::new();
     for (name, span, value) in findings.entries(node, "a mapping of streams", STREAM_HELP) {
-        let known: &[&[&'static str]] = &[&["columns"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
+        let known: &[&[&'static str]] =
+            &[&["columns"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
         let expected = "a mapping that describes a stream of the program";
         let Some(fields) = findings.fields(value, expected, known, STREAM_HELP) else { continue };
         found.push(Remark {
@@ -137,7 +143,9 @@ fn columns(fields: &Fields<'_>, findings: &mut Findings) -> Option<(Vec<String>,
     let node = fields.get("columns")?;
     let named = names(node, "the name of a column", STREAM_HELP, findings);
     for (at, (name, span)) in named.iter().enumerate() {
-        if let Some((_, before)) = named[..at].iter().find(|(other, _)| other == name && other != "_") {
+        if let Some((_, before)) =
+            named[..at].iter().find(|(other, _)| other == name && other != "_")
+        {
             findings.twice(name, *span, *before);
         }
     }
@@ -146,5 +154,8 @@ fn columns(fields: &Fields<'_>, findings: &mut Findings) -> Option<(Vec<String>,
 
 fn names(node: &Node, expected: &str, help: &str, findings: &mut Findings) -> Vec<(String, Span)> {
     let items = findings.items(node);
-    items.into_iter().filter_map(|item| Some((findings.text(item, expected, help)?.to_string(), item.span))).collect()
+    items
+        .into_iter()
+        .filter_map(|item| Some((findings.text(item, expected, help)?.to_string(), item.span)))
+        .collect()
 }

@@ -1,5 +1,5 @@
-//! Reads values with an expected structure from YAML. A value with another structure is reported, and reading
-//! continues.
+//! Reads values with an expected structure from YAML. A value with another structure is reported,
+//! and reading continues.
 
 use crate::flow::graph::Key;
 use crate::flow::yaml::{Kind, Node, clipped};
@@ -58,8 +58,14 @@ impl Findings {
         }
     }
 
-    /// Reads the pairs of a mapping whose keys are texts. Reports repeated keys. `null` is an empty mapping.
-    pub fn entries<'n>(&mut self, node: &'n Node, expected: &str, help: &str) -> Vec<(&'n str, Span, &'n Node)> {
+    /// Reads the pairs of a mapping whose keys are texts. Reports repeated keys. `null` is an empty
+    /// mapping.
+    pub fn entries<'n>(
+        &mut self,
+        node: &'n Node,
+        expected: &str,
+        help: &str,
+    ) -> Vec<(&'n str, Span, &'n Node)> {
         let Kind::Mapping(pairs) = &node.kind else {
             if !node.is_null() {
                 self.shape(node, expected, help);
@@ -91,7 +97,8 @@ impl Findings {
         );
     }
 
-    /// Reads the fields of a mapping. `known` has the allowed spellings of each field. The first one becomes its key.
+    /// Reads the fields of a mapping. `known` has the allowed spellings of each field. The first
+    /// one becomes its key.
     pub fn fields<'n>(
         &mut self,
         node: &'n Node,
@@ -107,9 +114,12 @@ impl Findings {
         for (name, span, value) in self.entries(node, expected, help) {
             let Some(spellings) = known.iter().find(|spellings| spellings.contains(&name)) else {
                 let names: Vec<&str> = known.iter().map(|spellings| spellings[0]).collect();
-                let message = format!("expected one of {}, found `{}`", names.join(", "), clipped(name));
-                let near = nearest(name, known.iter().flat_map(|spellings| spellings.iter().copied()));
-                let help = near.map_or_else(|| help.to_string(), |near| format!("did you mean `{near}`?"));
+                let message =
+                    format!("expected one of {}, found `{}`", names.join(", "), clipped(name));
+                let near =
+                    nearest(name, known.iter().flat_map(|spellings| spellings.iter().copied()));
+                let help =
+                    near.map_or_else(|| help.to_string(), |near| format!("did you mean `{near}`?"));
                 self.at(codes::UNKNOWN_FIELD, span, message, "unknown key", &help);
                 continue;
             };
@@ -122,7 +132,8 @@ impl Findings {
         Some(fields.into_iter().map(|(name, (value, _))| (name, value)).collect())
     }
 
-    /// Returns the items of a list. Any other value counts as a list with one item, and `null` as an empty list.
+    /// Returns the items of a list. Any other value counts as a list with one item, and `null` as
+    /// an empty list.
     pub fn items<'n>(&mut self, node: &'n Node) -> Vec<&'n Node> {
         match &node.kind {
             Kind::Sequence(items) => items.iter().collect(),
@@ -146,9 +157,15 @@ impl Findings {
     pub fn truth(&mut self, node: &Node) -> bool {
         match &node.kind {
             Kind::Scalar(text, true) if ["true", "True", "TRUE"].contains(&text.as_str()) => true,
-            Kind::Scalar(text, true) if ["false", "False", "FALSE"].contains(&text.as_str()) => false,
+            Kind::Scalar(text, true) if ["false", "False", "FALSE"].contains(&text.as_str()) => {
+                false
+            }
             _ => {
-                self.shape(node, "`true` or `false`", "write `rep: true` for a replicated component or stream");
+                self.shape(
+                    node,
+                    "`true` or `false`",
+                    "write `rep: true` for a replicated component or stream",
+                );
                 false
             }
         }

@@ -1,5 +1,5 @@
-//! Reads streams. Each declared stream connects the interfaces that it names. If no stream names any, there is one
-//! stream for each interface name.
+//! Reads streams. Each declared stream connects the interfaces that it names. If no stream names
+//! any, there is one stream for each interface name.
 
 use crate::flow::graph::{Component, Graph, Key, Port, Stream};
 use crate::flow::read::shape::{Fields, Findings};
@@ -33,7 +33,9 @@ pub fn drafts<'n>(node: &'n Node, findings: &mut Findings) -> Vec<Draft<'n>> {
                 findings.shape(item, "a stream with a `name`", STREAM_HELP);
                 continue;
             };
-            let Some(text) = findings.text(name, "the name of a stream", STREAM_HELP) else { continue };
+            let Some(text) = findings.text(name, "the name of a stream", STREAM_HELP) else {
+                continue;
+            };
             match first.get(text) {
                 Some(&before) => findings.twice(text, name.span, before),
                 None => {
@@ -53,13 +55,15 @@ pub fn drafts<'n>(node: &'n Node, findings: &mut Findings) -> Vec<Draft<'n>> {
 }
 
 fn fields<'n>(node: &'n Node, findings: &mut Findings) -> Option<Fields<'n>> {
-    let known: &[&[&'static str]] = &[&["name"], &["from"], &["to"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
+    let known: &[&[&'static str]] =
+        &[&["name"], &["from"], &["to"], &["seal", "Seal"], &["rep", "Rep", "replicated"]];
     findings.fields(node, "a mapping that describes a stream", known, STREAM_HELP)
 }
 
 fn draft<'n>(name: &str, span: Span, fields: &Fields<'n>, findings: &mut Findings) -> Draft<'n> {
-    let ends =
-        |node: Option<&&'n Node>, findings: &mut Findings| node.map_or_else(Vec::new, |node| findings.items(node));
+    let ends = |node: Option<&&'n Node>, findings: &mut Findings| {
+        node.map_or_else(Vec::new, |node| findings.items(node))
+    };
     Draft {
         name: name.to_string(),
         span,
@@ -89,7 +93,8 @@ pub fn wire(graph: &mut Graph, drafts: &[Draft<'_>], places: &PortSpans, finding
     }
     for draft in drafts {
         if draft.from.is_empty() && draft.to.is_empty() {
-            let message = format!("the stream `{}` has neither `from` nor `to`", clipped(&draft.name));
+            let message =
+                format!("the stream `{}` has neither `from` nor `to`", clipped(&draft.name));
             findings.at(codes::WRONG_SHAPE, draft.span, message, "no ends", STREAM_HELP);
             continue;
         }
@@ -132,10 +137,17 @@ impl Side {
     }
 }
 
-fn ports(nodes: &[&Node], components: &[Component], side: Side, findings: &mut Findings) -> Vec<Port> {
+fn ports(
+    nodes: &[&Node],
+    components: &[Component],
+    side: Side,
+    findings: &mut Findings,
+) -> Vec<Port> {
     let mut found: Vec<Port> = Vec::new();
     for node in nodes {
-        let Some(text) = findings.text(node, "`Component.interface`", STREAM_HELP) else { continue };
+        let Some(text) = findings.text(node, "`Component.interface`", STREAM_HELP) else {
+            continue;
+        };
         let named = components.iter().enumerate().find_map(|(component, declared)| {
             let rest = text.strip_prefix(declared.name.as_str())?.strip_prefix('.')?;
             let interface = side.interfaces(declared).iter().position(|name| name == rest)?;
@@ -147,15 +159,24 @@ fn ports(nodes: &[&Node], components: &[Component], side: Side, findings: &mut F
             None => {
                 let known: Vec<String> = (components.iter())
                     .flat_map(|component| {
-                        side.interfaces(component).iter().map(move |name| format!("{}.{name}", component.name))
+                        side.interfaces(component)
+                            .iter()
+                            .map(move |name| format!("{}.{name}", component.name))
                     })
                     .collect();
                 let near = nearest(text, known.iter().map(String::as_str));
                 let help = match near {
                     Some(near) => format!("did you mean `{near}`?"),
-                    None => format!("an {} of a component is where one of its paths begins or ends", side.name()),
+                    None => format!(
+                        "an {} of a component is where one of its paths begins or ends",
+                        side.name()
+                    ),
                 };
-                let message = format!("expected an {} of a component, found `{}`", side.name(), clipped(text));
+                let message = format!(
+                    "expected an {} of a component, found `{}`",
+                    side.name(),
+                    clipped(text)
+                );
                 findings.at(codes::UNKNOWN_INTERFACE, node.span, message, "unknown", &help);
             }
         }
@@ -163,7 +184,8 @@ fn ports(nodes: &[&Node], components: &[Component], side: Side, findings: &mut F
     found
 }
 
-/// Adds a stream for each interface without one. Inputs then read from outside, and outputs leave the system.
+/// Adds a stream for each interface without one. Inputs then read from outside, and outputs leave
+/// the system.
 fn rest(graph: &mut Graph, places: &PortSpans, findings: &mut Findings) {
     for (component, (inputs, outputs)) in places.iter().enumerate() {
         for (interface, &span) in inputs.iter().enumerate() {
@@ -198,15 +220,27 @@ fn push(graph: &mut Graph, name: String, from: Vec<Port>, to: Vec<Port>, span: S
         unlike.push('\'');
     }
     let external = from.is_empty();
-    graph.streams.push(Stream { name: unlike, from, to, external, seal: None, replicated: false, span });
+    graph.streams.push(Stream {
+        name: unlike,
+        from,
+        to,
+        external,
+        seal: None,
+        replicated: false,
+        span,
+    });
 }
 
-/// Adds one stream for each interface name. All outputs with this name feed all inputs with this name. The stream also
-/// comes from outside if a component reads it, and no other component feeds it.
+/// Adds one stream for each interface name. All outputs with this name feed all inputs with this
+/// name. The stream also comes from outside if a component reads it, and no other component feeds
+/// it.
 fn by_name(graph: &mut Graph, drafts: &[Draft<'_>], places: &PortSpans, findings: &mut Findings) {
     let mut streams: BTreeMap<String, Stream> = BTreeMap::new();
     for (component, declared) in graph.components.iter().enumerate() {
-        let sides = [(&declared.inputs, &places[component].0, true), (&declared.outputs, &places[component].1, false)];
+        let sides = [
+            (&declared.inputs, &places[component].0, true),
+            (&declared.outputs, &places[component].1, false),
+        ];
         for (interfaces, spans, input) in sides {
             for (interface, name) in interfaces.iter().enumerate() {
                 let stream = streams.entry(name.clone()).or_insert_with(|| Stream {
@@ -240,8 +274,15 @@ fn by_name(graph: &mut Graph, drafts: &[Draft<'_>], places: &PortSpans, findings
                     || "without `from` and `to`, a stream has the name of the interfaces that it joins".to_string(),
                     |near| format!("did you mean `{near}`?"),
                 );
-                let message = format!("expected the name of an interface, found `{}`", clipped(&draft.name));
-                findings.at(codes::UNKNOWN_INTERFACE, draft.span, message, "no path begins or ends here", &help);
+                let message =
+                    format!("expected the name of an interface, found `{}`", clipped(&draft.name));
+                findings.at(
+                    codes::UNKNOWN_INTERFACE,
+                    draft.span,
+                    message,
+                    "no path begins or ends here",
+                    &help,
+                );
             }
         }
     }
