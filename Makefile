@@ -69,12 +69,12 @@ test:
 
 quick:
 	@.ci/setup
-	$(CARGO) test $(OPTIONS) --workspace --lib
-	$(CARGO) test $(OPTIONS) --test all -- eval:: corpus::
+	$(CARGO) test $(OPTIONS) --workspace --lib --test integration
+	$(CARGO) test $(OPTIONS) --workspace --test differential -- evaluators:: corpus::
 
 browser:
 	@.ci/setup --browser
-	WATERSHED_FULL=1 WATERSHED_REQUIRE_BROWSER=1 $(CARGO) test $(OPTIONS) --test all -- browser:: --nocapture
+	WATERSHED_FULL=1 WATERSHED_REQUIRE_BROWSER=1 $(CARGO) test $(OPTIONS) --test system -- browser:: --nocapture
 
 book:
 	@.ci/setup --book

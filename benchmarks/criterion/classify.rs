@@ -1,11 +1,9 @@
 //! Measures the time from program text to its analysis, for programs of 1,000 to 30,000 rules.
 
-#[path = "../generators/family.rs"]
-mod family;
 mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use family::Family;
+use families::Family;
 
 fn classify(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("classify");

@@ -6,11 +6,9 @@
 //! that of the smallest.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
-#[path = "../generators/family.rs"]
-mod family;
 mod reading;
 
-use family::Family;
+use families::Family;
 use std::process::ExitCode;
 use std::time::Duration;
 

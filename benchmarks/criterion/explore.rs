@@ -1,15 +1,13 @@
 //! Measures single local steps with two evaluators, and whole searches of order-recording, in which
 //! every local step is new.
 
-#[path = "../generators/family.rs"]
-mod family;
 mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
 use explorer::eval::seminaive::SemiNaive;
 use explorer::system::asynchronous::{Asynchronous, Counting};
-use family::Family;
+use families::Family;
 use search::explore::explore;
 use semantics::budget::Budget;
 use semantics::eval::LocalStep;

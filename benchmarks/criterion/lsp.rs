@@ -4,14 +4,9 @@
 //! The command fails if the median of 20 tries of a request is 100 ms or more.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
-#[expect(dead_code, reason = "the tests use the rest of the client")]
-#[path = "../../tests/lsp/client.rs"]
-mod client;
-#[path = "../../tests/lsp/large.rs"]
-mod large;
-
 use std::process::ExitCode;
 use std::time::Instant;
+use support::editor::large;
 
 const TRIES: usize = 20;
 const LIMIT_MILLISECONDS: u128 = 100;

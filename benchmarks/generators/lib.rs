@@ -3,8 +3,10 @@
 //! Each is written in the style of `benchmarks/programs`; the smallest sizes are the corpus's own
 //! instances up to the names of nodes. `cargo run --release --example generate -- --help` lists
 //! them.
+#![allow(missing_docs, reason = "the comment of each family explains its options")]
 
 mod cart;
+pub mod coordination;
 mod flooding;
 mod gather;
 mod layered;

@@ -53,6 +53,8 @@ disagree(#A) :- chosen(#A, V), chosen(#C, W), V != W;
         lines(acceptors, |i| format!("acceptor(a{i});")),
         list(majority, ", ", |i| format!("accepted(#A{i}, B, V)")),
         // All are different; an order among them would tell acceptors apart that nothing else does.
-        (2..=majority).flat_map(|i| (1..i).map(move |j| format!(", A{j} != A{i}"))).collect::<String>(),
+        (2..=majority)
+            .flat_map(|i| (1..i).map(move |j| format!(", A{j} != A{i}")))
+            .collect::<String>(),
     )
 }

@@ -211,7 +211,7 @@ def run_tlc(model, arguments):
     return run
 
 
-# tests/book.rs relies on the order of these columns. The book shows the first six.
+# tests/system/book.rs relies on the order of these columns. The book shows the first six.
 HEADINGS = ["Model", "Property; difference", "TLC (s)", "Watershed (s)", "TLC states", "Watershed states"]
 HEADINGS += ["TLC (MB)", "Watershed (MB)", "Arguments of `check`"]
 ALIGNMENTS = ["---"] * 2 + ["---:"] * 6 + ["---"]

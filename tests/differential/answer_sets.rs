@@ -4,41 +4,28 @@
 //! The solver is clingo, which `make setup` installs into `.venv`. Without it, these tests are
 //! skipped with a message.
 
-mod asp;
 mod cases;
 mod mutants;
-mod pool;
 mod refused;
-mod solver;
-mod walk;
 
-use crate::answer_sets::asp::to_asp;
-use crate::properties::generator;
-use crate::seeds;
-use dedalus::diagnostic::{any_error, render};
 use dedalus::program::Program;
-use dedalus::program::resolve::{Options, resolve};
-use dedalus::syntax::load::{Input, load};
-use generator::Fragment;
-use solver::Solver;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use walk::Trace;
+use std::path::PathBuf;
+use support::generators::general::Fragment;
+use support::generators::{general, rule_pool};
+use support::load::Source;
+use support::oracles::asp::to_asp;
+use support::oracles::bounded_runs::{self, Trace};
+use support::oracles::clingo::Solver;
+use support::repository::root;
+use support::seeds;
 
 /// The maximum length of runs, and the maximum number of runs of a program. If there are more runs,
 /// shorter ones are compared.
 const LIMITS: (usize, usize) = (6, 200);
 
-fn load_program(input: Input) -> Program {
-    let loaded = verify::read::with_facts(load(&[input]), &Default::default());
-    let (program, mut diagnostics) = resolve(&loaded.sources, &loaded.trees, &Options::default());
-    diagnostics.extend(loaded.diagnostics);
-    assert!(!any_error(&diagnostics), "{}", render::render(&loaded.sources, &diagnostics, false));
-    program.expect("a program without errors")
-}
-
 fn program(text: &str) -> Program {
-    load_program(Input::Text { name: "test.ded".to_string(), text: text.to_string() })
+    Source::text(text).resolve_with_facts().checked().program
 }
 
 /// Statistics about the compared programs.
@@ -76,8 +63,8 @@ fn compare(
     tally: &mut Tally,
 ) -> BTreeSet<Trace> {
     let asp = to_asp(program).unwrap_or_else(|error| panic!("{name}: {error}"));
-    let (horizon, explored) = walk::by_explorer(program, LIMITS);
-    let (length, defined) = walk::by_definition(program, LIMITS);
+    let (horizon, explored) = bounded_runs::by_explorer(program, LIMITS);
+    let (length, defined) = bounded_runs::by_definition(program, LIMITS);
     assert_eq!(length, horizon, "{name}");
     assert_same("the explorer, against the definition", name, &defined, &explored);
     let solved = solver.runs(&asp, horizon);
@@ -92,7 +79,7 @@ fn compare(
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs");
+    let corpus = root().join("benchmarks/programs");
     let mut files = Vec::new();
     for family in std::fs::read_dir(corpus)
         .expect("the corpus")
@@ -149,7 +136,7 @@ fn answer_sets_are_the_runs_of_the_corpus() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
     for path in seeds::sample(corpus(), 7) {
-        let program = load_program(Input::Path(path.clone()));
+        let program = Source::file(path.clone()).resolve_with_facts().checked().program;
         // The translation does not support restrictions on deliveries and steps, and only has
         // integers and symbols. It knows no timers, inputs or history either.
         if !program.is_restricted()
@@ -171,7 +158,7 @@ fn answer_sets_are_the_runs_of_random_selections() {
     let mut tally = Tally::default();
     let size = seeds::size(16, 40);
     for seed in seeds::range(seeds::capped(size)) {
-        let text = pool::program(seed);
+        let text = rule_pool::program(seed);
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
     seeds::share("delivering", tally.delivering as u64, tally.programs as u64)
@@ -185,7 +172,7 @@ fn answer_sets_are_the_runs_of_random_programs() {
     let mut tally = Tally::default();
     let size = seeds::size(25, 100);
     for seed in seeds::range(seeds::capped(size)) {
-        let text = generator::program(seed, Fragment::Dedalus).text();
+        let text = general::program(seed, Fragment::Dedalus).text();
         compare(&mut solver, &text, &program(&text), &mut tally);
     }
     seeds::share("delivering", tally.delivering as u64, tally.programs as u64)

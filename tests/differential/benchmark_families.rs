@@ -1,33 +1,18 @@
 //! Checks the generated programs. The smallest instances have the same numbers of states as
 //! programs of the corpus. Larger ones have known numbers or known verdicts.
 
-#[path = "../benchmarks/generators/family.rs"]
-mod family;
-
 use analysis::analyse;
 use dedalus::diagnostic::render::render;
-use dedalus::program::{Program, resolve};
-use dedalus::source::SourceMap;
-use dedalus::syntax::parser;
+use dedalus::program::Program;
 use explorer::reduction::Reductions;
-use family::{Family, Receiver, Votes};
+use families::{Family, Receiver, Votes};
 use semantics::budget::Budget;
-use std::path::Path;
+use support::load::{Resolved, Source};
+use support::repository::root;
 use verify::{Answer, Plan, Problem, decide, instance};
 
 fn resolved(text: &str) -> Program {
-    let mut sources = SourceMap::new();
-    let file = sources.add("generated.ded", text);
-    let (tree, mut diagnostics) = parser::parse(&sources, file);
-    let mut trees = vec![tree];
-    resolve::forall::write_out(
-        &sources,
-        &mut trees,
-        &resolve::Options::default(),
-        &mut diagnostics,
-    );
-    let (program, more) = resolve::resolve(&sources, &trees, &resolve::Options::default());
-    diagnostics.extend(more);
+    let Resolved { sources, program, diagnostics } = Source::text(text).unexpanded().resolve();
     assert!(diagnostics.is_empty(), "{}\n{text}", render(&sources, &diagnostics, false));
     program.expect("a program comes out unless there are diagnostics")
 }
@@ -78,7 +63,7 @@ fn small_instances_are_those_of_the_corpus() {
         (Family::Cart { additions: 2, latched: true }, "cart/disorderly.ded"),
         (Family::TokenRing { nodes: 3 }, "election/token-ring.ded"),
     ];
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs");
+    let corpus = root().join("benchmarks/programs");
     for (family, file) in cases {
         let text = std::fs::read_to_string(corpus.join(file)).expect("the corpus has this file");
         assert_eq!(unreduced(&family.program()), unreduced(&text), "{family:?} and {file}");

@@ -5,13 +5,10 @@
 
 mod mixed;
 
-use crate::cli::invocation::{Output, watershed};
-use crate::seeds;
 use cli::commands::test::walk;
 use conform::log::Log;
 use conform::question::{Conformance, conform};
-use dedalus::program::{Fact, Kind, Program, When, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{Fact, Kind, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -21,7 +18,9 @@ use semantics::log::{LoggedStep, Options};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
-use verify::read::read;
+use support::command::{Output, watershed};
+use support::load::Source;
+use support::seeds;
 use witness::run::{Policy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
@@ -82,8 +81,8 @@ pub fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
     log.steps(program).unwrap_or_else(|wrong| panic!("{wrong:?}\n{text}"))
 }
 
-fn program(input: Input) -> Option<Program> {
-    let program = read(&[input], &resolve::Options::default()).program?.0;
+fn program(path: &Path) -> Option<Program> {
+    let program = Source::file(path).read().program?.0;
     // Timers that the log lacks could fire at any time, and properties would need a second search.
     let has_only_messages =
         program.environment.timers.is_empty() && program.environment.inputs.is_empty();
@@ -98,7 +97,7 @@ fn corpus() -> Vec<(String, Program)> {
     files.sort();
     let read = files.into_iter().filter_map(|path| {
         let name = path.display().to_string();
-        program(Input::Path(path)).map(|program| (name, program))
+        program(&path).map(|program| (name, program))
     });
     read.collect()
 }
@@ -226,10 +225,10 @@ fn the_memory_for_a_log_grows_like_its_length() {
         let text = "nodes a, b; event order; keep ordered, seen; never more; ordered(I) :- order(I); seen(I) :- m(I);
             m(#b, I)@async :- order(I); total(count<I>) :- seen(I); more(#b) :- seen(#b, I), notin ordered(#a, I);";
         let directory = tempfile::tempdir().expect("a directory");
-        let file = crate::cli::invocation::file(directory.path(), "p.ded", text);
+        let file = support::command::file(directory.path(), "p.ded", text);
         let arguments =
             ["conform", file.to_str().expect("UTF-8"), "-", "--complete", "--format", "json"];
-        let answer = crate::cli::invocation::with_input(&arguments, &log).json();
+        let answer = support::command::with_input(&arguments, &log).json();
         assert_eq!(answer["verdict"], "accepted");
         answer["statistics"]["peak_bytes"].as_u64().expect("a number")
     };

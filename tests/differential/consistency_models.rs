@@ -3,11 +3,11 @@
 //!
 //! One program contains many histories, each with a key of its own.
 
-use crate::cli::invocation::{strings, with_input};
-use crate::seeds;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
+use support::command::{strings, with_input};
+use support::seeds;
 
 const CLIENTS: usize = 2;
 const STEPS: usize = 8;

@@ -2,24 +2,24 @@
 //! P(S), and each program that is not confluent gets the cheapest plan. docs/coordination-table.md
 //! lists all plans with their costs.
 //!
-//! `WATERSHED_BLESS=1 cargo test coordination::` writes this table.
+//! `WATERSHED_BLESS=1 cargo test --test differential coordination::` writes this table.
 
-use crate::seeds;
 use analysis::{Analysis, Class};
 use blazes::coordinate::answer::named;
 use blazes::coordinate::rewrite::{Acknowledge, Channels, Plan, rewrite};
 use blazes::coordinate::{
     Aim, Answered, Coordinated, Failure, Measured, PlanResult, Prices, coordinate, everything, full,
 };
-use dedalus::program::{Program, resolve};
+use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::Input;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
 use verify::instance::Options;
-use verify::read::{read, read_trees};
 use verify::{Problem, Verdict, decide};
 
 struct Subject {
@@ -30,12 +30,11 @@ struct Subject {
 }
 
 fn corpus() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs")
+    root().join("benchmarks/programs")
 }
 
 fn load(name: &str) -> Option<Subject> {
-    let (read, trees) =
-        read_trees(&[Input::from_argument(corpus().join(name))], &resolve::Options::default());
+    let (read, trees) = Source::file(corpus().join(name)).read_trees();
     let (program, analysis) = read.program?;
     Some(Subject { name: name.to_string(), program, analysis, trees })
 }
@@ -147,10 +146,7 @@ struct Row {
 }
 
 fn assert_no_unused_names(text: &str) {
-    let read = read(
-        &[Input::Text { name: "plan.ded".to_string(), text: text.to_string() }],
-        &Default::default(),
-    );
+    let read = Source::text(text).read();
     let unused =
         read.diagnostics.iter().find(|finding| ["W0213", "W0214"].contains(&finding.code.0));
     assert_eq!(unused, None, "{text}");
@@ -240,7 +236,7 @@ fn the_corpus_is_coordinated() {
          We leave out programs that use timers, `may`, history, lattices or compound values, as well as nested\n\
          folders and those named `faults`, `flow`, `order-recording` and `unknown`. We also skip `corfu/fill`,\n\
          `corfu/trim` and their mutants, because their sequencers take half a minute each to verify. To regenerate\n\
-         this page, run `WATERSHED_BLESS=1 cargo test coordination::`.\n\
+         this page, run `WATERSHED_BLESS=1 cargo test --test differential coordination::`.\n\
          \n\
          | program | class | as it is | a run | plan | price | rules | states | a run | P(S): price | rules | states | a run |\n\
          |---|---|---|---|---|---:|---:|---:|---|---:|---:|---:|---|\n",
@@ -269,19 +265,13 @@ fn the_corpus_is_coordinated() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
     println!("{found} programs; P(S) not decided: {open:?}");
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/coordination-table.md");
-    if std::env::var_os("WATERSHED_BLESS").is_some() {
-        std::fs::write(&path, &table).expect("the table is written");
-    }
+    let path = root().join("docs/coordination-table.md");
     let kept = std::fs::read_to_string(&path).unwrap_or_default();
     let is_left_out = |line: &str| {
         left_out.iter().any(|subject| line.starts_with(&format!("| {} |", subject.name)))
     };
     let kept: String = kept.split_inclusive('\n').filter(|line| !is_left_out(line)).collect();
-    assert!(
-        kept == table,
-        "docs/coordination-table.md is out of date: run `WATERSHED_BLESS=1 cargo test coordination::`"
-    );
+    support::golden::compare(&path, &kept, &table).unwrap_or_else(|diff| panic!("{diff}"));
 }
 
 /// These programs are known to be diffluent. Each one has a plan that leads to a single outcome.
@@ -337,10 +327,7 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     // A rule that counts over all boxes cannot wait for a single sender.
     let text = "nodes chair, east, west; output counted; box(#east, ann); box(#west, cyd); ballot(#chair, B, V)@async :- box(#B, V); \
                 ballot(B, V)@next :- ballot(B, V); counted(V, count<B>) :- ballot(B, V); counted(V, N)@next :- counted(V, N);";
-    let (read, trees) = read_trees(
-        &[Input::Text { name: "all.ded".to_string(), text: text.to_string() }],
-        &Default::default(),
-    );
+    let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) = read.program.expect("a program");
     let subject = Subject { name: "all.ded".to_string(), program, analysis, trees };
     let channels = Channels::of(&subject.program, &subject.analysis.dependencies);
@@ -359,12 +346,7 @@ fn sealed_text(name: &str, how: Acknowledge) -> (Subject, String) {
 }
 
 fn answer(text: &str) -> (Verdict, Option<usize>) {
-    let read = read(
-        &[Input::Text { name: "sealed.ded".to_string(), text: text.to_string() }],
-        &Default::default(),
-    );
-    let (program, analysis) =
-        read.program.unwrap_or_else(|| panic!("{:?}\n{text}", read.diagnostics));
+    let (program, analysis) = Source::text(text).analyzed();
     let answer = decide(
         &Problem::new(&program, &analysis),
         verify::Plan::CHECK.without_proofs(),
@@ -420,8 +402,7 @@ fn mistakes_in_the_rewrite_are_detected() {
 fn seals_read_inductive_rules_as_deductive() {
     let text = "output r; end(#n1, 1); end(#n1, 9); counter(#n1, 1); counter(X + 1)@next :- counter(X), X < 9; p(X)@async :- counter(X), end(X); \
                 p(X)@next :- p(X); r(42) :- p(1), notin p(9); r(X)@next :- r(X);";
-    let input = Input::Text { name: "chain.ded".to_string(), text: text.to_string() };
-    let (read, trees) = read_trees(&[input], &resolve::Options::default());
+    let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) = read.program.expect("a program");
     let channels = Channels::of(&program, &analysis.dependencies);
     for how in [Acknowledge::Messages, Acknowledge::Counts] {

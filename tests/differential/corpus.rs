@@ -3,15 +3,16 @@
 //!
 //! Also creates a table with the class, the verdict and the number of states and transitions of
 //! each program. The last two columns are for the search with reductions.
-//! `WATERSHED_FULL=1 cargo test corpus:: -- --nocapture` prints all of it.
+//! `WATERSHED_FULL=1 cargo test --test differential corpus:: -- --nocapture` prints all of it.
 
-use crate::seeds;
 use cli::commands::test::examine::{Examined, examine};
 use cli::commands::test::walk;
 use explorer::reduction::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::path::Path;
+use support::repository::root;
+use support::seeds;
 use verify::instance::Options;
 use verify::statistics::SearchStatistics;
 
@@ -46,7 +47,7 @@ const SLOW: &[&str] = &[
 
 #[test]
 fn every_program_is_answered_as_it_expects() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs");
+    let root = root().join("benchmarks/programs");
     let mut files = Vec::new();
     walk(&root, &mut files).expect("the corpus can be read");
     for name in SLOW {

@@ -2,36 +2,17 @@
 //! the Datalog model of Corollary 1 and Lemma 4.
 
 use analysis::Class;
-use dedalus::program::resolve::resolve;
-use dedalus::syntax::load::{Input, load};
 use semantics::budget::Budget;
-use std::fs;
-use std::path::{Path, PathBuf};
+use support::load::Source;
+use support::repository::corpus_files;
 use verify::instance::explore_instance;
 use verify::{datalog_model, instance};
 
-fn programs(directory: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(directory).expect("the corpus is there") {
-        let path = entry.expect("the directory can be read").path();
-        if path.is_dir() {
-            programs(&path, found);
-        } else if path.extension().is_some_and(|extension| extension == "ded") {
-            found.push(path);
-        }
-    }
-}
-
 #[test]
 fn the_explored_model_is_the_datalog_model() {
-    let mut files = Vec::new();
-    programs(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files);
-    files.sort();
     let mut compared = 0;
-    for file in files {
-        let loaded =
-            verify::read::with_facts(load(&[Input::from_argument(&file)]), &Default::default());
-        let (Some(program), _) = resolve(&loaded.sources, &loaded.trees, &Default::default())
-        else {
+    for file in corpus_files() {
+        let Some(program) = Source::file(&file).resolve_with_facts().program else {
             continue;
         };
         if analysis::analyse(&program).classification.class != Class::DedalusPlus {

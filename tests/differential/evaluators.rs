@@ -1,23 +1,19 @@
 //! Compares the fast evaluators with the reference evaluator, on random programs and inputs. They
 //! must agree on all results and errors.
 
-mod definition;
 mod incremental;
-mod large;
-pub mod random;
-mod text;
 
-use crate::seeds;
 use explorer::eval::seminaive::SemiNaive;
 use incremental::Stepper;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
-use random::{Choices, Fragment};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use support::generators::local_steps::{self, Choices, Fragment};
+use support::seeds;
 
 /// How often each kind of result occurred. If all results were of one kind, the tests would show
 /// little.
@@ -42,13 +38,13 @@ fn kind(outcome: &Result<StepResult, EvalError>, input: usize) -> &'static str {
 
 fn semi_naive_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
     let mut choices = Choices::new(choices);
-    let program = random::program(&mut choices, Fragment::Full);
+    let program = local_steps::program(&mut choices, Fragment::Full);
     let max_facts = choices.max_facts();
     let mut naive = Naive::new(&program, max_facts);
     let mut fast = SemiNaive::new(&program, Budget { max_facts, ..Budget::default() });
     let mut incremental = BTreeMap::new();
     for _ in 0..6 {
-        let (node, facts) = random::input(&mut choices);
+        let (node, facts) = local_steps::input(&mut choices);
         let input = facts.into_iter().collect();
         let expected = naive.step(node, &input);
         *MET.lock()

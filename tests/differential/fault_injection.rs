@@ -1,14 +1,5 @@
-//! Tests lineage-driven fault injection. Runs are compared with the definition of a local step, and
-//! searches with all fault sets.
+//! Compares lineage-driven fault injection with simulations of all fault sets.
 
-mod asynchronous;
-mod brute;
-mod complete;
-mod definition;
-mod dialect;
+mod circuits;
+mod completeness;
 mod published;
-mod text;
-mod unrolled;
-mod why;
-
-use crate::eval::random;

@@ -3,14 +3,16 @@
 use dedalus::program::{Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use dedalus::schedule::parse::parse;
-use dedalus::syntax::load::Input;
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
-use verify::read::read;
+use support::load::Source;
 use verify::{Plan, Problem, Verdict, decide};
 use web::reach::{Goal, Reach, reach};
 use witness::run::{Policy, run};
+
+/// A counter that never stops.
+const ENDLESS: &str = "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7);";
 
 fn limited(max_transitions: usize) -> Budget {
     Budget { max_transitions, ..Budget::default() }
@@ -18,10 +20,7 @@ fn limited(max_transitions: usize) -> Budget {
 
 /// Returns the steps that make a goal true after a schedule, or `impossible`, or `inconclusive`.
 fn answer(text: &str, schedule: &str, goal: &str) -> String {
-    let read = read(
-        &[Input::Text { name: "a.ded".to_string(), text: text.to_string() }],
-        &Default::default(),
-    );
+    let read = Source::text(text).read();
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
     let budget = limited(20_000);
     let mut simulation = Simulation::remembering(&program, &budget);
@@ -64,7 +63,7 @@ fn restrictions_copies_and_events_count() {
     let merges = "nodes a; lattice s(X: set); p(#a, 1)@2; p(#a, 2)@2; s({X}) :- p(X);";
     assert_eq!(answer(merges, "a", "s(#a, {1})"), "a");
     assert_eq!(answer(merges, "a", "s(#a, {3})"), "impossible");
-    assert_eq!(answer(super::ENDLESS, "a", "bad"), "inconclusive");
+    assert_eq!(answer(ENDLESS, "a", "bad"), "inconclusive");
 }
 
 #[test]
@@ -86,8 +85,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
         |name| std::fs::read_dir(format!("benchmarks/programs/{name}")).expect("a directory");
     for entry in ["papers", "channels", "commit", "questions"].into_iter().flat_map(folder) {
         let path = entry.expect("an entry").path();
-        let Some((program, _)) = read(&[Input::Path(path.clone())], &Default::default()).program
-        else {
+        let Some((program, _)) = Source::file(path.clone()).read().program else {
             continue;
         };
         let budget = limited(1_500);

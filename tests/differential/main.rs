@@ -1,7 +1,7 @@
-//! Combines all tests of the package into one executable. This saves time, because linking an
-//! executable takes seconds. The tests also run in parallel.
+//! Compares fast code with the oracles of `tests/support`, on the corpus and on random programs.
 //!
-//! `cargo test syntax::` runs the tests of `syntax.rs`.
+//! Cargo runs one test executable after another, so the long campaigns share this one to keep all
+//! cores busy. `cargo test --test differential liveness::` runs the tests of `liveness.rs`.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -9,58 +9,24 @@
     clippy::print_stderr
 )]
 
-mod analysis;
 mod answer_sets;
-mod artifacts;
-mod attempts;
-mod book;
-mod browser;
-mod cases;
-mod cli;
+mod benchmark_families;
 mod conform;
-mod consistency;
-mod constructions;
+mod consistency_models;
 mod coordination;
-mod coordination_cost;
 mod corpus;
-mod distributed;
-mod editing;
-mod eval;
-mod fair;
-mod faults;
-mod features;
-mod flow;
-mod fuzz_corpus;
-mod generators;
-mod instances;
-mod levels;
-mod library;
-mod loading;
-mod lsp;
+mod datalog_model;
+mod evaluators;
+mod fault_injection;
+mod goal_search;
+mod liveness;
 mod mixed;
-mod packaging;
-mod pages {
-    pub mod commands;
-    pub mod links;
-}
-mod pairs;
 mod proofs;
-mod properties;
 mod protocols;
-mod races;
-mod readme;
+mod random_programs;
 mod reclaim;
-mod reduction;
-mod rendering;
-mod replicated;
-mod resolve;
-mod sampling;
-mod seeds;
-mod serve;
-mod syntax;
-mod theorem;
-mod theories;
-mod traces;
+mod renaming;
+mod replicated_types;
+mod simulation;
+mod small_instances;
 mod unknowns;
-mod unreduced;
-mod witness;

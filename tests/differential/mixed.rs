@@ -6,26 +6,19 @@
 //! `WATERSHED_FOCUS` names a feature that all programs have, such as `timers` or `crashes`. Without
 //! it, programs mix the features freely.
 
-mod enumerate;
-mod evaluate;
-mod generate;
-mod judge;
-mod network_wide;
-mod print;
-mod program;
-mod sampled;
+mod simulation;
 
-use crate::cli::invocation::{strings, with_input};
-use crate::seeds;
-use generate::Feature;
-use judge::Truth;
-use program::{
-    CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage,
-    Term,
-};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use support::command::{strings, with_input};
+use support::generators::mixed::{self, Feature};
+use support::oracles::mixed::judge::{self, Truth};
+use support::oracles::mixed::program::{
+    CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage,
+    Term,
+};
+use support::seeds;
 
 /// The maximum number of transitions of a program, over all its valuations.
 const MAX_TRANSITIONS: usize = 12_000;
@@ -43,24 +36,6 @@ struct Report {
     /// Whether the enumeration is cut, so that it can only show that an answer overlooks a run.
     is_cut: bool,
     failures: Vec<String>,
-}
-
-/// Returns the text of the program of a seed, and its limits on faults.
-pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::Faults) {
-    let program = generate::program(seed, None);
-    let Faults { omissions, crashes, restarts, duplications } = program.faults;
-    let [omissions, crashes, restarts, duplications] =
-        [omissions, crashes, restarts, duplications].map(u32::from);
-    (
-        program.text(),
-        dedalus::program::resolve::Faults {
-            omissions,
-            crashes,
-            restarts,
-            duplications,
-            nodes: None,
-        },
-    )
 }
 
 /// Returns the features that enough programs must have with a good verdict, and enough with a bad
@@ -325,7 +300,7 @@ fn commands(seed: u64) -> [Vec<&'static str>; 2] {
 
 /// Checks the program of a seed. Returns `None` if it is too large for the enumeration.
 fn check(seed: u64, focus: Option<Feature>) -> Option<Report> {
-    let program = generate::program(seed, focus);
+    let program = mixed::program(seed, focus);
     let truth = judge::truth(&program, MAX_TRANSITIONS)?;
     let mut report = Report {
         cases: cases(&program, &truth),

@@ -4,26 +4,23 @@
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 #![cfg(feature = "z3")]
 
-mod certificates;
-mod examination;
 mod interim;
 mod obligations;
-mod odd;
-mod programs;
-mod replicas;
 mod snapshots;
 mod values;
+mod withdrawal;
 
-use crate::seeds;
 use analysis::{Analysis, analyse};
 use dedalus::program::{FaultLimits, Program};
-use programs::{Sample, sample};
 use prover::instances::Generator;
 use prover::theory::RUNS;
 use prover::{Finding, Limits, Proof, Task, audit, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
+use support::generators::proof_samples::{Sample, sample};
+use support::generators::{proof_samples, replicas};
+use support::seeds;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
@@ -47,33 +44,37 @@ const REASONS: [&str; 6] = [
 /// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes
 /// wrong.
 const MISTAKES: [(&str, &str, &str); 8] = [
-    ("(> (+ (size a) (size b)) (size u))", "(>= (+ (size a) (size b)) (size u))", programs::HALVES),
+    (
+        "(> (+ (size a) (size b)) (size u))",
+        "(>= (+ (size a) (size b)) (size u))",
+        proof_samples::HALVES,
+    ),
     (
         "(=> (> (size a) (size b)) (exists",
         "(=> (>= (size a) (size b)) (exists",
-        programs::ALL_COUNTED,
+        proof_samples::ALL_COUNTED,
     ),
-    ("(=> (in e a) (>= (size a) 1))", "(=> (in e a) (>= (size a) 2))", programs::ALL_COUNTED),
+    ("(=> (in e a) (>= (size a) 1))", "(=> (in e a) (>= (size a) 2))", proof_samples::ALL_COUNTED),
     (
         "(and (result k v t) (member k e t)) (is-as-good v e)",
         "(and (result k v t) (member k e t)) (= v e)",
-        programs::GREATEST,
+        proof_samples::GREATEST,
     ),
-    ("(<= (since x t) u) (<= u t)) (derive", "(<= (since x t) u)) (derive", programs::FORGETS),
+    ("(<= (since x t) u) (<= u t)) (derive", "(<= (since x t) u)) (derive", proof_samples::FORGETS),
     (
         "(r x (since x t)) (not (r x (- (since x t) 1)))",
         "(= (since x t) t) (not (r x (- (since x t) 1)))",
-        programs::FORGETS,
+        proof_samples::FORGETS,
     ),
     (
         "(= (sender x t) (sender x u)) (= (sent-at x t) (sent-at x u)))",
         "(= (sender x t) (sender x u)))",
-        programs::TWICE,
+        proof_samples::TWICE,
     ),
     (
         "(< (clock (sender x t) (sent-at x t)) (clock (at x) t))",
         "(> (clock (sender x t) (sent-at x t)) (clock (at x) t))",
-        programs::ECHO,
+        proof_samples::ECHO,
     ),
 ];
 

@@ -5,25 +5,20 @@
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 //! With one program, the test prints it.
 
-pub mod generate;
-mod questions;
 mod sizes;
 
-use crate::seeds;
 use dedalus::program::{Fact, Program, Value, resolve};
-use dedalus::syntax::load::Input;
 use explorer::driver::{Driver, End, Storage};
 use explorer::reduction::symmetry::{Difference, exchange};
 use explorer::reduction::{Mutation, Reductions, symmetry};
 use explorer::safety::TableSearch;
 use explorer::system::asynchronous::{Asynchronous, Counting};
-use generate::Protocol;
-use rand::SeedableRng;
-use rand::rngs::ChaCha8Rng;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use support::generators::protocols::{Protocol, protocol};
+use support::seeds;
 use verify::instance::Options;
 use verify::plan::Until;
 use verify::problem::Goals;
@@ -38,21 +33,6 @@ struct Report {
     /// The cases that apply to the program, with one entry for each goal or feature.
     cases: Vec<&'static str>,
     failures: Vec<String>,
-}
-
-fn read(protocol: &Protocol) -> (Program, analysis::Analysis) {
-    let input = Input::Text { name: "protocol.ded".to_string(), text: protocol.text.clone() };
-    let options =
-        resolve::Options { faults: protocol.faults.clone(), ..resolve::Options::default() };
-    let read = verify::read::read(&[input], &options);
-    read.program.unwrap_or_else(|| panic!("{}\n{:?}", protocol.command(), read.diagnostics))
-}
-
-pub fn protocol(seed: u64) -> Protocol {
-    let mut random = ChaCha8Rng::seed_from_u64(seed);
-    let mut protocol = generate::protocol(&mut random);
-    protocol.text += &questions::questions(&read(&protocol).0, &mut random);
-    protocol
 }
 
 /// Decides a problem by the search alone, so that no random run can find what a reduction loses.
@@ -170,7 +150,7 @@ fn cases(program: &Program, whole: &Answer) -> Vec<&'static str> {
 
 /// Compares the searches of a protocol. The seed varies their options.
 fn check(protocol: &Protocol, seed: u64, mutation: Option<Mutation>) -> Report {
-    let (program, analysis) = read(protocol);
+    let (program, analysis) = protocol.source().analyzed();
     let problem = Problem::new(&program, &analysis);
     let complaint = |text: String| format!("seed {seed}: {text}\n{}", protocol.command());
     let whole = match search(
@@ -277,7 +257,7 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         let mut protocol = protocol(seed);
         protocol.text +=
             "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
-        let (mut program, _) = read(&protocol);
+        let (mut program, _) = protocol.source().analyzed();
         let unseen = program.relation_named("unseen");
         program.properties.retain(|property| Some(property.relation) == unseen);
         (program.outputs, program.choices) = (Vec::new(), Vec::new());

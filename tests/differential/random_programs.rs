@@ -1,57 +1,49 @@
 //! Compares searches with brute force, on random programs. Also compares programs with variants
 //! that must have the same answer, and answers with and without reductions.
 //!
-//! Brute force ([`brute`]) follows the definition of runs in the semantics, and uses none of the
-//! searches or reductions. "Definition" in names and counts refers to it. The tests of [`campaign`]
-//! print how often each case occurred, and fail if the random programs test too little.
+//! Brute force ([`brute_force`]) follows the definition of runs in the semantics, and uses none of
+//! the searches or reductions. "Definition" in names and counts refers to it. The tests of
+//! [`campaign`] print how often each case occurred, and fail if the random programs test too
+//! little.
 
-pub mod alike;
-pub mod apart;
-mod brute;
-mod campaign;
+mod answers;
+mod confluence_proofs;
 mod coordination;
-mod datalog;
 mod datalog_models;
+#[cfg(feature = "z3")]
+mod dead_messages;
 mod equivalence;
+mod explanations;
 mod fifo;
 mod flow;
-pub mod generator;
-mod guarded;
 mod instances;
-mod library;
-mod logs;
-mod meaning;
-mod merging;
-pub mod model;
-mod overwriting;
+mod lattices;
+mod parallel_searches;
 mod polarity;
 mod races;
+mod reclamation;
 mod reductions;
-pub mod relays;
-mod resent;
+mod resending;
 mod restricted;
-mod retries;
-mod searches;
-mod shrink;
 mod spelling;
 #[cfg(feature = "z3")]
-mod terms;
 mod unknowns;
-mod why;
 
-use crate::seeds;
 use analysis::polarity::Mutation;
 use analysis::{Class, Dependencies, classify};
-use brute::{Excess, Explored, Limits, Refused, Ultimate};
-use campaign::{Tally, campaign, each_seed};
 use dedalus::program::{LocatedFact, Order, Program};
 use explorer::reduction;
-use generator::Fragment;
-use model::Model;
 use rayon::prelude::*;
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
+use support::campaign::{Tally, campaign, each_seed};
+use support::generators::general::Fragment;
+use support::generators::model::Model;
+use support::generators::{general, guarded, independent, overwriting, relays, retries, symmetric};
+use support::load::try_program;
+use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused, Ultimate};
+use support::{campaign, seeds};
 use verify::knowledge::{Divergence, Status};
 use verify::{Evidence, Verdict, datalog_model};
 
@@ -72,7 +64,7 @@ fn fragment(seed: u64) -> Fragment {
 }
 
 fn random(seed: u64) -> Model {
-    generator::program(seed, fragment(seed))
+    general::program(seed, fragment(seed))
 }
 
 type Facts = BTreeSet<LocatedFact>;
@@ -96,19 +88,23 @@ fn within(program: &Program, claim: &str, these: &Facts, those: &Facts) -> Resul
 fn by_definition(program: &Program) -> Result<Explored, Refused> {
     let [few, many] = COPIES;
     let excess = Excess::StopReason;
-    let small = brute::explore(program, Limits { copies: few, excess, transitions: TRANSITIONS });
+    let small =
+        brute_force::explore(program, Limits { copies: few, excess, transitions: TRANSITIONS });
     match &small {
         Ok(small) if small.exceeded => {}
         _ => return small,
     }
-    match brute::explore(program, Limits { copies: many, excess, transitions: TRANSITIONS_CUT }) {
+    match brute_force::explore(
+        program,
+        Limits { copies: many, excess, transitions: TRANSITIONS_CUT },
+    ) {
         Ok(large) => Ok(large),
         Err(_) => small,
     }
 }
 
 fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    match library::program(&model.text()) {
+    match try_program(&model.text()) {
         Ok(program) => compare_program_with_the_definition(program, tally),
         Err(_) => {
             tally.count("refused as invalid");
@@ -118,7 +114,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
 }
 
 fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> Result<(), String> {
-    let found = library::explore(&program);
+    let found = answers::explore(&program);
     if found.cut.is_some() {
         tally.count("library: cut by a bound");
         return Ok(());
@@ -153,8 +149,11 @@ fn compare_program_with_the_definition(program: Program, tally: &mut Tally) -> R
     }
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
     // Channels are not saturated.
-    let over =
-        if program.order == Order::Any { brute::explore(&program, saturate).ok() } else { None };
+    let over = if program.order == Order::Any {
+        brute_force::explore(&program, saturate).ok()
+    } else {
+        None
+    };
     tally.count_if(over.is_some(), "definition: cut and saturated");
     let most: Option<Ultimate> = over.as_ref().map(|over| over.ultimate());
     let decided: Facts = certain.union(&contested).cloned().collect();
@@ -266,8 +265,9 @@ fn the_definition_counts_orders() {
         for name in names {
             text.push_str(&format!("go(#c, s, {name})@1; all(#s, {name});"));
         }
-        let program = library::program(&text).expect("valid");
-        let explored = brute::explore(&program, limits(1, Excess::StopReason)).expect("small");
+        let program = try_program(&text).expect("valid");
+        let explored =
+            brute_force::explore(&program, limits(1, Excess::StopReason)).expect("small");
         assert!(!explored.exceeded);
         assert_eq!((explored.states(), explored.transitions()), (2 * models + 1, 6 * models + 1));
         assert_eq!(explored.models(1000).expect("few").len(), models);
@@ -279,10 +279,10 @@ fn the_definition_counts_orders() {
 #[test]
 fn the_definition_pays_for_rates() {
     let text = "nodes s; up(#s); on(#S)@next :- up(#S), notin on(#S); f(#S)@async :- on(#S); o() :- f(); output o;";
-    let program = library::program(text).expect("valid");
-    let cut = brute::explore(&program, limits(5, Excess::StopReason)).expect("small");
+    let program = try_program(text).expect("valid");
+    let cut = brute_force::explore(&program, limits(5, Excess::StopReason)).expect("small");
     assert!(cut.exceeded && cut.ultimate().possible.is_empty());
-    let saturated = brute::explore(&program, limits(5, Excess::Saturate)).expect("small");
+    let saturated = brute_force::explore(&program, limits(5, Excess::Saturate)).expect("small");
     assert_eq!(shown(&program, &saturated.ultimate().contested()), ["o(#s)"]);
 }
 
@@ -290,11 +290,13 @@ fn the_definition_pays_for_rates() {
 #[test]
 fn the_definition_counts_copies() {
     let text = "nodes s; go(#s)@1; go(#s)@2; go(#s)@3; f(#S)@async :- go(#S); o() :- f(); came() :- f(); came()@next :- came();";
-    let program = library::program(text).expect("valid");
-    let exact = brute::explore(&program, limits(3, Excess::StopReason)).expect("small");
+    let program = try_program(text).expect("valid");
+    let exact = brute_force::explore(&program, limits(3, Excess::StopReason)).expect("small");
     assert!(
         !exact.exceeded
-            && brute::explore(&program, limits(2, Excess::StopReason)).expect("small").exceeded
+            && brute_force::explore(&program, limits(2, Excess::StopReason))
+                .expect("small")
+                .exceeded
     );
     assert_eq!(shown(&program, &exact.ultimate().possible), ["came(#s)"]);
     assert_eq!(shown(&program, &exact.ultimate().certain()), ["came(#s)"]);
@@ -310,9 +312,9 @@ fn the_explorer_agrees_with_the_definition() {
 }
 
 fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else { return Ok(()) };
-    let found = library::explore(&program);
-    let budget = library::budget();
+    let Ok(program) = try_program(&model.text()) else { return Ok(()) };
+    let found = answers::explore(&program);
+    let budget = answers::budget();
     match found.outcome.counterexample() {
         Some(Divergence { fact, holds, lacks }) => {
             tally.count("two schedules replayed");
@@ -348,7 +350,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let plan = verify::Plan::CHECK
         .without_theorems()
         .until(verify::plan::Until::AllContested)
-        .searching(library::WHOLE);
+        .searching(answers::WHOLE);
     let answer = verify::decide(
         &verify::Problem::new(&program, &analysis).with_single_outcome(),
         plan,
@@ -410,8 +412,11 @@ fn reductions_keep_every_answer() {
 
 #[test]
 fn reductions_keep_every_answer_of_programs_in_parts() {
-    let tally =
-        campaign(seeds::size(120, 320), apart::program, reductions::reductions_change_nothing);
+    let tally = campaign(
+        seeds::size(120, 320),
+        independent::program,
+        reductions::reductions_change_nothing,
+    );
     tally.share("cut without reductions").at_most(1, 2);
 }
 
@@ -449,7 +454,7 @@ fn no_values_of_unknowns_are_missed() {
 
 #[test]
 fn explanations_are_true_and_enough() {
-    let tally = campaign(1000, random, why::explanations_are_true);
+    let tally = campaign(1000, random, explanations::explanations_are_true);
     tally.share("diffluent").at_least(1, 5);
     tally.share("with deliveries").at_least(1, 5);
     tally.share("over ten reasons").at_least(1, 20);
@@ -470,7 +475,7 @@ fn reductions_keep_every_answer_where_messages_are_counted() {
 
 #[test]
 fn reductions_keep_every_answer_of_programs_with_values_alike() {
-    let tally = campaign(300, alike::program, reductions::reductions_change_nothing);
+    let tally = campaign(300, symmetric::program, reductions::reductions_change_nothing);
     tally.share("symmetry leaves out transitions").at_least(1, 10);
     tally.share("symmetry, diffluent").at_least(1, 20);
     tally.share("states renamed, with aggregates").at_least(1, 200);
@@ -480,8 +485,11 @@ fn reductions_keep_every_answer_of_programs_with_values_alike() {
 /// search without symmetry must not reach it.
 #[test]
 fn what_is_pumped_among_nodes_alike_is_noticed() {
-    reductions::reductions_change_nothing(&alike::program(5284), &mut campaign::Tally::default())
-        .expect("no search is cut");
+    reductions::reductions_change_nothing(
+        &symmetric::program(5284),
+        &mut campaign::Tally::default(),
+    )
+    .expect("no search is cut");
 }
 
 /// Shows that the comparison of reductions finds bugs. Each deliberate bug gives a wrong answer for
@@ -496,7 +504,7 @@ fn a_planted_mistake_in_a_reduction_is_caught() {
     let made: [Made; 3] = [
         (random, &plain),
         (relays::program, &[(Mutation::EagerBatches, 1)]),
-        (alike::program, &[(Mutation::OutcomeImages, 14)]),
+        (symmetric::program, &[(Mutation::OutcomeImages, 14)]),
     ];
     for (program, flaws) in made {
         for &(mutation, known) in flaws {
@@ -525,8 +533,11 @@ fn what_temporal_polarity_accepts_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_by_meaning_is_confluent() {
-    let tally =
-        campaign(seeds::size(100, 200), overwriting::program, meaning::what_is_proved_is_confluent);
+    let tally = campaign(
+        seeds::size(100, 200),
+        overwriting::program,
+        confluence_proofs::what_is_proved_is_confluent,
+    );
     tally.share("commuting updates").at_least(1, 20);
     tally.share("not proved, and diffluent").at_least(1, 7);
 }
@@ -535,7 +546,7 @@ fn what_is_proved_by_meaning_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_of_guarded_programs_is_confluent() {
-    let tally = campaign(200, guarded::program, meaning::what_is_proved_is_confluent);
+    let tally = campaign(200, guarded::program, confluence_proofs::what_is_proved_is_confluent);
     tally.share("proved, explored to the end").at_least(1, 40);
 }
 

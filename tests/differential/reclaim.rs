@@ -8,24 +8,17 @@
 mod facts;
 mod replaced;
 
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
 use edelweiss::question::{Answer, Options, attempt};
 use edelweiss::relations::Relations;
 use edelweiss::storage::{Stored, stored};
 use edelweiss::uses::Mutation;
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
-use verify::read::{Read, read_trees};
+use support::load::Source;
 use watershed::equiv::question::Comparison;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "benchmarks/programs/reclamation";
-
-fn read(text: &str) -> (Read, Vec<dedalus::syntax::ast::Ast>) {
-    let input = Input::Text { name: "program.ded".to_string(), text: text.to_string() };
-    read_trees(&[input], &resolve::Options::default())
-}
 
 const MAX_STATES: usize = 10_000;
 
@@ -39,7 +32,7 @@ fn reclaimed_within(
     faults: [u32; 2],
     mutation: Option<Mutation>,
 ) -> Answer {
-    let (read, trees) = read(text);
+    let (read, trees) = Source::text(text).read_trees();
     let (program, analysis) =
         read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = Options { faults, instance: Default::default(), mutation };
@@ -151,7 +144,8 @@ fn after_events(text: &str, events: &str, rounds: u64) -> Stored {
             events.replace("$i", &round.to_string()).replace("$h", &(round - 1).to_string())
         })
         .collect();
-    let (read, trees) = read(&format!("{}\n{}\n", rules.join("\n"), more.join("\n")));
+    let (read, trees) =
+        Source::text(&format!("{}\n{}\n", rules.join("\n"), more.join("\n"))).read_trees();
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
     stored(&program, &Relations::read(&program, &trees), &Budget::default())
         .expect("a run that repeats itself")

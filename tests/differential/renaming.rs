@@ -1,14 +1,16 @@
 //! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the
 //! resolved programs are the same, apart from positions and the names of variables.
 
-use crate::seeds::sample;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::syntax::ast::{TermKind, Time};
-use dedalus::syntax::load::{Input, load, load_alone};
+use dedalus::syntax::load::{Input, load};
 use dedalus::syntax::print::print;
 use dedalus::syntax::unknowns::Unknowns;
 use dedalus::syntax::visit::change::{Part, parts};
 use std::path::Path;
+use support::load::Source;
+use support::repository::corpus_files;
+use support::seeds::sample;
 
 /// The names that shorthands and the resolver would like to give to their own variables.
 const HOSTILE: [&str; 14] =
@@ -25,7 +27,7 @@ fn number(known: &mut Vec<String>, new: String) -> usize {
 /// Returns the text of a file with a `const` for each constant. The variables of each item get
 /// hostile names, starting with the one at `shift`.
 fn reworded(file: &Path, shift: usize) -> String {
-    let mut tree = load_alone(&Input::Path(file.into())).trees.remove(0);
+    let mut tree = Source::file(file).unexpanded().parse().trees.remove(0);
     let mut constants = Vec::new();
     let mut name = |value: String| format!("named_{}", number(&mut constants, value));
     for item in &mut tree.items {
@@ -85,7 +87,7 @@ fn meaning(file: &Path, text: String) -> Option<String> {
 #[test]
 fn names_of_variables_and_constants_change_no_program_of_the_corpus() {
     let mut valid = 0;
-    for file in super::corpus::files() {
+    for file in corpus_files() {
         let original = meaning(&file, std::fs::read_to_string(&file).expect("a text"));
         valid += usize::from(original.is_some());
         for shift in sample([0, 1, 4], 3).into_iter().filter(|_| original.is_some()) {

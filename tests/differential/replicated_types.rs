@@ -1,14 +1,13 @@
 //! Tests replicated data types. Each one is proved confluent for all instances, or refused with a
 //! counterexample that replays. If it is proved, no random instance may be diffluent.
 //!
-//! `WATERSHED_BLESS=1 cargo test replicated::` writes the table in `docs/replicated-types.md`.
+//! `WATERSHED_BLESS=1 cargo test --test differential replicated_types::` writes the table in
+//! `docs/replicated-types.md`.
 
-use crate::seeds;
 #[cfg(feature = "z3")]
 use analysis::Class;
 use analysis::{Analysis, analyse};
-use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{Fact, InitialFact, Kind, Program, RelationId, Value, When};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -18,11 +17,12 @@ use semantics::replay::check_claim;
 use std::collections::BTreeSet;
 #[cfg(feature = "z3")]
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
-use verify::instance;
-use verify::instance::explore_instance;
+use std::path::PathBuf;
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
+use verify::instance::{self, explore_instance};
 use verify::knowledge::StopReason;
-use verify::read::read;
 use watershed::prove::question::{Found, prove};
 
 /// The name of each data type, its file, and whether it is proved.
@@ -129,12 +129,11 @@ fn with_lattices() -> String {
 }
 
 fn corpus() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs")
+    root().join("benchmarks/programs")
 }
 
 fn load(file: &str) -> (Program, Analysis) {
-    let read = read(&[Input::from_argument(corpus().join(file))], &resolve::Options::default());
-    read.program.unwrap_or_else(|| panic!("{file}: {:?}", read.diagnostics))
+    Source::file(corpus().join(file)).analyzed()
 }
 
 fn outcome(program: &Program, analysis: &Analysis) -> Found {
@@ -156,7 +155,7 @@ fn the_table_says_what_prove_finds() {
          confluent for any network and input, and *refused* if two runs of its own instance end differently, in which\n\
          case the last column names a fact on which they disagree.\n\
          \n\
-         To regenerate this page, run `WATERSHED_BLESS=1 cargo test replicated::`.\n\
+         To regenerate this page, run `WATERSHED_BLESS=1 cargo test --test differential replicated_types::`.\n\
          \n\
          | type | program | class | answer | by |\n\
          |---|---|---|---|---|\n",
@@ -193,15 +192,8 @@ fn the_table_says_what_prove_finds() {
     }
     page.push_str(&with_lattices());
     assert!(beyond >= 10, "{beyond} are proved outside Dedalus+");
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/replicated-types.md");
-    if std::env::var_os("WATERSHED_BLESS").is_some() {
-        std::fs::write(&kept, &page).expect("docs can be written");
-    }
-    let found = std::fs::read_to_string(&kept).unwrap_or_default();
-    assert!(
-        found == page,
-        "docs/replicated-types.md is not what prove says: WATERSHED_BLESS=1 cargo test replicated::"
-    );
+    let kept = root().join("docs/replicated-types.md");
+    support::golden::assert_file(&kept, &page);
 }
 
 /// The marriage ceremony is not a data type, but it must also be refused.

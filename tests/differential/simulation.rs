@@ -1,16 +1,15 @@
 //! Tests single runs that decide programs that are too large for a complete search.
 
-use crate::properties::generator;
-use crate::seeds;
 use dedalus::program::{Order, resolve};
-use dedalus::syntax::load::Input;
-use generator::Fragment;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
+use support::generators::general::{self, Fragment};
+use support::load::Source;
+use support::seeds;
 use verify::knowledge::{Status, StopReason};
 use verify::plan::{Method, Until};
-use verify::read::read;
 use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
+use witness::run::{Policy, run};
 
 fn answer(text: &str, order: Order, budget: &Budget, until: Until) -> Option<Answer> {
     answer_by(Plan::CHECK.without_theorems(), text, order, budget, until)
@@ -23,9 +22,9 @@ fn answer_by(
     budget: &Budget,
     until: Until,
 ) -> Option<Answer> {
-    let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let read =
-        read(&[input], &resolve::Options { order: Some(order), ..resolve::Options::default() });
+    let read = Source::text(text)
+        .with_options(&resolve::Options { order: Some(order), ..resolve::Options::default() })
+        .read();
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
     decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()
 }
@@ -124,16 +123,14 @@ fn a_violation_is_reported_although_the_search_found_two_outcomes() {
 /// A breadth-first search needs millions of states for this violation.
 #[test]
 fn a_distant_violation_ends_the_search_and_has_no_needless_step() {
-    let raft = include_str!("sampling/raft-two-changes.ded");
+    let raft = include_str!("simulation/raft-two-changes.ded");
     for text in [raft, &raft.replace("output agreed;", "")] {
         let answer =
             answer(text, Order::Any, &Budget::default(), Until::Violated).expect("a valid program");
         assert_eq!(answer.verdict, Verdict::Violated);
         let transitions = answer.known.statistics.transitions;
         assert!(transitions < 1 << 20, "{transitions} transitions");
-        let input = Input::Text { name: "raft.ded".to_string(), text: text.to_string() };
-        let (program, _) =
-            read(&[input], &resolve::Options::default()).program.expect("a valid program");
+        let (program, _) = Source::text(text).analyzed();
         let violates = |run: &_| {
             check_violation(&program, run, &program.properties[0], &Budget::default()).is_ok()
         };
@@ -159,7 +156,7 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
     let (mut diffluent, mut shown) = (0, 0);
     for seed in seeds::range(count) {
         let fragment = if seed % 4 == 0 { Fragment::DedalusS } else { Fragment::Dedalus };
-        let text = generator::program(seed, fragment).text();
+        let text = general::program(seed, fragment).text();
         let order = if seed % 5 == 4 { Order::Fifo } else { Order::Any };
         let Some(found) = answer(&text, order, &whole, Until::AllContested)
             .filter(|answer| answer.known.cut.is_none())
@@ -182,4 +179,21 @@ fn runs_never_say_more_than_a_whole_search_and_find_most_of_what_it_finds() {
     println!("{diffluent} diffluent programs, {shown} shown by runs");
     seeds::share("diffluent", diffluent, count).at_least(13, 120);
     seeds::share("missed by random runs", diffluent - shown, diffluent).at_most(1, 5);
+}
+
+#[test]
+fn the_fast_simulator_takes_the_same_runs() {
+    let budget = Budget { max_transitions: 80, max_facts: 1000, ..Budget::default() };
+    let count = seeds::capped(seeds::size(100, 2_000));
+    let mut compared = 0;
+    for seed in seeds::range(count) {
+        let (text, _) = support::generators::mixed::text_and_faults(seed);
+        let read = Source::text(&text).read();
+        let Some((program, _)) = read.program else { continue };
+        compared += 1;
+        let fast =
+            witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
+        assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
+    }
+    seeds::share("valid", compared, count).at_least(1, 2);
 }

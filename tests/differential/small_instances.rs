@@ -2,13 +2,12 @@
 //! values for each column. Its answers are compared with a plain enumeration, in which every value
 //! can occur in every column.
 
-use dedalus::program::{Program, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::Program;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use support::load::Source;
 use verify::instances::{Bounds, FamilyAnswer, NotSearched, search_briefly};
 use verify::read::bare::Bare;
-use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
 
 /// The EDB relations of a program. Each has a name, a number of columns, and whether its facts are
@@ -79,10 +78,9 @@ const PROGRAMS: &[(&str, Schema, &str)] = &[
 ];
 
 fn read(text: &str) -> (Program, Bare) {
-    let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
-    let (read, bare) = read_bare(&[input], &resolve::Options::default());
-    let messages: Vec<_> = read.diagnostics.iter().map(|finding| &finding.message).collect();
-    (read.program.unwrap_or_else(|| panic!("{text}: {messages:?}")).0, bare.expect("a program"))
+    let read = Source::text(text).read_bare();
+    let (program, _, bare) = read.unwrap_or_else(|| panic!("an invalid program: {text}"));
+    (program, bare)
 }
 
 fn options() -> Plan {
@@ -244,9 +242,8 @@ fn relations_that_nothing_reads_are_there_without_facts() {
 
 /// Returns the verdict for all instances with at most two nodes and this many facts.
 fn verdict_within(text: &str, facts: usize) -> Result<Verdict, NotSearched> {
-    let input = Input::Text { name: "test.ded".to_string(), text: format!("never bad; {text}") };
-    let (read, bare) = read_bare(&[input], &resolve::Options::default());
-    let ((program, analysis), bare) = read.program.zip(bare).expect("a valid program");
+    let (program, analysis, bare) =
+        Source::text(&format!("never bad; {text}")).read_bare().expect("a valid program");
     let bounds = Bounds { nodes: 2, values: 2, facts, steps: 1 };
     let found = search_briefly(
         &Problem::new(&program, &analysis),

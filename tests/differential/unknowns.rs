@@ -2,29 +2,26 @@
 //! and checks typical programs.
 #![cfg(feature = "z3")]
 
-use crate::seeds;
-use dedalus::program::resolve;
 use dedalus::syntax::ast::TermKind;
-use dedalus::syntax::load::Input;
 use dedalus::syntax::unknowns::Valuation;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
 use verify::read::open::Open;
-use verify::read::read;
 use verify::valuations::{FamilyAnswer, NoAnswer, search};
 use verify::{Basis, Plan, Problem, Scope, Verdict, decide};
 
 fn open_text(text: &str) -> Open {
-    let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
-    let read = read(&[input], &resolve::Options::default());
+    let read = Source::text(text).read();
     let why: Vec<_> = read.diagnostics.iter().map(|finding| finding.message.clone()).collect();
     *read.open.unwrap_or_else(|| panic!("{why:?}"))
 }
 
 fn open_file(name: &str) -> Open {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs/unknown").join(name);
+    let path = root().join("benchmarks/programs/unknown").join(name);
     open_text(&std::fs::read_to_string(path).expect("a program of the corpus"))
 }
 

@@ -1,10 +1,10 @@
 //! Runs the inputs of one target in this process: first the corpus, then mutants. Measures the time
 //! and the memory of each input.
 
-use crate::shared::mutate::{LONGEST_SEED, Mutator};
-use crate::shared::target::{Limits, Target, Trail};
-use crate::shared::watch::Watch;
 use crate::{Arguments, MEMORY, home, seeds};
+use fuzzing::mutate::{LONGEST_SEED, Mutator};
+use fuzzing::target::{Limits, Target, Trail};
+use fuzzing::watch::Watch;
 use std::collections::hash_map::DefaultHasher;
 use std::fs::{self, File};
 use std::hash::{Hash, Hasher};

@@ -5,8 +5,8 @@
 //! code and a memory use of their own.
 
 use crate::seeds;
-use crate::shared::mutate::Mutator;
-use crate::shared::target::Target;
+use fuzzing::mutate::Mutator;
+use fuzzing::target::Target;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

@@ -15,12 +15,10 @@
 mod campaign;
 mod commands;
 mod seeds;
-#[path = "shared.rs"]
-mod shared;
 
 use cap::Cap;
 use clap::{Parser, ValueEnum};
-use shared::target::Target;
+use fuzzing::target::Target;
 use std::alloc::System;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};

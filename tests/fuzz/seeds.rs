@@ -2,10 +2,10 @@
 //! benchmarks.
 
 use crate::home;
-use crate::shared::target::{DIVIDER, Limits, Target, witness_file};
 use analysis::analyse;
 use dedalus::program::resolve;
 use dedalus::syntax::load::{Input, load};
+use fuzzing::target::{DIVIDER, Limits, Target, witness_file};
 use semantics::budget::Budget;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,21 +1,28 @@
-//! Runs the commands of each `.out` file in `tests/cases/`, and compares all that they print, and
-//! their exit codes.
+//! Runs the commands of each `.out` file in this folder's subfolders, and compares all that they
+//! print, and their exit codes. Each file is one test:
 //!
-//! A line that starts with `$ ` is a command. It runs in a copy of the folder of its file. To add a
-//! test, write the program and the commands, run the test with `WATERSHED_BLESS=1`, and read what
-//! it has written.
+//! ```sh
+//! cargo test --test golden answers/two-payments                     # one file
+//! WATERSHED_BLESS=1 cargo test --test golden answers/two-payments   # update it
+//! ```
+//!
+//! A line that starts with `$ ` is a shell command, and any text before the first one is a comment.
+//! The commands run in a copy of their folder, which also has a link to `benchmarks`. To add a
+//! test, write the program and the commands, update the file, and read what has been written.
+#![allow(clippy::disallowed_methods)]
 
-#![cfg(all(unix, feature = "z3"))]
-
-use crate::pages::commands::{compare, run};
-use crate::seeds::is_full;
-use rayon::prelude::*;
+use libtest_mimic::{Arguments, Failed, Trial};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use support::command::{directory, shell};
+use support::golden::compare;
+use support::repository::{files_below, root};
+use support::seeds::is_full;
 
 /// The files that `make test` leaves out, because each takes seconds. Together they take longer
-/// than all the others.
-const SLOW: [&str; 15] = [
+/// than all the others. They run if a filter selects them, or with `WATERSHED_FULL=1`.
+const SLOW: &[&str] = &[
     "answers/cap-is-a-symbol.out",
     "answers/dead-rule-in-large-search.out",
     "answers/facts-without-network.out",
@@ -33,44 +40,70 @@ const SLOW: [&str; 15] = [
     "verdicts/stamped-writers.out",
 ];
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
-    fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()).collect()
+/// The folders whose output is the same in a build without Z3. Such a build skips the others.
+const WITHOUT_SOLVER: &[&str] =
+    &["conform/", "equiv/", "faults/", "lattices/", "newcomers/", "papers/", "replay/", "why/"];
+
+fn main() -> ExitCode {
+    let arguments = Arguments::from_args();
+    let runs_slow_files = is_full() || arguments.filter.is_some();
+
+    let mut trials = vec![Trial::test("no_file_is_forgotten", no_file_is_forgotten)];
+    for file in files_below(&home(), "out") {
+        let name = file.strip_prefix(home()).expect("a file of this folder").display().to_string();
+        let needs_solver = !WITHOUT_SOLVER.iter().any(|folder| name.starts_with(folder));
+        let can_run = cfg!(unix) && (cfg!(feature = "z3") || !needs_solver);
+        let is_wanted = runs_slow_files || !SLOW.contains(&name.as_str());
+        let trial = Trial::test(name, move || check(&file));
+        trials.push(trial.with_ignored_flag(!can_run || !is_wanted));
+    }
+    libtest_mimic::run(&arguments, trials).exit_code()
 }
 
-fn check(file: &Path) -> Result<(), String> {
-    let copy = tempfile::tempdir().expect("a directory");
+fn home() -> PathBuf {
+    root().join("tests/golden")
+}
+
+fn check(file: &Path) -> Result<(), Failed> {
+    let copy = directory();
     let folder = file.parent().expect("a folder");
-    assert_eq!(
-        run(&format!("cp -R '{}/.' .", folder.display()), 0, copy.path()),
-        (String::new(), 0)
-    );
-    let (written, mut printed) =
-        (fs::read_to_string(file).expect("a readable file"), String::new());
-    for command in written.lines().filter_map(|line| line.strip_prefix("$ ")) {
-        let (output, exit) = run(command, 0, copy.path());
-        let lines = output.lines().map(|line| format!("{}\n", line.trim_end()));
-        printed += &format!("$ {command}\n{}[exit code {exit}]\n", lines.collect::<String>());
+    let setup =
+        format!("cp -R '{}/.' . && ln -s '{}/benchmarks' .", folder.display(), root().display());
+    assert_eq!(shell(&setup, 0, copy.path()), (String::new(), 0));
+
+    let written = fs::read_to_string(file)?;
+    let commands: Vec<&str> = written.lines().filter_map(|line| line.strip_prefix("$ ")).collect();
+    if commands.is_empty() {
+        return Err("the file has no command, which is a line that starts with `$ `".into());
     }
-    compare(file, &written, &printed)
+
+    let comment = written.split_inclusive('\n').take_while(|line| !line.starts_with("$ "));
+    let mut printed: String = comment.collect();
+    for command in commands {
+        let (output, exit) = shell(command, 0, copy.path());
+        printed += &format!("$ {command}\n");
+        for line in output.lines() {
+            printed += line.trim_end();
+            printed += "\n";
+        }
+        printed += &format!("[exit code {exit}]\n");
+    }
+    Ok(compare(file, &written, &printed)?)
 }
 
-#[test]
-fn commands_print_what_their_files_show() {
-    let folders = entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases"));
-    let all: Vec<PathBuf> = folders.iter().flat_map(|folder| entries(folder)).collect();
-    let has = |file: &&PathBuf, extension| file.extension().is_some_and(|found| found == extension);
-    for program in all.iter().filter(|file| has(file, "ded")) {
-        assert!(program.with_extension("out").exists(), "{} has no commands", program.display());
+/// Checks that each program has commands, and that the lists above name existing files.
+fn no_file_is_forgotten() -> Result<(), Failed> {
+    for program in files_below(&home(), "ded") {
+        // Deeper folders contain files that other programs include.
+        let is_case = program.strip_prefix(home())?.components().count() <= 2;
+        if is_case && !program.with_extension("out").exists() {
+            return Err(format!("{} has no `.out` file with commands", program.display()).into());
+        }
     }
-    for name in SLOW {
-        assert!(all.iter().any(|file| file.ends_with(name)), "there is no case {name}");
+    for name in SLOW.iter().chain(WITHOUT_SOLVER) {
+        if !home().join(name).exists() {
+            return Err(format!("there is no tests/golden/{name}").into());
+        }
     }
-    let is_chosen = |file: &&PathBuf| is_full() || !SLOW.iter().any(|name| file.ends_with(name));
-    let wrong: Vec<String> = all
-        .par_iter()
-        .filter(|file| has(file, "out"))
-        .filter(is_chosen)
-        .filter_map(|file| check(file).err())
-        .collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    Ok(())
 }

@@ -1,8 +1,8 @@
 //! Runs a check on random programs, on all cores. Counts how often each case occurs, and finds a
 //! small program for which the check fails.
 
-use super::model::Model;
-use super::shrink::shrink;
+use crate::generators::model::Model;
+use crate::generators::shrink::shrink;
 use crate::seeds;
 use rayon::prelude::*;
 use std::collections::BTreeMap;

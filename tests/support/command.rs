@@ -1,6 +1,8 @@
 //! Runs the binary, and provides files for it.
 
+use crate::repository::root;
 use serde_json::Value;
+use std::env;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -21,13 +23,22 @@ impl Output {
     }
 }
 
+/// Returns the path of the binary, which Cargo builds only for the tests of the root package.
+pub fn executable() -> PathBuf {
+    if let Some(path) = env::var_os("CARGO_BIN_EXE_watershed") {
+        return path.into();
+    }
+    // Older versions of Cargo set that variable only at compile time. A test is in
+    // `target/PROFILE/deps`, and the binary is one level above.
+    let test = env::current_exe().expect("the path of this test");
+    let profile = test.ancestors().nth(2).expect("a test in the target directory");
+    profile.join(format!("watershed{}", env::consts::EXE_SUFFIX))
+}
+
 /// Returns a command for the binary, in an environment without color.
 pub fn binary() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_watershed"));
-    command
-        .current_dir(env!("CARGO_MANIFEST_DIR"))
-        .env_remove("CLICOLOR_FORCE")
-        .env("NO_COLOR", "1");
+    let mut command = Command::new(executable());
+    command.current_dir(root()).env_remove("CLICOLOR_FORCE").env("NO_COLOR", "1");
     command
 }
 
@@ -121,4 +132,23 @@ pub fn directory() -> tempfile::TempDir {
 /// Returns the strings of a JSON array.
 pub fn strings(value: &Value) -> Vec<&str> {
     value.as_array().expect("a list").iter().map(|item| item.as_str().expect("a string")).collect()
+}
+
+/// Runs a command in a shell. Returns its output on both streams, and its exit code. `before` is
+/// the value of `$?` for the command.
+pub fn shell(command: &str, before: i32, directory: &Path) -> (String, i32) {
+    let binary = executable();
+    let mut path =
+        binary.parent().expect("the binary is in a directory").as_os_str().to_os_string();
+    path.push(":");
+    path.push(env::var_os("PATH").unwrap_or_default());
+    let output = Command::new("sh")
+        .args(["-c", &format!("exec 2>&1; (exit {before}); {command}")])
+        .current_dir(directory)
+        .env("PATH", path)
+        .env("NO_COLOR", "1")
+        .output()
+        .expect("sh runs");
+    let text = String::from_utf8(output.stdout).expect("commands print UTF-8");
+    (text, output.status.code().expect("no signal ends a command"))
 }

@@ -1,9 +1,6 @@
 //! What a run of a program costs, by running it: in rounds, each node with all that is in flight to
 //! it.
 
-use dedalus::program::resolve;
-use dedalus::source::SourceMap;
-use dedalus::syntax::parser;
 use semantics::budget::Budget;
 use witness::run::{End, Policy, run};
 
@@ -22,12 +19,7 @@ pub struct Cost {
 /// # Panics
 /// If the program is wrong, or does not fall quiet.
 pub fn cost(text: &str) -> Cost {
-    let mut sources = SourceMap::new();
-    let file = sources.add("generated.ded", text);
-    let (tree, mut diagnostics) = parser::parse(&sources, file);
-    let (program, more) = resolve::resolve(&sources, &[tree], &resolve::Options::default());
-    diagnostics.extend(more);
-    let program = program.unwrap_or_else(|| panic!("{diagnostics:#?}\n{text}"));
+    let program = crate::load::checked(text).program;
     let run = run(&program, Policy::Fifo, &Budget::default());
     let End::Closed(lasso) = &run.end else { panic!("{:?}\n{text}", run.end) };
     let (stem, repeated) = lasso.records.split_at(lasso.stem);

@@ -1,5 +1,7 @@
 //! A client of `watershed lsp` that speaks the protocol over pipes, as an editor does.
 
+pub mod large;
+
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -46,7 +48,7 @@ impl Client {
 
     /// Starts the server only, with options and environment variables.
     pub fn with(options: &[&str], variables: &[(&str, &str)]) -> Client {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_watershed"))
+        let mut child = Command::new(crate::command::executable())
             .arg("lsp")
             .args(options)
             .envs(variables.iter().copied())

@@ -83,11 +83,11 @@ const FALSE_ALARMS: f64 = 1e-5;
 /// How many of a campaign's cases are of some kind.
 #[must_use]
 pub struct Share<'a> {
-    what: &'a str,
-    found: u64,
-    total: u64,
+    pub what: &'a str,
+    pub found: u64,
+    pub total: u64,
     /// Whether quotas apply without a margin for chance.
-    is_exact: bool,
+    pub is_exact: bool,
 }
 
 /// Starts an assertion that `found` of `total` cases are enough, or few enough, as in
@@ -137,7 +137,8 @@ impl Share<'_> {
         (self.found as f64) < expected && self.is_unlikely(expected)
     }
 
-    fn is_above(&self, some: u64, of: u64) -> bool {
+    /// Like `is_below`, for more than `some` in `of` cases.
+    pub fn is_above(&self, some: u64, of: u64) -> bool {
         if self.is_exact {
             return self.found * of > self.total * some;
         }
@@ -156,28 +157,4 @@ impl Share<'_> {
         };
         log_bound < FALSE_ALARMS.ln()
     }
-}
-
-#[test]
-fn quotas_are_exact_for_fixed_seeds() {
-    let of_200 = |found| Share { what: "", found, total: 200, is_exact: true };
-    assert!(of_200(49).is_below(1, 4) && !of_200(50).is_below(1, 4));
-    assert!(of_200(51).is_above(1, 4) && !of_200(50).is_above(1, 4));
-}
-
-#[test]
-fn quotas_for_other_seeds_forgive_chance_but_not_a_useless_campaign() {
-    let share = |found, total| Share { what: "", found, total, is_exact: false };
-    assert!(
-        !share(0, 6).is_below(1, 4)
-            && !share(30, 200).is_below(1, 4)
-            && !share(200, 200).is_below(1, 4)
-    );
-    assert!(
-        share(0, 80).is_below(1, 4)
-            && share(5, 200).is_below(1, 4)
-            && share(3_000, 20_000).is_below(1, 4)
-    );
-    assert!(!share(2, 64).is_above(3, 100) && !share(0, 20_000).is_above(3, 100));
-    assert!(share(16, 64).is_above(3, 100) && share(1_200, 20_000).is_above(3, 100));
 }

@@ -11,21 +11,19 @@
 
 #![cfg(unix)]
 
-use crate::pages::{commands, links};
-use crate::seeds::is_full;
-use commands::{Block, Piece};
+use crate::markdown::{self, Block, Piece, links};
 use rayon::prelude::*;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use support::command::shell;
+use support::golden::compare;
+use support::repository::root;
+use support::seeds::is_full;
 
 /// The chapters whose commands `make test` does not run, because their proofs take longer than the
 /// rest of the book.
 const SLOW: [&str; 1] = ["proofs.md"];
-
-fn root() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-}
 
 fn source() -> PathBuf {
     root().join("docs/book/src")
@@ -45,7 +43,7 @@ fn chapters() -> Vec<PathBuf> {
 
 fn blocks(page: &Path) -> Vec<Block> {
     let text = fs::read_to_string(page).expect("a chapter");
-    let blocks = commands::pieces(&text).into_iter();
+    let blocks = markdown::pieces(&text).into_iter();
     blocks
         .filter_map(|piece| if let Piece::Block(block) = piece { Some(block) } else { None })
         .collect()
@@ -64,7 +62,7 @@ fn directory() -> tempfile::TempDir {
 fn chapters_show_what_their_commands_print() {
     let run = |chapter: PathBuf| {
         let written = fs::read_to_string(&chapter).expect("a chapter");
-        let (printed, commands) = commands::run_all(&written, directory().path());
+        let (printed, commands) = markdown::run_all(&written, directory().path());
         (chapter, written, printed, commands)
     };
     let mut chosen = chapters();
@@ -82,7 +80,7 @@ fn chapters_show_what_their_commands_print() {
             "{}: a command that prints nothing: {silent:?}",
             chapter.display()
         );
-        differences.extend(commands::compare(&chapter, &written, &printed).err());
+        differences.extend(compare(&chapter, &written, &printed).err());
         commands += run;
     }
     assert!(commands >= 40, "the book shows {commands} commands");
@@ -101,7 +99,7 @@ fn programs_are_what_the_book_says_of_them() {
             let name = block.file().map_or_else(|| format!("listing-{number}.ded"), str::to_string);
             fs::write(directory.path().join(&name), &block.text).expect("a listing can be written");
             let (printed, exit) =
-                commands::run(&format!("watershed classify --quiet {name}"), 0, directory.path());
+                shell(&format!("watershed classify --quiet {name}"), 0, directory.path());
             let refused = block
                 .info
                 .split(',')
@@ -137,7 +135,7 @@ fn blocks_are_of_kinds_that_are_tested() {
             match block.language() {
                 "console" | "dedalus" | "toml" => {}
                 "rust" => assert!(
-                    include_str!("library/election.rs").contains(&block.text),
+                    include_str!("../../src/watershed/tests/election.rs").contains(&block.text),
                     "{page}: untested code"
                 ),
                 // These blocks set up editors, which tests do not have.
@@ -224,7 +222,7 @@ fn recount(row: &str) -> Option<(String, String)> {
     let arguments = arguments.trim_matches(['`', ' ', '|']);
     let command =
         format!("watershed check {arguments} --no-theorems --threads 1 --format json 2> /dev/null");
-    let (printed, exit) = commands::run(&command, 0, &root().join("benchmarks"));
+    let (printed, exit) = shell(&command, 0, &root().join("benchmarks"));
     let answer: serde_json::Value = serde_json::from_str(&printed).expect("JSON");
     assert!(
         exit == 0 && answer["basis"] == "explored",
@@ -250,8 +248,7 @@ fn state_counts_beside_tlc_are_current() {
         let written = fs::read_to_string(&page).expect("a page");
         let current =
             counts.iter().fold(written.clone(), |text, (old, new)| text.replace(old, new));
-        commands::compare(&page, &written, &current)
-            .unwrap_or_else(|difference| panic!("{difference}"));
+        compare(&page, &written, &current).unwrap_or_else(|difference| panic!("{difference}"));
     }
 }
 
@@ -259,7 +256,7 @@ fn state_counts_beside_tlc_are_current() {
 fn links_lead_somewhere() {
     let mut pages = chapters();
     pages.push(source().join("SUMMARY.md"));
-    let mistakes = pages.iter().flat_map(|page| links::mistakes(page, &root())).collect::<Vec<_>>();
+    let mistakes = pages.iter().flat_map(|page| links::mistakes(page, root())).collect::<Vec<_>>();
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
 
@@ -282,11 +279,11 @@ fn broken_pages_would_be_noticed() {
     let page = directory.path().join("page.md");
     let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/cli/lib.rs`\n\n```text\n[e](none.md)\n```\n";
     fs::write(&page, text).expect("a page");
-    let mistakes = links::mistakes(&page, &root());
+    let mistakes = links::mistakes(&page, root());
     assert_eq!(mistakes.len(), 3, "{mistakes:?}");
 
     let page = "```dedalus\n// p.ded\noutput p;\np(#n) :- q(#n);\nq(#n, x);\n```\n\n```console\n$ watershed classify p.ded -q | head -n 1; test -f p.ded\nold\n$ echo $?\n```\n";
-    let (printed, commands) = commands::run_all(page, directory.path());
+    let (printed, commands) = markdown::run_all(page, directory.path());
     assert_eq!(commands, 2);
     assert!(
         printed.contains("error[E0201]")

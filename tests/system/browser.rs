@@ -9,18 +9,15 @@
 
 #![cfg(unix)]
 
-use crate::seeds::{is_full, size};
 use crate::serve::Served;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
+use support::repository::root;
+use support::seeds::{is_full, size};
 
 /// The variable that makes this test fail if there is no browser.
 const REQUIRE: &str = "WATERSHED_REQUIRE_BROWSER";
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
 
 /// Returns the Python interpreter with Playwright. Returns `None`, and prints a message, if
 /// Playwright or Chromium is missing.
@@ -74,7 +71,7 @@ fn pages_in_a_browser() {
 
     let marriage = "benchmarks/programs/papers/marriage.ded";
     page(&directory, "marriage.html", &["check", marriage, "--witness", witness], 1);
-    let scripted = "tests/browser/scripted.ded";
+    let scripted = "tests/system/browser/scripted.ded";
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
@@ -92,11 +89,11 @@ fn pages_in_a_browser() {
             &["check", "benchmarks/protocols/raft-mutant-any-log.ded"],
             1,
         );
-        page(&directory, "convergence.html", &["check", "tests/cases/bugs/04-two-deletes.ded"], 1);
+        page(&directory, "convergence.html", &["check", "tests/golden/bugs/04-two-deletes.ded"], 1);
         page(
             &directory,
             "divergence.html",
-            &["check", "tests/cases/bugs/09-stale-informer.ded"],
+            &["check", "tests/golden/bugs/09-stale-informer.ded"],
             1,
         );
         let limbo = "benchmarks/protocols/snapshot-limbo.ded";
@@ -111,7 +108,7 @@ fn pages_in_a_browser() {
         }
         page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
         page(&directory, "coordinate.html", &["coordinate", marriage], 0);
-        page(&directory, "wide.html", &["check", "tests/report/wide.ded", "-v"], 1);
+        page(&directory, "wide.html", &["check", "tests/system/browser/wide.ded", "-v"], 1);
         page(
             &directory,
             "violated.html",
@@ -135,7 +132,7 @@ fn pages_in_a_browser() {
         "nothing_else_may_run",
     ];
     passes(
-        Command::new(python).arg(root().join("tests/browser/pages.py")).arg(&directory),
+        Command::new(python).arg(root().join("tests/system/browser/pages.py")).arg(&directory),
         &sample,
         12,
     );
@@ -148,7 +145,10 @@ fn serve_in_a_browser() {
     let example = Served::new(&["--timeout=100"]);
     let marriage = Served::new(&["--timeout=100", "benchmarks/programs/papers/marriage.ded"]);
     let mut script = Command::new(python);
-    script.arg("-B").arg(root().join("tests/browser/serve.py")).arg(directory(temporary.path()));
+    script
+        .arg("-B")
+        .arg(root().join("tests/system/browser/serve.py"))
+        .arg(directory(temporary.path()));
     let sample =
         ["edit_and_check", "programs_and_links_inject_nothing", "other_origins_are_refused"];
     passes(script.args([&example.host, &marriage.host]), &sample, 8);

@@ -1,13 +1,14 @@
 //! Runs the rows of `benchmarks/proofs/README.md`, and checks each certificate with `--recheck`,
 //! which must also refuse forged ones.
+#![cfg(feature = "z3")]
 
-use super::programs::folder;
-use crate::cli::invocation::{binary, directory, file};
-use crate::seeds;
 use rayon::prelude::*;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::OnceLock;
+use support::command::{binary, directory, file};
+use support::generators::proof_samples::folder;
+use support::seeds;
 
 /// If this variable is set, a missing cvc5 is a failure.
 const REQUIRE: &str = "WATERSHED_REQUIRE_CVC5";

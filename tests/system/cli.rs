@@ -1,37 +1,40 @@
 //! Runs the `watershed` binary like a user, and checks its output and its exit codes.
+//!
+//! These tests read JSON, send signals or compare several commands. A test that only needs to see
+//! what a command prints belongs in `tests/golden`.
 
 mod answers;
-mod bounds;
+mod asynchronous_faults;
 mod channels;
 mod checkpoints;
 mod conformance;
 mod coordination;
 mod corpus_schemas;
+mod editing;
 mod equivalence;
+mod expand;
+mod expectations;
 mod explanations;
+mod fault_options;
 mod faults;
 mod file_errors;
 mod files;
 mod flow;
-pub mod invocation;
+mod html;
+mod inconclusive;
+mod invalid_input;
+mod lattice_commands;
 mod lattices;
 mod limits;
-mod meanings;
-mod merging;
-mod mistakes;
 mod newcomers;
-mod pages;
 mod pictures;
 mod proofs;
-mod questions;
-mod reasons;
 mod reclamation;
 mod refutations;
 mod reproduce;
 mod runs;
 mod schemas;
-mod shorthands;
-mod testing;
+mod shorthand_semantics;
 #[cfg(feature = "z3")]
 mod unknowns;
 mod witnesses;

@@ -2,8 +2,6 @@
 //! single process.
 #![cfg(feature = "timely")]
 
-use crate::properties::generator::{self, Fragment};
-use crate::seeds;
 use cli::commands::test::walk;
 use serde_json::Value;
 use std::io::Write as _;
@@ -12,13 +10,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
+use support::generators::general::{self, Fragment};
+use support::repository::root;
+use support::seeds;
 use tempfile::NamedTempFile;
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
-    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files)
-        .expect("a readable corpus");
+    walk(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
     // A program with unknown inputs has many cases, and these are not distributed.
     files.retain(|file| !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());
@@ -27,7 +27,7 @@ fn corpus() -> Vec<PathBuf> {
 
 /// Returns the text of a random program.
 fn random(seed: u64) -> String {
-    generator::program(
+    general::program(
         seed,
         if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus },
     )
@@ -132,7 +132,7 @@ fn two_processes_answer_as_one_about_random_programs() {
 
 #[test]
 fn two_processes_search_for_never_as_one() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols");
+    let folder = root().join("benchmarks/protocols");
     let cases = [
         ("multi-paxos.ded", "10000"),
         ("heartbeat.ded", "10000"),

@@ -1,15 +1,15 @@
 //! Writes the tables that say which shortcuts and which commands support which features, from the
 //! code.
 
-use crate::cli::invocation::{directory, file, watershed};
-use crate::pages::commands::compare;
-use crate::seeds;
 use dedalus::program::environment::Word;
 use dedalus::program::feature::Supports;
 use dedalus::program::unsupported::{Construct, Gap};
 use dedalus::program::{Feature, unsupported};
 use std::fs;
-use std::path::Path;
+use support::command::{directory, file, watershed};
+use support::golden::compare;
+use support::repository::root;
+use support::seeds;
 use verify::{Plan, simplify};
 
 const HEADER: &str = "| Shortcut | Kind | Off if the program has |\n|---|---|---|\n";
@@ -76,7 +76,7 @@ fn the_book_says_which_features_each_shortcut_supports() {
 }
 
 fn write_table(page: &str, header: &str, table: &str) {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
+    let page = root().join(page);
     let written = fs::read_to_string(&page).expect("a page");
     let (before, rest) = written.split_once(header).expect("a table");
     let after = rest.find("\n\n").map_or("", |end| &rest[end + 1..]);

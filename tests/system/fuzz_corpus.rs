@@ -1,15 +1,13 @@
 //! Runs the stored fuzzing corpus and mutants of it, with the mutator and the targets of `fuzz/`.
 
-#[path = "fuzz/shared.rs"]
-mod fuzz;
-
-use crate::seeds::size;
-use fuzz::mutate::{LONGEST_SEED, Mutator};
-use fuzz::target::{Limits, Target, Trail};
-use fuzz::watch::Watch;
+use fuzzing::mutate::{LONGEST_SEED, Mutator};
+use fuzzing::target::{Limits, Target, Trail};
+use fuzzing::watch::Watch;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use support::repository::root;
+use support::seeds::size;
 
 /// Prints the input if it causes a panic.
 struct Shown<'a>(&'a [u8]);
@@ -34,7 +32,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 /// Runs the stored inputs of `name`, and `mutants` mutants of these inputs and of some programs of
 /// the corpus. Returns what they reached.
 fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trail {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
     if target != Target::Replay {
@@ -65,11 +63,11 @@ fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trai
     for seed in &seeds {
         run(seed);
     }
-    let mut mutator = Mutator::new(crate::seeds::first() + 1, seeds, 16 << 10);
+    let mut mutator = Mutator::new(support::seeds::first() + 1, seeds, 16 << 10);
     // What the other targets reach depends on their time limit, so it must not change the later
     // mutants.
     let is_guided = target == Target::Classify;
-    for _ in 0..crate::seeds::capped(mutants) {
+    for _ in 0..support::seeds::capped(mutants) {
         let input = mutator.mutant();
         if run(&input) && is_guided && input.len() <= LONGEST_SEED {
             mutator.add(&input);

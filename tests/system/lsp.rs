@@ -1,11 +1,8 @@
 //! The language server: a session with the real binary for each feature, wrong input, and a large
 //! program.
 
-mod client;
-mod large;
 mod limits;
 
-use client::{Client, at, edited, on};
 use dedalus::syntax::parser::DECLARATIONS;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -13,6 +10,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use support::editor::{Client, at, edited, large, on};
+use support::repository::root;
 
 const URI: &str = "file:///nowhere/register.ded";
 
@@ -511,7 +510,7 @@ fn wrong_messages_do_not_end_the_session() {
 /// Returns all programs of the corpus.
 fn programs() -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = Vec::new();
-    let mut directories = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs")];
+    let mut directories = vec![root().join("benchmarks/programs")];
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
@@ -533,7 +532,7 @@ fn no_text_causes_an_internal_error() {
     let mut client = session("");
     let files = programs();
     let mut answers = 0;
-    for (number, file) in files.iter().enumerate().step_by(crate::seeds::size(27, 9)) {
+    for (number, file) in files.iter().enumerate().step_by(support::seeds::size(27, 9)) {
         let text = fs::read_to_string(file).expect("a program");
         let cut = text
             .char_indices()
@@ -562,7 +561,7 @@ fn no_text_causes_an_internal_error() {
             }
         }
     }
-    assert!(answers > crate::seeds::size(333, 1000), "only {answers} answers");
+    assert!(answers > support::seeds::size(333, 1000), "only {answers} answers");
 }
 
 /// `cargo bench --bench lsp` measures the time of these answers.
@@ -585,8 +584,7 @@ fn skip(reason: &str) {
 /// Returns the `tree-sitter` that `.ci/setup --editors` installs, or else the one on the search
 /// path.
 fn tree_sitter() -> Command {
-    let installed =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tree-sitter/bin/tree-sitter");
+    let installed = root().join("target/tree-sitter/bin/tree-sitter");
     if installed.is_file() { Command::new(installed) } else { Command::new("tree-sitter") }
 }
 
@@ -594,7 +592,7 @@ fn tree_sitter() -> Command {
 #[test]
 fn tree_sitter_parses_all_programs() {
     let directory = tempfile::tempdir().expect("a directory");
-    let grammar = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors/tree-sitter");
+    let grammar = root().join("tools/editors/tree-sitter");
     for file in ["grammar.js", "tree-sitter.json"] {
         fs::copy(grammar.join(file), directory.path().join(file)).expect("a file can be copied");
     }
@@ -616,9 +614,7 @@ fn tree_sitter_parses_all_programs() {
 #[test]
 fn grammars_know_all_declarations() {
     for grammar in ["tree-sitter/grammar.js", "vscode/syntaxes/dedalus.tmLanguage.json"] {
-        let text = fs::read_to_string(
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors").join(grammar),
-        );
+        let text = fs::read_to_string(root().join("tools/editors").join(grammar));
         let text = text.expect("a grammar");
         let words: BTreeSet<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
         let missing: Vec<&str> =
@@ -631,7 +627,7 @@ fn grammars_know_all_declarations() {
 /// this binary.
 #[test]
 fn the_extension_starts() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/editors/vscode");
+    let directory = root().join("tools/editors/vscode");
     let mut npm = Command::new("npm");
     npm.arg("test").current_dir(&directory).env("WATERSHED", env!("CARGO_BIN_EXE_watershed"));
     let output = directory.join("node_modules").is_dir().then(|| npm.output().ok()).flatten();

@@ -1,9 +1,11 @@
 //! Runs the commands in a Markdown page. Commands in `console` blocks run in the order of the page.
 //! Programs that the page shows become files for them.
 
+pub mod links;
+
+use std::fs;
 use std::path::Path;
-use std::process::Command;
-use std::{env, fs};
+use support::command::shell;
 
 /// A fenced block of a page.
 pub struct Block {
@@ -86,7 +88,7 @@ pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
             for command in block.commands() {
                 text.push_str(&format!("$ {command}\n"));
                 let output;
-                (output, exit) = run(command, exit, directory);
+                (output, exit) = shell(command, exit, directory);
                 for line in output.lines() {
                     text.push_str(line.trim_end());
                     text.push('\n');
@@ -103,58 +105,4 @@ pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
         text.push_str("```\n");
     }
     (text, commands)
-}
-
-/// Runs a command in a shell. Returns its output on both streams, and its exit code. `before` is
-/// the value of `$?` for the command.
-pub fn run(command: &str, before: i32, directory: &Path) -> (String, i32) {
-    let binary = Path::new(env!("CARGO_BIN_EXE_watershed"));
-    let mut path =
-        binary.parent().expect("the binary is in a directory").as_os_str().to_os_string();
-    path.push(":");
-    path.push(env::var_os("PATH").unwrap_or_default());
-    let output = Command::new("sh")
-        .args(["-c", &format!("exec 2>&1; (exit {before}); {command}")])
-        .current_dir(directory)
-        .env("PATH", path)
-        .env("NO_COLOR", "1")
-        .output()
-        .expect("sh runs");
-    let text = String::from_utf8(output.stdout).expect("commands print UTF-8");
-    (text, output.status.code().expect("no signal ends a command"))
-}
-
-/// Compares a page with the output of its commands. With `WATERSHED_BLESS=1`, writes the output
-/// into the page instead.
-///
-/// # Errors
-/// Returns the first line that differs, apart from time and memory.
-pub fn compare(page: &Path, written: &str, printed: &str) -> Result<(), String> {
-    let [old, new] = [written, printed].map(|page| page.lines().map(timeless).collect::<Vec<_>>());
-    if old == new {
-        return Ok(());
-    }
-    if env::var_os("WATERSHED_BLESS").is_some() {
-        fs::write(page, printed).expect("the page can be written");
-        return Ok(());
-    }
-    let line = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
-    let at = |page: &[String]| page.get(line).cloned().unwrap_or_default();
-    Err(format!(
-        "{} does not show what its commands print; docs/readme.sh writes it\nline {}\n  written: {}\n  printed: {}",
-        page.display(),
-        line + 1,
-        at(&old),
-        at(&new)
-    ))
-}
-
-/// Returns a line without the time and the memory, which differ in each run:
-/// `0.01 s, 1.2 MiB peak memory`.
-pub fn timeless(line: &str) -> String {
-    let number = |c: char| c.is_ascii_digit() || c == '.';
-    match line.strip_suffix(" peak memory").and_then(|line| line.split_once(" s, ")) {
-        Some((before, _)) => format!("{}N s, N peak memory", before.trim_end_matches(number)),
-        None => line.to_string(),
-    }
 }

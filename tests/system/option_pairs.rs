@@ -9,13 +9,15 @@
 mod command;
 mod ingredients;
 
-use crate::seeds::{is_full, is_long};
 use command::{Case, Command, Execution, ingredients, meaning, named};
-use ingredients::{EXEMPT, INGREDIENTS, Role};
+#[cfg(feature = "z3")]
+use ingredients::Role;
+use ingredients::{EXEMPT, INGREDIENTS};
 use rayon::prelude::*;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
+use support::seeds::{is_full, is_long};
 
 /// The limits that the sample of `prove` leaves out. They end the search before it refutes the
 /// program, and the attempts at a proof that follow can take seconds.
@@ -257,6 +259,7 @@ fn answers(execution: &Execution) -> BTreeMap<String, bool> {
 
 /// Returns the parts of an answer of `check` or `explore` that an ingredient with this role must
 /// change.
+#[cfg(feature = "z3")]
 fn effect(execution: &Execution, role: Role) -> String {
     let Ok(Value::Object(mut json)) = serde_json::from_str(&execution.output.stdout) else {
         return execution.output.stdout.clone();

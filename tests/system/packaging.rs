@@ -3,10 +3,10 @@
 
 #![cfg(unix)]
 
-use crate::pages::commands;
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
+use support::command::shell;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
@@ -16,7 +16,7 @@ const CONFLUENT: &str = "nodes a;\noutput p;\nq(#a);\np() :- q();\n";
 fn report(directory: &Path, arguments: &str) -> (String, i32, Option<Vec<Value>>) {
     let command =
         format!("GITHUB_ACTIONS=true '{ROOT}/tools/packaging/report.py' report.sarif {arguments}");
-    let (printed, exit) = commands::run(&command, 0, directory);
+    let (printed, exit) = shell(&command, 0, directory);
     let results = fs::read(directory.join("report.sarif")).ok().map(|bytes| {
         let log: Value = serde_json::from_slice(&bytes).expect("a report in JSON");
         log["runs"][0]["results"].as_array().expect("a list of results").clone()
@@ -55,7 +55,7 @@ fn only_a_passed_test_leaves_an_empty_report() {
 #[test]
 fn only_the_current_version_has_release_notes() {
     let notes = |version| {
-        commands::run(&format!("tools/packaging/release-notes.sh v{version}"), 0, Path::new(ROOT))
+        shell(&format!("tools/packaging/release-notes.sh v{version}"), 0, Path::new(ROOT))
     };
     let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
     assert_eq!(exit, 0, "{printed}");

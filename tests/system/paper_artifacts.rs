@@ -5,7 +5,6 @@
 //! `make test` checks a sample: nearly all published results, and one in five of our own
 //! expectations.
 
-use crate::seeds::{is_full, sample};
 use dedalus::source::SourceMap;
 use reproduce::reproduced::{Reproduced, line};
 use reproduce::{Artifact, Executable, Row, Status, file_name, find, read, run_figure, run_rows};
@@ -13,6 +12,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
+use support::repository::root;
+use support::seeds::{is_full, sample};
 
 /// The rows that the sample leaves out, because each takes seconds.
 const SLOW: [&str; 5] = [
@@ -24,7 +25,7 @@ const SLOW: [&str; 5] = [
 ];
 
 fn directory() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("paper-artifacts")
+    root().join("paper-artifacts")
 }
 
 fn artifacts() -> Vec<Artifact> {
@@ -124,7 +125,7 @@ fn every_published_result_has_a_place_and_counts_once() {
 
 #[test]
 fn the_citation_names_this_version() {
-    assert!(include_str!("../docs/CITATION.cff").contains(concat!(
+    assert!(include_str!("../../docs/CITATION.cff").contains(concat!(
         "\nversion: ",
         env!("CARGO_PKG_VERSION"),
         "\n"

@@ -7,38 +7,37 @@
 
 #![cfg(unix)]
 
-use crate::pages::commands;
+use crate::markdown;
 use std::fs;
-use std::path::PathBuf;
-
-use commands::timeless;
+use support::command::shell;
+use support::golden::{compare, timeless};
+use support::repository::root;
 
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some of its answers need the solver")]
 fn readme_shows_what_its_commands_print() {
-    let root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let page = root.join("README.md");
     let written = fs::read_to_string(&page).expect("README.md");
     let directory = tempfile::tempdir().expect("a directory for the commands");
     std::os::unix::fs::symlink(root.join("benchmarks"), directory.path().join("benchmarks"))
         .expect("a link");
 
-    let (printed, commands) = commands::run_all(&written, directory.path());
+    let (printed, commands) = markdown::run_all(&written, directory.path());
     assert!(commands >= 5, "README shows {commands} commands");
-    commands::compare(&page, &written, &printed)
-        .unwrap_or_else(|difference| panic!("{difference}"));
+    compare(&page, &written, &printed).unwrap_or_else(|difference| panic!("{difference}"));
 }
 
 #[test]
 fn programs_of_the_readme_have_no_warnings() {
-    let root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let page = fs::read_to_string(root.join("README.md")).expect("README.md");
     let is_program = |word: &&str| word.starts_with("benchmarks/") && word.ends_with(".ded");
     let programs: Vec<&str> = page.split([' ', '\n', '(', ')', '`']).filter(is_program).collect();
     assert!(!programs.is_empty());
     for program in programs {
         let (output, exit) =
-            commands::run(&format!("watershed check -q --deny warnings {program}"), 0, &root);
+            shell(&format!("watershed check -q --deny warnings {program}"), 0, root);
         assert!(exit < 2, "{program}: {output}");
     }
 }

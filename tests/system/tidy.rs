@@ -1,11 +1,15 @@
 //! Checks the rules of ARCHITECTURE.md that neither Cargo nor Clippy can enforce: which modules may
-//! use which, and how files are named.
+//! use which, how files are named and formatted, and that every test runs.
 
 mod code;
 
-use code::code_of;
+use code::{code_of, without_tests};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use support::repository::{files_below, root};
 
 /// A source file of the root package or of a crate.
 struct Source {
@@ -14,24 +18,14 @@ struct Source {
     text: String,
 }
 
-fn root() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-}
-
 /// Returns all files below the given folders that have an extension, as paths from the root of the
 /// repository.
 fn files(folders: &[&str], extension: &str) -> Vec<String> {
     let mut files = Vec::new();
-    let mut directories: Vec<PathBuf> = folders.iter().map(|folder| root().join(folder)).collect();
-    while let Some(directory) = directories.pop() {
-        for entry in fs::read_dir(&directory).expect("a readable directory") {
-            let path = entry.expect("a readable entry").path();
-            if path.is_dir() {
-                directories.push(path);
-            } else if path.extension().is_some_and(|found| found == extension) {
-                let below = path.strip_prefix(root()).expect("below the root");
-                files.push(below.to_str().expect("a name in UTF-8").replace('\\', "/"));
-            }
+    for folder in folders {
+        for path in files_below(&root().join(folder), extension) {
+            let below = path.strip_prefix(root()).expect("below the root");
+            files.push(below.to_str().expect("a name in UTF-8").replace('\\', "/"));
         }
     }
     files.sort();
@@ -67,34 +61,34 @@ struct Absence {
     reason: &'static str,
 }
 
-/// The files of `questions` that show answers.
-const VIEWS: &[&str] = &["/view", "/answer", "/sarif", "/reproduced"];
+/// The files of the library, of `conform` and of the papers that show answers.
+const VIEWS: &[&str] = &["/view", "/json", "/answer", "/sarif", "/reproduced"];
 
 const ABSENCES: &[Absence] = &[
     Absence {
-        of: &["engine/eval"],
+        of: &["explorer/eval", "conform/incremental"],
         except: &[],
-        absent: &["dedalus::schedule", "crate::network", "crate::system"],
+        absent: &["dedalus::schedule", "crate::system", "explorer::system"],
         reason: "a local step does not depend on networks and schedules",
     },
     Absence {
-        of: &["engine/system"],
+        of: &["explorer/system"],
         except: &[],
         absent: &["dedalus::schedule", "dedalus::syntax", "search::explore", "search::ultimate"],
         reason: "a transition system does not depend on who searches it",
     },
     Absence {
         of: &["search/"],
-        except: &["search/system.rs"],
+        except: &["search/system"],
         absent: &["dedalus::program", "dedalus::schedule", "dedalus::syntax", "semantics::eval"],
         reason: "a search sees only the trait `System`",
     },
     Absence {
-        of: &["logic/"],
+        of: &["prover/"],
         // The audit is where one checks the other.
-        except: &["logic/symbolic", "logic/runs/audit/"],
+        except: &["prover/path_conditions", "prover/audit"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
-        reason: "proofs and the Datalog model share no evaluator with the search, so that each can check the other",
+        reason: "proofs share no evaluator with the search, so that each can check the other",
     },
     Absence {
         of: &["dedalus/syntax"],
@@ -103,7 +97,17 @@ const ABSENCES: &[Absence] = &[
         reason: "syntax has no meaning",
     },
     Absence {
-        of: &["report/", "questions/answer", "questions/sarif", "questions/view"],
+        of: &[
+            "report/",
+            "watershed/json",
+            "watershed/sarif",
+            "watershed/view",
+            "conform/json",
+            "papers/blazes/coordinate/json",
+            "papers/blazes/flow/json",
+            "papers/edelweiss/json",
+            "papers/ldfi/json",
+        ],
         except: &[],
         absent: &[
             "search::explore",
@@ -115,22 +119,22 @@ const ABSENCES: &[Absence] = &[
         reason: "output shows what a question answered, and computes nothing",
     },
     Absence {
-        of: &["questions/"],
+        of: &["watershed/", "conform/", "papers/"],
         except: VIEWS,
         absent: &["report::"],
         reason: "an answer does not depend on how it is shown",
     },
     Absence {
-        of: &["questions/flow", "questions/coordinate/rewrite"],
-        except: &["flow/contents", "flow/question", "/view"],
-        absent: &["semantics::", "search::", "engine::", "witness::", "rounds::"],
+        of: &["papers/blazes/flow", "papers/blazes/coordinate/rewrite"],
+        except: &["flow/contents", "flow/question", "/json", "/view"],
+        absent: &["semantics::", "search::", "witness::"],
         reason: "labels and rewrites follow from the rules, not from runs",
     },
     Absence {
         of: &[""],
-        except: &["logic/solver", "rounds/sat.rs"],
+        except: &["prover/smt", "ldfi/sat", "blazes/coordinate/cheapest"],
         absent: &["z3::", "good_lp::", "batsat::"],
-        reason: "only one module names a solver",
+        reason: "only one module names each solver",
     },
 ];
 
@@ -179,6 +183,104 @@ fn files_have_one_purpose_and_its_name() {
         }
     }
     none("each file has one purpose, and its name says which", findings);
+}
+
+#[test]
+fn lines_have_at_most_100_columns() {
+    let mut findings = Vec::new();
+    for source in sources().iter().filter(|source| !source.file.ends_with("/tests.rs")) {
+        for (index, line) in without_tests(&source.text).lines().enumerate() {
+            if line.chars().count() > 100 && !line.contains("://") {
+                findings.push(format!("{}:{}", source.file, index + 1));
+            }
+        }
+    }
+    none(
+        "lines have at most 100 columns, even comments and strings, which rustfmt skips",
+        findings,
+    );
+}
+
+/// Returns the first file of each library, binary, test, example and benchmark of the workspace.
+fn crate_roots() -> Vec<PathBuf> {
+    let metadata = cargo(&["metadata", "--no-deps", "--format-version=1"]);
+    let metadata: Value = serde_json::from_str(&metadata).expect("JSON");
+    let mut roots = Vec::new();
+    for package in metadata["packages"].as_array().expect("a list of packages") {
+        for target in package["targets"].as_array().expect("a list of targets") {
+            roots.push(target["src_path"].as_str().expect("a path").into());
+        }
+    }
+    roots
+}
+
+/// Adds a file and all modules below it to `reached`. Its own modules are in `folder`.
+fn follow_modules(file: &Path, folder: &Path, reached: &mut BTreeSet<PathBuf>) {
+    let Ok(text) = fs::read_to_string(file) else { return };
+    reached.insert(file.canonicalize().expect("an existing file"));
+    for line in text.lines() {
+        let Some((visibility, rest)) = line.split_once("mod ") else { continue };
+        let Some(name) = rest.strip_suffix(';') else { continue };
+        if visibility.is_empty() || visibility.starts_with("pub") {
+            let module = folder.join(name);
+            follow_modules(&module.with_extension("rs"), &module, reached);
+        }
+    }
+}
+
+#[test]
+fn every_file_of_tests_is_compiled() {
+    let mut reached = BTreeSet::new();
+    for file in crate_roots() {
+        follow_modules(&file, file.parent().expect("a folder"), &mut reached);
+    }
+
+    let mut findings = Vec::new();
+    for file in files(&["src", "tests"], "rs") {
+        let is_test = file.split('/').any(|name| name == "tests" || name == "tests.rs");
+        let path = root().join(&file).canonicalize().expect("an existing file");
+        if is_test && !reached.contains(&path) {
+            findings.push(file);
+        }
+    }
+    none("no `mod` line or test target leads to these files, so their tests never run", findings);
+}
+
+/// Runs Cargo without the network, and returns what it prints.
+fn cargo(arguments: &[&str]) -> String {
+    let mut command = Command::new(env!("CARGO"));
+    let output =
+        command.args(arguments).arg("--frozen").current_dir(root()).output().expect("Cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("UTF-8")
+}
+
+/// Returns those of the `unwanted` packages that `cargo tree` lists with these options.
+fn dependencies_among(options: &[&str], unwanted: &[&str]) -> Vec<String> {
+    let tree = cargo(&[&["tree", "--prefix=none"], options].concat());
+    let packages: BTreeSet<&str> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
+    assert!(packages.contains("dedalus"), "an unexpected tree:\n{tree}");
+    packages.into_iter().filter(|name| unwanted.contains(name)).map(String::from).collect()
+}
+
+#[test]
+fn the_library_needs_no_command_line_server_or_paper() {
+    let mut options = vec!["--package=watershed", "--edges=normal,build"];
+    if !cfg!(feature = "z3") {
+        // Cargo may not have downloaded the crates for Z3.
+        options.push("--no-default-features");
+    }
+    let front_ends = ["clap", "lsp", "lsp-server", "gen-lsp-types", "web"];
+    let papers = ["blazes", "edelweiss", "ldfi", "reproduce", "saphyr-parser"];
+    let findings = dependencies_among(&options, &[front_ends, papers].concat());
+    none("users of the library should not have to compile these packages", findings);
+}
+
+#[test]
+fn the_tests_of_the_language_need_no_search() {
+    let options = ["--package=dedalus", "--edges=normal,build,dev"];
+    let findings = dependencies_among(&options, &["analysis", "semantics", "explorer"]);
+    none("`cargo test -p dedalus` should not have to compile these packages", findings);
 }
 
 /// Returns the lines of each function of a formatted file.
@@ -252,9 +354,9 @@ fn the_modules_of_verify_form_no_cycle() {
     );
 }
 
-/// Returns the pages of the repository. `tests/book.rs` checks the book.
+/// Returns the pages of the repository. `tests/system/book.rs` checks the book.
 fn pages() -> Vec<String> {
-    let mut pages = files(&["paper-artifacts", "theories", "tests/fuzz"], "md");
+    let mut pages = files(&["paper-artifacts", "theories", "tests"], "md");
     for folder in ["", "docs", "benchmarks"] {
         let directory = fs::read_dir(root().join(folder)).expect("a readable directory");
         let names = directory.map(|entry| {
@@ -283,7 +385,7 @@ fn pages_name_existing_files() {
             .skip(1)
             .filter_map(|rest| rest.split(')').next())
             .map(|link| (&folder, link));
-        let root = root();
+        let root = root().to_path_buf();
         let spans = text.split('`').skip(1).step_by(2).filter(|span| {
             tops.iter().any(|top| span.starts_with(top))
                 && span.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))

@@ -1,9 +1,9 @@
 //! What the default answer says about real bugs. The tests look for phrases, because a change in
 //! the search can yield another run.
 
-use crate::cli::invocation::{watershed, with_input};
-use crate::seeds;
 use rayon::prelude::*;
+use support::command::{watershed, with_input};
+use support::seeds;
 
 /// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*`
 /// stands for any text within a line. Phrases are looked for among the reasons, unless they say
@@ -153,8 +153,11 @@ fn check_form(answer: &str, program: &str) {
 #[test]
 fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
-        let folder =
-            if arguments.starts_with(char::is_numeric) { "tests/cases/bugs" } else { "benchmarks" };
+        let folder = if arguments.starts_with(char::is_numeric) {
+            "tests/golden/bugs"
+        } else {
+            "benchmarks"
+        };
         let command = format!("check {folder}/{arguments}");
         let arguments: Vec<&str> = command.split(' ').collect();
         let answer = watershed(&arguments).stdout;
@@ -187,8 +190,8 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
         let [model, options, right, wrong, phrase] = Vec::from_iter(mutant.split('|'))[..] else {
             panic!("{mutant}")
         };
-        let model =
-            std::fs::read_to_string(format!("tests/traces/models/{model}.ded")).expect("a model");
+        let model = std::fs::read_to_string(format!("tests/system/traces/models/{model}.ded"))
+            .expect("a model");
         let (before, after) = model.split_once(right).expect("the text to replace");
         let arguments = Vec::from_iter(
             ["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()),
@@ -218,7 +221,7 @@ fn liveness_reasons_leave_out_what_misleads() {
         ),
         ("transfer-never-advances.ded", "only rewrites expect = 0", "needs expect = 1"),
     ] {
-        let command = format!("check tests/traces/{arguments}");
+        let command = format!("check tests/system/traces/{arguments}");
         let answer = watershed(&Vec::from_iter(command.split(' '))).stdout;
         assert!(
             answer.contains(wanted) && !answer.contains(misleading),
@@ -229,14 +232,15 @@ fn liveness_reasons_leave_out_what_misleads() {
 
 #[test]
 fn a_missing_fact_is_explained_first() {
-    let answer = watershed(&["check", "tests/traces/commit-abort-needs-all.ded"]).stdout;
+    let answer = watershed(&["check", "tests/system/traces/commit-abort-needs-all.ded"]).stdout;
     let first = answer.lines().find(|line| line.starts_with("Why ")).expect("a topic");
     assert!(first.ends_with("has no outcome"), "{answer}");
 }
 
 #[test]
 fn a_timer_that_a_restart_erases_is_traced_to_its_rule() {
-    let answer = watershed(&["check", "tests/traces/push-timer-lost.ded", "--restarts=1"]).stdout;
+    let answer =
+        watershed(&["check", "tests/system/traces/push-timer-lost.ded", "--restarts=1"]).stdout;
     assert!(answer.contains("line 13: tick()@async"), "{answer}");
 }
 
@@ -295,7 +299,7 @@ fn the_diagram_has_an_arrow_for_each_hop_and_a_cross_for_a_lost_message() {
 #[test]
 fn traces_of_random_programs_are_well_formed() {
     let has_trace = |&seed: &u64| {
-        let (program, faults) = crate::mixed::text_and_faults(seed);
+        let (program, faults) = support::generators::mixed::text_and_faults(seed);
         let limits = [
             ("omissions", faults.omissions),
             ("crashes", faults.crashes),
@@ -318,7 +322,7 @@ fn traces_of_random_programs_are_well_formed() {
 
 #[test]
 fn the_second_run_moves_one_delivery() {
-    let answer = watershed(&["check", "tests/cases/bugs/09-stale-informer.ded"]).stdout;
+    let answer = watershed(&["check", "tests/golden/bugs/09-stale-informer.ded"]).stdout;
     let race =
         answer.lines().find(|line| line.contains("The runs part at controller")).expect("a race");
     assert!(race.contains("takes timer work") && race.contains("takes list_event("), "{answer}");

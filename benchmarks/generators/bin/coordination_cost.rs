@@ -4,13 +4,8 @@
 //! `cargo run --release --example coordination_cost`
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
-#[path = "../coordination.rs"]
-mod coordination;
-#[path = "../cost.rs"]
-mod cost;
-
-use coordination::{Coordination, ad_reporting, word_count};
-use cost::cost;
+use families::coordination::{Coordination, ad_reporting, word_count};
+use support::cost::cost;
 
 fn main() {
     println!(

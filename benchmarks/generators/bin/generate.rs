@@ -2,9 +2,6 @@
 //! `cargo run --release --example generate -- two-phase-commit --agents 5`.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
-#[path = "../family.rs"]
-mod family;
-
 use clap::Parser;
 use std::io::{self, Write};
 
@@ -12,7 +9,7 @@ use std::io::{self, Write};
 #[derive(Parser)]
 struct Arguments {
     #[command(subcommand)]
-    family: family::Family,
+    family: families::Family,
 }
 
 fn main() -> io::Result<()> {

@@ -1,7 +1,7 @@
 //! Classification as semantics §4 defines it, with all reasons.
 
-use crate::analysis::checked;
 use analysis::{Class, ReasonKind, analyse};
+use support::load::checked;
 
 /// Returns the class of a program, and its reasons: the largest class that each one excludes, its
 /// kind, and the text that it points to.

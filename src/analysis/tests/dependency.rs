@@ -1,9 +1,9 @@
 //! The dependency graph: its edges and components, the strata, and the drawing.
 
-use crate::analysis::checked;
 use analysis::dependency::CycleFinder;
 use analysis::{Dependencies, Sign, dot, strata};
 use dedalus::program::RuleKind;
+use support::load::checked;
 
 #[test]
 fn each_literal_is_an_edge_with_its_kind_and_sign() {

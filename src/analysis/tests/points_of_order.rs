@@ -1,7 +1,7 @@
 //! Points of order and unguarded meetings.
 
-use crate::analysis::{Checked, checked};
 use analysis::{MeetingKind, Sign, analyse};
+use support::load::{Checked, checked};
 
 fn points(checked: &Checked) -> Vec<(String, Sign, Vec<String>)> {
     let channel = |rule: &dedalus::program::RuleId| {

@@ -1,9 +1,9 @@
 //! Temporal polarity: small programs for each rule of the type system.
 
-use super::checked;
 use analysis::polarity::{Mutation, Polarity, Standing};
 use analysis::recurrence::Recurrence;
 use analysis::{Dependencies, analyse};
+use support::load::checked;
 
 /// Returns the flags of a relation, and its standing as one word.
 fn of(text: &str, relation: &str) -> (String, &'static str) {

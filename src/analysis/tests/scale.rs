@@ -1,10 +1,10 @@
 //! The analyses take linear time, and long programs do not overflow the stack.
 
-use crate::analysis::checked;
-use crate::seeds;
 use analysis::analyse;
 use cpu_time::ThreadTime;
 use std::fmt::Write as _;
+use support::load::checked;
+use support::seeds;
 
 /// Returns a program with messages, negation, aggregates and timers. Its rules form long chains, so
 /// that components and cycles are long.

@@ -1,8 +1,8 @@
 //! Temporal safety and counters: the warnings about programs that may not stabilize.
 
-use crate::analysis::checked;
 use analysis::analyse;
 use analysis::polarity::distributive::warnings;
+use support::load::checked;
 
 /// Returns the codes of all warnings, in order.
 fn warned(text: &str) -> Vec<&'static str> {

@@ -1,6 +1,6 @@
 //! Compares steps with many facts with graph searches that are written by hand.
 
-use super::text::{given, node, program};
+use crate::stepping::{given, node};
 use dedalus::program::{Fact, NodeId, Program, Value};
 use explorer::eval::seminaive::SemiNaive;
 use explorer::eval::store::FactId;
@@ -8,6 +8,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, LocalStep};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
+use support::load::program;
 
 /// Returns a graph with pseudo-random edges. It is always the same.
 fn edges(nodes: u64, count: usize) -> BTreeSet<(i64, i64)> {

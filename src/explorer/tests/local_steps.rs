@@ -1,11 +1,12 @@
 //! The semantics of a local step, feature by feature. All evaluators take each step, and must
 //! agree.
 
-use super::text::{first_error, first_step, given, node, program};
+use crate::stepping::{first_error, first_step, given, node};
 use dedalus::program::{Fact, RuleId};
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, RuntimeError};
 use std::collections::BTreeSet;
+use support::load::program;
 
 /// Checks the first step of node `n`: the facts that it derives, keeps and sends.
 #[track_caller]

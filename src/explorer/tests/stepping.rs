@@ -1,27 +1,14 @@
 //! Evaluates single steps of programs that are given as text, and returns the results as text.
 
-use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Fact, NodeId, Program, When};
-use dedalus::syntax::load::{Input, load};
 use explorer::eval::seminaive::SemiNaive;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeSet;
+use support::load::program;
 
 const MAX_FACTS: usize = 200;
-
-/// Parses and resolves a text that must have no errors.
-pub fn program(text: &str) -> Program {
-    let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    assert!(
-        !dedalus::diagnostic::any_error(&loaded.diagnostics),
-        "{text}\n{:#?}",
-        loaded.diagnostics
-    );
-    let (program, diagnostics) = resolve(&loaded.sources, &loaded.trees, &Options::default());
-    program.unwrap_or_else(|| panic!("{text}\n{diagnostics:#?}"))
-}
 
 /// Returns the node with this name.
 pub fn node(program: &Program, name: &str) -> NodeId {

@@ -5,7 +5,7 @@
 use prover::smt::script::{Answer, WORK, satisfiable};
 use semantics::budget::Budget;
 
-const SEMILATTICE: &str = include_str!("../theories/semilattice.smt2");
+const SEMILATTICE: &str = include_str!("../../../theories/semilattice.smt2");
 
 fn ask(theories: &[&str], more: &[&str]) -> Answer {
     let mut text = theories.join("\n");

@@ -1,9 +1,9 @@
 //! The ultimate model of a Dedalus+ program, computed as one fixpoint (Corollary 1 and Lemma 4 of
 //! the paper).
 
-use crate::analysis::checked;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
+use support::load::checked;
 use verify::datalog_model::ultimate_model;
 
 fn model(text: &str) -> Vec<String> {

@@ -4,30 +4,25 @@
 //! The outcome of the program shows whether a machine halts, or whether a formula is true. The
 //! rules are those of the programs in `papers/`. The tests generate only the facts.
 
-use crate::seeds;
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
 use rand::rngs::ChaCha8Rng;
 use rand::{Rng, RngExt, SeedableRng};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::path::Path;
-use verify::read::read;
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
 use verify::{Answer, Basis, Plan, Problem, Verdict, decide};
 
 fn answer(text: &str, budget: &Budget) -> Answer {
-    let input = Input::Text { name: "construction.ded".to_string(), text: text.to_string() };
-    let read = read(&[input], &resolve::Options::default());
-    let why: Vec<_> = read.diagnostics.iter().map(|finding| finding.message.clone()).collect();
-    let (program, analysis) = read.program.unwrap_or_else(|| panic!("{why:?}\n{text}"));
+    let (program, analysis) = Source::text(text).analyzed();
     decide(&Problem::new(&program, &analysis), Plan::CHECK.without_proofs(), budget, &mut |_| ())
         .unwrap_or_else(|_| panic!("a rule errs\n{text}"))
 }
 
 /// Returns the text of a program of the corpus from `start` on.
 fn rules(file: &str, start: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs/papers").join(file);
+    let path = root().join("benchmarks/programs/papers").join(file);
     let text = std::fs::read_to_string(path).expect("a program of the corpus");
     text[text.find(start).expect("the rules")..].to_string()
 }

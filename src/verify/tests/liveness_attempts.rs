@@ -1,14 +1,11 @@
 //! Tests the searches that are attempted beside large searches for fair runs, and states without
 //! snapshots. Their answers must be those of the search without reductions.
 
-use crate::seeds;
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
 use explorer::reduction::{Mutation, Reductions};
-use rand::rngs::ChaCha8Rng;
-use rand::seq::IndexedRandom;
-use rand::{RngExt, SeedableRng};
 use semantics::budget::{Bound, Budget};
+use support::generators::flags::random_program;
+use support::load::Source;
+use support::seeds;
 use verify::answer::{Answer, Basis, Verdict};
 use verify::instance::Options;
 use verify::plan::Until;
@@ -19,8 +16,7 @@ use verify::{Goal, Plan, Problem};
 const AT_ONCE: Options = Options { head_start: 1 << 18, ..Options::DEFAULT };
 
 fn answer(text: &str, options: Options) -> Option<Answer> {
-    let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let (program, analysis) = verify::read::read(&[input], &resolve::Options::default()).program?;
+    let (program, analysis) = Source::text(text).read().program?;
     let plan = Plan::CHECK.searches_only().until(Until::AllDecided).searching(options);
     let budget = Budget { max_transitions: 60_000, ..Budget::default() };
     verify::decide(&Problem::new(&program, &analysis), plan, &budget, &mut |_| ()).ok()
@@ -175,48 +171,6 @@ fn a_cut_search_reports_only_runs_with_exact_counts() {
     for options in [Options { reductions: Reductions::NONE, ..Options::DEFAULT }, AT_ONCE] {
         assert_eq!(answer(text, options).expect("an answer").verdict, Verdict::Inconclusive);
     }
-}
-
-/// Returns a program in which two nodes have flags, and send messages once, in reply, or forever.
-fn random_program(seed: u64) -> String {
-    let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let pick = |random: &mut ChaCha8Rng, options: &[&'static str]| {
-        *options.choose(random).expect("an option")
-    };
-    let goals = [
-        "output p;",
-        "output o;",
-        "finally never o;",
-        "finally o;",
-        "finally never g;",
-        "never g; finally p;",
-    ];
-    let network = ["serial;", "serial;", "serial;", "", "fifo;", "serial; fifo;", "serial a;"];
-    let mut text = format!("nodes a, b; {} {}\n", pick(random, &goals), pick(random, &network));
-    text += "peer(#a, b); peer(#b, a); go(#a)@1; go(#b)@1; on(#a); keep p;
-        m(#P)@async :- go(), peer(P); tick(#N)@async :- go(#N), on(#N); tick(#N)@async :- tick(#N);\n";
-    let (causes, flags) =
-        (["m()", "m()", "n()", "n()", "k()", "tick()", "go()"], ["p()", "q()", "r()", "on()"]);
-    let guard = |random: &mut ChaCha8Rng| match random.random_range(0..3) {
-        0 => String::new(),
-        1 => format!(", {}", pick(random, &flags)),
-        _ => format!(", notin {}", pick(random, &flags)),
-    };
-    for head in ["n", "k", pick(random, &["m", "n", "k"])] {
-        text +=
-            &format!("{head}(#P)@async :- {}, peer(P){};\n", pick(random, &causes), guard(random));
-    }
-    for flag in ["p", "q", "r"] {
-        text += &format!("{flag}()@next :- {}{};\n", pick(random, &causes), guard(random));
-    }
-    text += pick(random, &["keep q;", "q()@next :- q(), notin k();", "keep q, r;"]);
-    let shown = ["p()", "q()", "r()", "n()", "k()"];
-    text += &format!("\no() :- {}{};\n", pick(random, &shown), guard(random));
-    text + &format!(
-        "g(#a) :- {}(#a), {}(#b);",
-        pick(random, &["o", "q", "n"]),
-        pick(random, &["o", "r", "k"])
-    )
 }
 
 #[test]

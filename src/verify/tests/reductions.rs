@@ -1,20 +1,12 @@
 //! Tests reductions on small programs, where eager messages and the size of the search can be
 //! computed by hand.
 
-use crate::unreduced::{Verified, compare};
-use dedalus::program::{Program, resolve};
-use dedalus::syntax::load::{Input, load};
 use explorer::reduction::{Mutation, Reductions};
 use semantics::budget::Budget;
+use support::load::{Source, program};
+use support::oracles::unreduced::{Verified, compare};
 use verify::Evidence;
 use verify::instance::{Options, explore_instance};
-
-fn program(text: &str) -> Program {
-    let loaded = load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
-    program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
-}
 
 /// Searches with reductions, and compares the answer with a search without them.
 fn explored(text: &str) -> Evidence {
@@ -67,10 +59,7 @@ fn limits_are_checked_while_levels_are_narrow() {
     let text =
         "nodes a, b;  output o;  start(#a)@2;  clock(#a, 0)@1;  clock(N + 1)@next :- clock(N);
         hit(#b)@async :- start(#a);  o(#b) :- hit(#b);";
-    let input =
-        dedalus::syntax::load::Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let (program, _) =
-        verify::read::read(&[input], &Default::default()).program.expect("a program");
+    let (program, _) = Source::text(text).analyzed();
     let budget = Budget { max_states: 20_000, ..Budget::default() };
     let counting = Default::default();
     let mut system =

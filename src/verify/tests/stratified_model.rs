@@ -1,8 +1,8 @@
 //! The stratified model of a Dedalusˢ program (semantics §4).
 
-use crate::analysis::checked;
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
+use support::load::checked;
 use verify::datalog_model::stratified_model;
 
 fn model(text: &str) -> Vec<String> {

@@ -1,9 +1,7 @@
-//! The interface for other programs. These tests use no other crate of the workspace.
-
-mod election;
-mod errors;
+//! The interface for other programs. These tests use only its public items.
 
 use std::time::Duration;
+use support::repository::root;
 use watershed::{Basis, Bound, Checker, Replay, Scope, Verdict};
 
 const REGISTER: &str = "nodes c1, c2, reg; output value;
@@ -32,11 +30,14 @@ fn warnings(text: &str) -> Vec<&'static str> {
 #[test]
 fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
     assert_eq!(
-        warnings(include_str!("cases/answers/typo-passes-test.ded")),
+        warnings(include_str!("../../../tests/golden/answers/typo-passes-test.ded")),
         ["W0213", "W0201", "W0707"]
     );
-    assert_eq!(warnings(include_str!("cases/answers/same-variable.ded")), ["W0709"]);
-    assert!(warnings(include_str!("cases/vacuous/allowed.ded")).is_empty());
+    assert_eq!(
+        warnings(include_str!("../../../tests/golden/answers/same-variable.ded")),
+        ["W0709"]
+    );
+    assert!(warnings(include_str!("../../../tests/golden/vacuous/allowed.ded")).is_empty());
 }
 
 #[test]
@@ -87,8 +88,11 @@ fn a_proof_covers_all_instances() {
 
 #[test]
 fn each_limit_is_enforced() {
-    let checker =
-        || Checker::from_files(["benchmarks/protocols/raft.ded"]).theorems(false).threads(1);
+    let checker = || {
+        Checker::from_files([root().join("benchmarks/protocols/raft.ded")])
+            .theorems(false)
+            .threads(1)
+    };
     for (limited, bound) in [
         (checker().max_states(5), Bound::States),
         (checker().max_transitions(5), Bound::Transitions),
@@ -125,48 +129,6 @@ fn settings_without_an_effect_are_errors() {
         assert!(checker.check().is_err(), "{checker:?}");
         assert!(checker.prove().is_err(), "{checker:?}");
         assert!(checker.replay("a").is_err(), "{checker:?}");
-    }
-}
-
-#[test]
-fn verdicts_and_refusals_are_those_of_the_command_line() {
-    let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    for text in [
-        REGISTER,
-        "",
-        "nodes a; p(X) :- ;",
-        "nodes a; output q; p(#a, 0); q(Y) :- p(X), Y = 1 / X;",
-        "nodes a; never bad; p(#a, ?v); bad() :- p(3);",
-        include_str!("cases/side-conditions/law-with-nothing.ded"),
-    ] {
-        std::fs::write(&file, text).expect("a writable file");
-        let checker = Checker::from_files([file.path()]);
-        for (name, result) in
-            [("check", checker.check()), ("explore", checker.explore()), ("prove", checker.prove())]
-        {
-            let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_watershed"));
-            let output = command
-                .args([name, "--format=json"])
-                .arg(file.path())
-                .output()
-                .expect("the command runs");
-            let json: serde_json::Value =
-                serde_json::from_slice(&output.stdout).expect("an object");
-            match result {
-                Ok(answer) => {
-                    assert_eq!(json["verdict"], answer.verdict.name(), "{name} {text}");
-                    assert_eq!(json["basis"], answer.basis.to_string(), "{name} {text}");
-                }
-                Err(error) => {
-                    assert_eq!(output.status.code(), Some(2), "{name} {text}");
-                    assert!(
-                        json["diagnostics"].to_string().contains(error.codes()[0]),
-                        "{name} {text}"
-                    );
-                    assert_eq!(json["schedule"].as_str(), error.schedule(), "{name} {text}");
-                }
-            }
-        }
     }
 }
 

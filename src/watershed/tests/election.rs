@@ -1,5 +1,5 @@
-//! The example in docs/book/src/library.md. `tests/book.rs` checks that the chapter shows this
-//! code.
+//! The example in docs/book/src/library.md. `tests/system/book.rs` checks that the chapter shows
+//! this code.
 
 use std::time::Duration;
 use watershed::{Checker, Error, Replay, Verdict};

@@ -1,16 +1,16 @@
 //! Tests the race that `check` names in a diffluent answer.
 
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
 use semantics::budget::Budget;
-use verify::read::{Model, read};
+use support::load::Source;
+use support::repository::root;
+use verify::read::Model;
 use verify::{Plan, Problem, Verdict, decide};
 use watershed::check::race::first_race;
 use watershed::check::view::race::describe;
 
 /// Returns the literal and the messages of the race in a diffluent program.
-fn race(input: Input) -> Option<String> {
-    let model = read(&[input], &resolve::Options::default()).into_model();
+fn race(source: Source) -> Option<String> {
+    let model = source.read().into_model();
     let Model { sources, program, analysis } = model.expect("a valid program");
     let budget = Budget::default();
     let problem = Problem::new(&program, &analysis);
@@ -23,7 +23,7 @@ fn race(input: Input) -> Option<String> {
 }
 
 fn race_in_corpus(name: &str) -> Option<String> {
-    race(Input::Path(format!("benchmarks/programs/{name}.ded").into()))
+    race(Source::file(root().join(format!("benchmarks/programs/{name}.ded"))))
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn negations_aggregates_and_joins_have_races() {
 fn a_literal_that_passes_on_what_was_decided_is_no_race() {
     let text = "output calm; nodes a; go(#a, x)@1; go(#a, y)@1; m(#a, X)@async :- go(X); m(X)@next :- m(X);
         calm() :- end(), notin late(); late() :- m(x), notin m(y); late()@next :- late(); end() :- m(x), m(y);";
-    let found = race(Input::Text { name: "test.ded".to_string(), text: text.to_string() });
+    let found = race(Source::text(text));
     assert_eq!(found.as_deref(), Some("m(y): at a, m(#a, y) from a races with m(#a, x) from a"));
 }
 

@@ -1,11 +1,12 @@
 //! Ordered channels by their definition: which deliveries are possible, which loops can repeat, and
 //! which runs are fair.
 
-use super::{budget, program, schedule};
-use crate::seeds;
+use crate::{budget, schedule};
 use dedalus::program::{Order, Program};
 use semantics::replay::{check_lasso, replay};
 use semantics::{Impossible, LassoError};
+use support::load::program;
+use support::seeds;
 use witness::run::{End, Policy, run};
 
 fn ordered(text: &str) -> Program {

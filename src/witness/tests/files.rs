@@ -1,8 +1,11 @@
-use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
+//! Writes and reads witness files.
+
+use crate::{MARRIAGE, ORDER, budget, fact, schedule};
 use dedalus::program::Program;
 use semantics::check_lasso;
 use semantics::replay::{ClaimError, LassoError};
 use semantics::violation::check_violation;
+use support::load::program;
 use witness::file::{Claims, InvariantObject, WitnessFile, WitnessObject, read};
 
 const LATE: &str = "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1";

@@ -1,7 +1,10 @@
-use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
+//! Replays runs that end in a loop, and checks which claims about them are accepted.
+
+use crate::{MARRIAGE, ORDER, budget, fact, schedule};
 use dedalus::program::Program;
 use semantics::replay::{ClaimError, check_claim};
 use semantics::{LassoError, LassoRun, check_lasso};
+use support::load::program;
 
 fn check(program: &Program, text: &str) -> Result<LassoRun, LassoError> {
     check_lasso(program, &schedule(program, text), &budget())

@@ -13,24 +13,9 @@ mod schedules;
 mod shrinking;
 mod violations;
 
-use dedalus::diagnostic::any_error;
-use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Schedule, parse};
-use dedalus::source::SourceMap;
-use dedalus::syntax::parser;
 use semantics::budget::Budget;
-
-/// Parses and resolves a text that must have no errors.
-fn program(text: &str) -> Program {
-    let mut sources = SourceMap::new();
-    let file = sources.add("test.ded", text);
-    let (ast, mut diagnostics) = parser::parse(&sources, file);
-    let (program, more) = resolve(&sources, &[ast], &Options::default());
-    diagnostics.extend(more);
-    assert!(!any_error(&diagnostics), "{text}\n{diagnostics:#?}");
-    program.expect("a program without errors")
-}
 
 fn schedule(program: &Program, text: &str) -> Schedule {
     parse::parse(program, "schedule", text)

@@ -1,7 +1,10 @@
-use super::{MARRIAGE, budget, fact, program, schedule};
+//! Draws replayed runs.
+
+use crate::{MARRIAGE, budget, fact, schedule};
 use dedalus::source::SourceMap;
 use report::style::Style;
 use semantics::check_lasso;
+use support::load::program;
 use witness::trace::{Recorded, Subject};
 
 /// Prints one or two lassos.

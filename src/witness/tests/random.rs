@@ -1,8 +1,7 @@
 //! Simulates random runs of small random programs. Each run replays from its text and from its JSON
 //! form with the same steps. If the check accepts a lasso, the unrolled run is fair.
 
-use super::{budget, program, schedule};
-use crate::seeds;
+use crate::{budget, schedule};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Delivered, Schedule};
 use rand::rngs::ChaCha8Rng;
@@ -11,6 +10,8 @@ use semantics::replay::replay;
 use semantics::simulate::StepRecord;
 use semantics::{LassoError, check_lasso};
 use std::collections::{BTreeMap, VecDeque};
+use support::load::program;
+use support::seeds;
 use witness::file::{WitnessFile, WitnessObject, read};
 use witness::run::{End, Policy, run};
 use witness::shrink::{Claim, shrink_loop};

@@ -1,9 +1,11 @@
-use super::{MARRIAGE, ORDER, budget, program, schedule};
-use crate::seeds;
+//! Simulates single runs.
+
+use crate::{MARRIAGE, ORDER, budget, schedule};
 use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
 use std::collections::BTreeSet;
+use support::load::program;
 use witness::run::{Choice, Chooser, End, NodeChoices, Policy, Run, interact, run};
 
 fn model(p: &Program, run: &Run) -> Vec<String> {
@@ -115,25 +117,4 @@ fn a_chooser_can_leave_or_finish_in_rounds() {
     assert_eq!(play(&p, &["n1"]).0.end, End::Left);
     let (finished, _, _) = play(&p, &["n1", "n1{i_do(bride)}", "finish"]);
     assert!(model(&p, &finished).contains(&"runaway(#n1)".to_string()));
-}
-
-#[test]
-fn the_fast_simulator_takes_the_same_runs() {
-    let budget = Budget { max_transitions: 80, ..budget() };
-    let count = seeds::capped(seeds::size(100, 2_000));
-    let mut compared = 0;
-    for seed in seeds::range(count) {
-        let (text, _) = crate::mixed::text_and_faults(seed);
-        let input = dedalus::syntax::load::Input::Text {
-            name: "random.ded".to_string(),
-            text: text.clone(),
-        };
-        let read = verify::read::read(&[input], &Default::default());
-        let Some((program, _)) = read.program else { continue };
-        compared += 1;
-        let fast =
-            witness::run::run_with(explorer::eval::FAST, &program, Policy::Seeded(seed), &budget);
-        assert_eq!(fast, run(&program, Policy::Seeded(seed), &budget), "seed {seed}: {text}");
-    }
-    seeds::share("valid", compared, count).at_least(1, 2);
 }

@@ -1,5 +1,8 @@
-use super::{ORDER, program, schedule};
+//! Parses and prints the schedules of a program.
+
+use crate::{ORDER, schedule};
 use dedalus::schedule::parse::{parse, parse_fact};
+use support::load::program;
 
 #[test]
 fn text_is_read_and_written_back() {

@@ -1,4 +1,7 @@
-use super::{MARRIAGE, ORDER, budget, fact, program, schedule};
+//! Shortens runs without losing what they show.
+
+use crate::{MARRIAGE, ORDER, budget, fact, schedule};
+use support::load::program;
 use witness::shrink::{Claim, shrink_loop};
 
 #[test]

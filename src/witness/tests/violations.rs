@@ -1,6 +1,9 @@
-use super::{budget, program, schedule};
+//! Replays runs that claim to violate a property.
+
+use crate::{budget, schedule};
 use semantics::replay::{ClaimError, LassoError};
 use semantics::violation::check_violation;
+use support::load::program;
 
 #[test]
 fn a_never_relation_is_violated_in_the_last_step() {

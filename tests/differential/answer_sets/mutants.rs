@@ -2,10 +2,10 @@
 //! some program has other runs.
 
 use super::program;
-use super::solver::Solver;
-use super::walk::Trace;
-use crate::answer_sets::asp::{THEORY, to_asp};
 use std::collections::BTreeSet;
+use support::oracles::asp::{THEORY, to_asp};
+use support::oracles::bounded_runs::Trace;
+use support::oracles::clingo::Solver;
 
 const HORIZON: usize = 4;
 

@@ -1,12 +1,11 @@
 //! Checks programs that the translation to answer sets does not support. They are refused, or the
 //! answer sets contain `beyond`. The result is never silently wrong.
 
-use super::solver::Solver;
 use super::{Trace, program};
-use crate::answer_sets::asp::{Unsupported, to_asp};
-use dedalus::program::resolve::{Options, resolve};
-use dedalus::syntax::load::{Input, load};
 use std::collections::BTreeSet;
+use support::load::Source;
+use support::oracles::asp::{Unsupported, to_asp};
+use support::oracles::clingo::Solver;
 
 fn refusal(text: &str) -> Unsupported {
     to_asp(&program(text)).expect_err(text)
@@ -52,9 +51,6 @@ fn values_that_leave_the_range_are_marked() {
 #[test]
 fn rules_across_nodes_are_refused() {
     let text = "nodes a, b; p(#b, X) :- q(#a, X), r(#b, X); p(X)@next :- p(X); q(#a, 1); r(#b, 1);";
-    let input = Input::Text { name: "test.ded".to_string(), text: text.to_string() };
-    let loaded = load(&[input]);
-    let options = Options { synchronous: true, ..Options::default() };
-    let (program, _) = resolve(&loaded.sources, &loaded.trees, &options);
-    assert_eq!(to_asp(&program.expect("warnings only")), Err(Unsupported::AcrossNodes));
+    let program = Source::text(text).synchronous().program();
+    assert_eq!(to_asp(&program), Err(Unsupported::AcrossNodes));
 }

@@ -4,11 +4,9 @@
 //! sent.
 
 use super::{logged, steps};
-use crate::seeds;
 use conform::question::{Conformance, Explanation, conform};
 use dedalus::program::{Affected, Fault, FaultKind, Kind, NodeId, Program, resolve};
 use dedalus::schedule::ScheduledStep;
-use dedalus::syntax::load::Input;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -18,7 +16,8 @@ use semantics::log::{Ending, LoggedStep, Options};
 use semantics::{Simulation, StepRecord};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
-use verify::read::read;
+use support::load::Source;
+use support::seeds;
 use web::offers::{offers, step};
 
 /// The maximum number of steps that the plain search tries.
@@ -313,8 +312,8 @@ fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
 /// Checks that an accepted run violates nothing, and has no more faults than the log and the limits
 /// allow.
 fn check_run(text: &str, options: &resolve::Options, log: &[LoggedStep], run: &Explanation) {
-    let input = [Input::Text { name: "p.ded".to_string(), text: text.to_string() }];
-    let Some((program, _)) = read(&input, options).program.filter(|_| run.instance.is_none())
+    let Some((program, _)) =
+        Source::text(text).with_options(options).read().program.filter(|_| run.instance.is_none())
     else {
         return;
     };
@@ -343,11 +342,10 @@ fn check_run(text: &str, options: &resolve::Options, log: &[LoggedStep], run: &E
 
 /// Checks a log of a program and an altered one. Returns what came of them.
 fn check(text: &str, faults: resolve::Faults, seed: u64) -> Vec<&'static str> {
-    let (input, resolving) = (
-        Input::Text { name: "p.ded".to_string(), text: text.to_string() },
-        resolve::Options { faults, ..Default::default() },
-    );
-    let Some((program, _)) = read(&[input], &resolving).program else { return Vec::new() };
+    let resolving = resolve::Options { faults, ..Default::default() };
+    let Some((program, _)) = Source::text(text).with_options(&resolving).read().program else {
+        return Vec::new();
+    };
     let (mut random, mut found) = (ChaCha8Rng::seed_from_u64(seed), Vec::new());
     let records = random_run(&program, &mut random);
     let [ordered, complete, has_inputs] = [0.3, 0.6, 0.3].map(|odds| random.random_bool(odds));
@@ -469,7 +467,7 @@ fn campaign(
 #[test]
 fn logs_with_faults_and_restrictions_are_explained_as_by_a_plain_search() {
     let quotas = [("accepted", 300), ("refused", 40), ("violated", 40), ("the same line", 60)];
-    campaign(175, 700, &[], &quotas, crate::mixed::text_and_faults);
+    campaign(175, 700, &[], &quotas, support::generators::mixed::text_and_faults);
 }
 
 /// Rules and facts that can be combined in any way. What a node keeps depends on the step in which

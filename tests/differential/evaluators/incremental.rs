@@ -1,10 +1,8 @@
 //! Compares the incremental evaluator with the reference evaluator, on steps that follow each other
 //! in any order.
 
-use crate::seeds;
 use conform::incremental::{Incremental, Rules, Store};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, When, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -13,6 +11,8 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
 use std::collections::BTreeSet;
 use std::path::Path;
+use support::load::Source;
+use support::seeds;
 use witness::run::{Policy, run};
 
 /// The incremental evaluator of a node.
@@ -63,9 +63,7 @@ fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
     cli::commands::test::walk(Path::new("benchmarks/programs"), &mut files)
         .expect("the corpus can be read");
     for file in files {
-        let Some((program, _)) =
-            verify::read::read(&[Input::Path(file.clone())], &resolve::Options::default()).program
-        else {
+        let Some((program, _)) = Source::file(&file).read().program else {
             continue;
         };
         let budget = Budget { max_transitions: 30, max_facts: 500, ..Budget::default() };

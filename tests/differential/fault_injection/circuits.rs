@@ -1,8 +1,5 @@
 //! Compares the circuit of a program with its runs: all facts of all rounds, and runtime errors.
 
-use crate::faults::random::{self, Choices, Fragment};
-use crate::faults::text::program;
-use crate::seeds;
 use dedalus::program::{Fact, Program};
 use ldfi::circuit::Bounds;
 use ldfi::unroll::unroll;
@@ -12,6 +9,9 @@ use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
 use semantics::rounds::global::Global;
 use std::collections::BTreeSet;
+use support::generators::local_steps::{self, Choices, Fragment};
+use support::load::synchronous_program;
+use support::seeds;
 
 /// Compares one run with the circuit. Also checks the bounds that the circuit gives if only some
 /// faults are known.
@@ -92,7 +92,7 @@ proptest! {
     #![proptest_config(seeds::proptest_cases(1500))]
     #[test]
     fn random_programs(choices in prop::collection::vec(any::<u16>(), 0..400), chosen: u64, known: u64, eff in 0u64..5, crashes in 0usize..3, stops: bool) {
-        let program = random::program(&mut Choices::new(&choices), Fragment::Full);
+        let program = local_steps::program(&mut Choices::new(&choices), Fragment::Full);
         let crash_mode = if stops { CrashMode::Stops } else { CrashMode::LosesSends };
         let spec = Specification { eot: 4, eff, crashes, crash_mode };
         let faults = pick(&spec, &program, chosen);
@@ -103,7 +103,7 @@ proptest! {
 
 #[test]
 fn rules_across_nodes_named_rounds_and_crashes() {
-    let program = program(
+    let program = synchronous_program(
         "nodes a, b, c; p(a, b)@1; q(b, a)@1; first(a, one)@1; first(a, two)@2; first(b, one)@2;
          p(X, Y)@next :- p(X, Y); q(X, Y)@next :- q(X, Y), notin first(Y, two);
          met(X, Y) :- p(X, Y), q(Y, X); told(Y, X)@async :- met(X, Y); told(X, Y)@next :- told(X, Y);

@@ -1,18 +1,19 @@
 //! Random runs alone must be real, refute only what the enumeration refutes, and refute most of
 //! that.
 
-use super::{MAX_TRANSITIONS, generate, has_undefined_rows, holds, is_confluent, judge};
-use crate::sampling::runs_only;
-use crate::seeds;
+use super::{MAX_TRANSITIONS, has_undefined_rows, holds, is_confluent};
+use crate::simulation::runs_only;
 use dedalus::program::{Order, Program, resolve};
-use dedalus::syntax::load::Input;
 use explorer::simulation::Sampler;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::divergence::check_faults;
 use semantics::replay::{HISTORY, LassoError, check_lasso};
+use support::generators::mixed;
+use support::load::Source;
+use support::oracles::mixed::judge;
+use support::seeds;
 use verify::Problem;
-use verify::read::read;
 
 /// Returns what the options of a command line mean.
 fn options(arguments: &[String]) -> resolve::Options {
@@ -55,16 +56,15 @@ fn replay_outcomes(program: &Program, seed: u64) {
 
 /// Returns for each goal that some run refutes or shows whether random runs find one.
 fn check(seed: u64) -> Option<Vec<bool>> {
-    let generated = generate::program(seed, None);
+    let generated = mixed::program(seed, None);
     if generated.has_unknown_constant()
         || generated.maybe().is_some()
         || generated.maybe_rule.is_some()
     {
         return None;
     }
-    let input = Input::Text { name: "test.ded".to_string(), text: generated.text() };
     let (program, analysis) =
-        read(&[input], &options(&generated.options())).program.expect("a valid program");
+        Source::text(&generated.text()).with_options(&options(&generated.options())).analyzed();
     replay_outcomes(&program, seed);
     let budget = Budget { max_transitions: 3_000, ..Budget::default() };
     let known = runs_only(&Problem::new(&program, &analysis), &budget).known;

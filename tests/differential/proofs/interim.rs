@@ -1,9 +1,9 @@
 //! Checks that a limit loses nothing that was known, even if the process has to be ended.
 
-use super::programs::Sample;
 use prover::Finding;
 use semantics::budget::Budget;
 use std::sync::atomic::Ordering;
+use support::generators::proof_samples::Sample;
 use verify::knowledge::Reason;
 use verify::scheduler::{Context, decide_in};
 use verify::{Answer, Goal, GoalStatus, Plan, Problem, Verdict};

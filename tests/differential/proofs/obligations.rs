@@ -1,13 +1,13 @@
 //! Each side condition of the rule of commuting updates has a wrong program that is proved if the
 //! condition is left out.
 
-use super::programs::Sample;
 use super::{is_refuted, task};
 use dedalus::program::resolve::Faults;
 use prover::theory::RUNS;
 use prover::{Finding, Limits, prove};
 use rayon::prelude::*;
 use semantics::budget::Budget;
+use support::generators::proof_samples::Sample;
 use verify::Goal;
 
 /// Abbreviations, of which each may use the later ones.

@@ -1,8 +1,6 @@
 //! Checks proofs of properties whose truth depends on the step in which a snapshot reads a fact.
 
-use super::programs::Sample;
 use super::{PROOF_WORK, RUN_WORK, compare, is_refuted, parallel_seeds, task};
-use crate::seeds;
 use dedalus::program::resolve::Faults;
 use prover::audit::check_run;
 use prover::theory::RUNS;
@@ -10,6 +8,8 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rayon::prelude::*;
+use support::generators::proof_samples::Sample;
+use support::seeds;
 use verify::Goal;
 
 /// A node that sends messages to itself. Because `A == B` is a comparison, observers read its atoms

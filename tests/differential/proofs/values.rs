@@ -1,14 +1,14 @@
 //! Compares the meaning of each function and comparison in the solver with its meaning in the
 //! evaluator, on small values of every kind.
 
-use super::programs::Sample;
 use super::task;
-use crate::seeds;
 use prover::theory::RUNS;
 use prover::{Limits, audit, prove};
 use rayon::prelude::*;
 use semantics::Simulation;
 use semantics::budget::Budget;
+use support::generators::proof_samples::Sample;
+use support::seeds;
 
 /// In ascending order.
 const VALUES: [&str; 13] =

@@ -1,9 +1,7 @@
 //! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of
 //! states, and without a warning. The sample leaves out the large rows.
 
-use crate::seeds;
-use dedalus::program::{Program, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::Program;
 use explorer::driver::{Driver, End, Search as _, Storage};
 use explorer::reduction::Reductions;
 use explorer::safety::TableSearch;
@@ -11,12 +9,15 @@ use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
 use semantics::budget::{Bound, Budget};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/protocols")
+    root().join("benchmarks/protocols")
 }
 
 fn answer(arguments: &str) -> Value {
@@ -116,8 +117,7 @@ fn a_search_stays_within_a_small_memory_limit() {
 #[test]
 fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
     for name in ["raft.ded", "multi-paxos.ded"] {
-        let read =
-            verify::read::read(&[Input::Path(folder().join(name))], &resolve::Options::default());
+        let read = Source::file(folder().join(name)).read();
         let program = Program { outputs: Vec::new(), ..read.program.expect("a program").0 };
         let directory = tempfile::tempdir().expect("a directory");
         let search = |file: &str, max_states: usize| {

@@ -1,14 +1,13 @@
 //! Converts answers of the library to names. So answers about programs with different numbers can
 //! be compared.
 
-use super::model::Constant;
-use dedalus::program::{LocatedFact, Program, Value, resolve};
-use dedalus::syntax::load::{Input, Loaded, load};
+use dedalus::program::{LocatedFact, Program, Value};
 use dedalus::syntax::print::print;
 use explorer::reduction::Reductions;
-use prover::lattice_laws;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
+use support::generators::model::Constant;
+use support::load::Source;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 use verify::{Evidence, instance};
@@ -38,29 +37,9 @@ pub struct Answer {
     pub transitions: usize,
 }
 
-fn loaded(text: &str) -> Loaded {
-    load(&[Input::Text { name: "random.ded".to_string(), text: text.to_string() }])
-}
-
 /// Parses a text, and prints it again.
 pub fn printed(text: &str) -> String {
-    loaded(text).trees.iter().map(print).collect()
-}
-
-/// Returns the checked program of a text, or its errors.
-pub fn program(text: &str) -> Result<Program, String> {
-    let loaded = loaded(text);
-    let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
-    program.iter().for_each(|program| lattice_laws::prove(program, &mut Vec::new()));
-    match loaded.diagnostics.iter().find(|finding| finding.is_error()) {
-        Some(mistake) => Err(mistake.message.clone()),
-        None => program.ok_or_else(|| {
-            let errors: Vec<String> =
-                diagnostics.iter().map(|d| format!("{}: {}", d.code.0, d.message)).collect();
-            errors.join("; ")
-        }),
-    }
+    Source::text(text).parse().trees.iter().map(print).collect()
 }
 
 impl Answer {

@@ -1,12 +1,13 @@
 //! Compares proofs of confluence with searches: no program that is proved may be diffluent.
 
-use super::campaign::Tally;
-use super::library;
-use super::model::Model;
+use super::answers;
 use analysis::{Analysis, analyse};
 use dedalus::program::Program;
 use prover::{Limits, Proof, Task, prove};
 use semantics::budget::Budget;
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::try_program;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
 pub fn proof(program: &Program, analysis: &Analysis) -> Option<Proof> {
@@ -27,7 +28,7 @@ pub fn proof(program: &Program, analysis: &Analysis) -> Option<Proof> {
 /// must find no contested fact.
 #[cfg_attr(not(feature = "z3"), expect(dead_code, reason = "its tests need a solver"))]
 pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else {
+    let Ok(program) = try_program(&model.text()) else {
         tally.count("refused as invalid");
         return Ok(());
     };
@@ -36,7 +37,7 @@ pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(
         tally.count(theorem.name);
         return Ok(());
     }
-    let found = library::explore(&program);
+    let found = answers::explore(&program);
     let contested = !found.contested.is_empty();
     let settled = found.cut.is_none() && found.undecided.is_empty() && !contested;
     let Some(proof) = proof(&program, &analysis) else {

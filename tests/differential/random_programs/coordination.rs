@@ -2,26 +2,25 @@
 //! rewritten program must find a single ultimate model. This must be the stratified model, which
 //! other code evaluates ([`super::datalog`]).
 
-use super::campaign::{Tally, campaign};
-use super::generator::{self, Fragment};
-use super::model::Model;
-use super::{datalog, library};
-use crate::seeds;
+use super::answers;
 use analysis::{Class, analyse};
 use blazes::coordinate::{Failure, PlanResult, Prices, coordinate, full};
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use support::campaign::{Tally, campaign};
+use support::generators::general::{self, Fragment};
+use support::generators::model::Model;
+use support::load::{Source, try_program};
+use support::oracles::datalog;
+use support::seeds;
 use verify::instance::Options;
-use verify::read::read_trees;
 
 fn budget(states: usize) -> Budget {
     Budget {
         max_states: states,
         max_transitions: 20 * states,
         max_facts: 20_000,
-        ..library::budget()
+        ..answers::budget()
     }
 }
 
@@ -35,12 +34,11 @@ fn without_nevers(mut model: Model) -> Model {
 }
 
 fn dedalus_s(seed: u64) -> Model {
-    without_nevers(generator::program(seed, Fragment::DedalusS))
+    without_nevers(general::program(seed, Fragment::DedalusS))
 }
 
 fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let input = Input::Text { name: "random.ded".to_string(), text: model.text() };
-    let (read, trees) = read_trees(&[input], &resolve::Options::default());
+    let (read, trees) = Source::text(&model.text()).read_trees();
     let Some((program, analysis)) = read.program else {
         return Err("the program is refused".to_string());
     };
@@ -101,8 +99,7 @@ fn the_rewrite_ends_with_the_stratified_model() {
 }
 
 fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let input = Input::Text { name: "random.ded".to_string(), text: model.text() };
-    let (read, trees) = read_trees(&[input], &resolve::Options::default());
+    let (read, trees) = Source::text(&model.text()).read_trees();
     let Some((program, analysis)) = read.program else {
         return Err("the program is refused".to_string());
     };
@@ -140,7 +137,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 blazes::coordinate::rewrite::Plan::Order(..) => "ordered",
             });
             // Reads the rewritten program again from its text, and searches it without reductions.
-            let again = library::program(&found.trial.text)?;
+            let again = try_program(&found.trial.text)?;
             let again_analysed = analyse(&again);
             let unreduced =
                 Options { reductions: explorer::reduction::Reductions::NONE, ..Options::default() };
@@ -179,7 +176,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
 
 fn any(seed: u64) -> Model {
     let fragment = if seed.is_multiple_of(2) { Fragment::DedalusS } else { Fragment::Dedalus };
-    without_nevers(generator::program(seed, fragment))
+    without_nevers(general::program(seed, fragment))
 }
 
 #[test]

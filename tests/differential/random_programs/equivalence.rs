@@ -1,17 +1,18 @@
 //! Compares random programs with variants that lack a rule or a literal. `equiv` must call them the
 //! same exactly if brute force finds the same ultimate models for both.
 
-use super::brute::{self, Excess, Limits};
-use super::campaign::{Tally, campaign};
-use super::library::{self, Named};
-use super::model::Model;
-use super::{Facts, random};
-use crate::seeds;
+use super::answers::Named;
+use super::{Facts, answers, random};
 use dedalus::program::Program;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
 use std::hash::BuildHasher;
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::load::try_program;
+use support::oracles::brute_force::{self, Excess, Limits};
+use support::seeds;
 use verify::instance::Options;
 use watershed::equiv::question::{Comparison, align, compare};
 
@@ -34,7 +35,7 @@ fn variant(model: &Model) -> Option<Model> {
 }
 
 fn side(model: &Model) -> Option<verify::read::Model> {
-    let program = library::program(&model.text()).ok()?;
+    let program = try_program(&model.text()).ok()?;
     Some(verify::read::Model {
         sources: Default::default(),
         analysis: analysis::analyse(&program),
@@ -44,14 +45,15 @@ fn side(model: &Model) -> Option<verify::read::Model> {
 
 /// Converts facts to names, because two programs number their relations and values differently.
 fn named(program: &Program, facts: &Facts) -> BTreeSet<Named> {
-    facts.iter().map(|fact| library::name(program, fact)).collect()
+    facts.iter().map(|fact| answers::name(program, fact)).collect()
 }
 
 /// Returns the ultimate models that brute force finds, or `None` if the program is too large or a
 /// rule fails.
 fn models(program: &Program) -> Option<BTreeSet<BTreeSet<Named>>> {
     let limits = Limits { copies: 3, excess: Excess::StopReason, transitions: 1_500 };
-    let explored = brute::explore(program, limits).ok().filter(|explored| !explored.exceeded)?;
+    let explored =
+        brute_force::explore(program, limits).ok().filter(|explored| !explored.exceeded)?;
     Some(explored.models(300)?.iter().map(|model| named(program, model)).collect())
 }
 
@@ -65,7 +67,7 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(first) = models(&sides[0].program) else { return Ok(()) };
     let Some(second) = models(&sides[1].program) else { return Ok(()) };
     let expected = [first, second];
-    let compared = compare(&sides, &library::budget(), Options::default(), &mut |_| ());
+    let compared = compare(&sides, &answers::budget(), Options::default(), &mut |_| ());
     let comparison =
         compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
     tally.count(comparison.name());

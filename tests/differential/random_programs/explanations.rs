@@ -1,9 +1,7 @@
 //! Tests explanations of contested facts. The reference evaluator must confirm each claim, and no
 //! claim may depend on itself.
 
-use super::campaign::Tally;
-use super::model::Model;
-use super::{library, reductions};
+use super::{answers, reductions};
 use dedalus::program::{
     Fact, LocatedFact, NodeId, Program, RelationId, Rule, RuleKind, Value, When,
 };
@@ -14,16 +12,19 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
 use semantics::replay::check_claim;
 use std::collections::BTreeSet;
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::try_program;
 use witness::provenance::Pattern;
 use witness::why::{Claim, Explainer, How, Reason};
 
 /// Explains both runs of a divergence, and checks the explanations.
 pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else { return Ok(()) };
+    let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     let found = reductions::explore(&program, Reductions::ALL);
     let Some(divergence) = found.outcome.counterexample().cloned() else { return Ok(()) };
     tally.count("diffluent");
-    let budget = library::budget();
+    let budget = answers::budget();
     for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
         let run = check_claim(&program, schedule, &divergence.fact, holds, &budget)
             .map_err(|error| error.describe(&program))?;

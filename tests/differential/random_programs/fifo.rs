@@ -1,26 +1,26 @@
 //! Tests ordered channels. Compares the search with brute force, with the unordered network, and
 //! with and without reductions.
 
-use super::brute::{self, Excess, Explored, Limits, Refused};
-use super::campaign::{Tally, campaign};
-use super::model::Model;
-use super::{
-    Facts, TRANSITIONS_CUT, by_definition, library, random, reductions, relays, set, within,
-};
-use crate::seeds;
+use super::{Facts, TRANSITIONS_CUT, answers, by_definition, random, reductions, set, within};
 use dedalus::program::{Order, Program};
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::generators::relays;
+use support::load::try_program;
+use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused};
+use support::seeds;
 use verify::Evidence;
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
-    Some(Program { order: Order::Fifo, ..library::program(&model.text()).ok()? })
+    Some(Program { order: Order::Fifo, ..try_program(&model.text()).ok()? })
 }
 
 fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = ordered(model) else { return Ok(()) };
-    let found = library::explore(&program);
+    let found = answers::explore(&program);
     if found.cut.is_some() {
         tally.count("library: cut by a bound");
     }
@@ -71,7 +71,7 @@ fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), S
     // Every run is also a run of the unordered network.
     let unordered = Program { order: Order::Any, ..program.clone() };
     let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
-    if let Ok(over) = brute::explore(&unordered, saturate) {
+    if let Ok(over) = brute_force::explore(&unordered, saturate) {
         let most = over.ultimate();
         tally.count("definition: cut, and saturated without order");
         within(
@@ -160,7 +160,7 @@ fn order_only_takes_runs_away(model: &Model, tally: &mut Tally) -> Result<(), St
     let unordered = Program { order: Order::Any, ..program.clone() };
     let options = verify::instance::Options { max_models: 64, ..Default::default() };
     let [fifo, any] = [&program, &unordered]
-        .map(|program| explore_instance(program, &library::budget(), options, &mut |_| ()));
+        .map(|program| explore_instance(program, &answers::budget(), options, &mut |_| ()));
     // The text of a schedule must contain everything that a replay needs.
     if let Some(divergence) = fifo.outcome.counterexample() {
         for schedule in [&divergence.holds, &divergence.lacks] {

@@ -1,10 +1,6 @@
 //! Checks graphs that are derived from rules by exploration. A stream that is labeled `Async`
 //! without a seal must carry the same facts in every run.
 
-use super::campaign::{Tally, campaign};
-use super::library;
-use super::model::Model;
-use crate::seeds;
 use analysis::analyse;
 use blazes::flow::contents::{Asked, Found, contents};
 use blazes::flow::graph::Gate;
@@ -14,6 +10,10 @@ use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::load::try_program;
+use support::seeds;
 use verify::{Plan, instance};
 
 /// The maximum number of transitions in one search.
@@ -64,7 +64,7 @@ fn differs(program: &Program, relation: RelationId) -> Option<bool> {
 }
 
 fn async_is_the_same_in_every_run(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else { return Ok(()) };
+    let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     if program.nodes.is_empty() {
         return Ok(());
     }
@@ -90,7 +90,7 @@ fn async_is_the_same_in_every_run(model: &Model, tally: &mut Tally) -> Result<()
 /// Returns whether labels are wrong if momentary races are ignored: a stream is labeled `Async`,
 /// although two runs differ. All rules are in one component.
 fn momentary_races_matter(model: &Model) -> bool {
-    let Ok(program) = library::program(&model.text()) else { return false };
+    let Ok(program) = try_program(&model.text()) else { return false };
     let Some(mut derived) = divided(&program, 1).filter(|_| !program.nodes.is_empty()) else {
         return false;
     };
@@ -102,7 +102,7 @@ fn momentary_races_matter(model: &Model) -> bool {
 
 #[test]
 fn async_streams_are_the_same_in_every_run() {
-    for random in [super::random, super::guarded::program] {
+    for random in [super::random, support::generators::guarded::program] {
         let tally = campaign(125, random, async_is_the_same_in_every_run);
         tally.share("Async, and the same").at_least(1, 1);
         tally.share("above Async, and differs").at_least(1, 4);
@@ -115,6 +115,7 @@ fn async_streams_are_the_same_in_every_run() {
 /// only by chance.
 #[test]
 fn labels_that_ignore_momentary_races_are_found() {
-    let caught = (0..300).find(|&seed| momentary_races_matter(&super::guarded::program(seed)));
+    let caught =
+        (0..300).find(|&seed| momentary_races_matter(&support::generators::guarded::program(seed)));
     assert!(caught.is_some(), "no stream differs that only meetings make anomalous");
 }

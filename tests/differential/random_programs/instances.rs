@@ -1,18 +1,17 @@
 //! Compares the search of small instances of random programs with random instances within the same
 //! bounds.
 
-use super::campaign::Tally;
-use super::library;
-use super::model::Model;
+use super::answers;
 use dedalus::program::rule::{AggregateFunction, Comparator};
-use dedalus::program::{Condition, HeadTerm, Kind, Program, Rule, Spelling, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{Condition, HeadTerm, Kind, Program, Rule, Spelling};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::{Source, try_program};
 use verify::instances::{Bounds, search_briefly};
-use verify::read::read_bare;
 use verify::{Plan, Problem, Verdict, decide};
 
 const BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 2, steps: 1 };
@@ -63,11 +62,11 @@ pub fn what_is_proved_holds_in_small_instances(
     model: &Model,
     tally: &mut Tally,
 ) -> Result<(), String> {
-    let input = Input::Text { name: "p.ded".to_string(), text: model.text() };
-    let (read, bare) = read_bare(&[input], &resolve::Options::default());
-    let (Some((program, analysis)), Some(bare)) = (read.program, bare) else { return Ok(()) };
-    let budget = library::budget();
-    let by_meaning = || super::meaning::proof(&program, &analysis).is_some();
+    let Some((program, analysis, bare)) = Source::text(&model.text()).read_bare() else {
+        return Ok(());
+    };
+    let budget = answers::budget();
+    let by_meaning = || super::confluence_proofs::proof(&program, &analysis).is_some();
     let is_proved = analysis.theorem.is_some() || by_meaning();
     let options = Plan::CHECK.without_theorems().until(verify::plan::Until::AllContested);
     let Ok(outcome) = search_briefly(
@@ -107,19 +106,17 @@ pub fn what_is_proved_holds_in_small_instances(
 /// that the search finds.
 pub fn no_instance_is_missed(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let text = model.text();
-    let Ok(program) = library::program(&text) else { return Ok(()) };
+    let Ok(program) = try_program(&text) else { return Ok(()) };
     if !program.rules.iter().all(is_unordered) {
         return Ok(());
     }
-    let input = Input::Text { name: "p.ded".to_string(), text: text.clone() };
-    let (read, bare) = read_bare(&[input], &resolve::Options::default());
-    let (Some((program, _)), Some(bare)) = (read.program, bare) else {
+    let Some((program, analysis, bare)) = Source::text(&text).read_bare() else {
         return Err("it is not read".to_string());
     };
-    let budget = library::budget();
+    let budget = answers::budget();
     let options = Plan::CHECK.without_theorems();
     let Ok(outcome) = search_briefly(
-        &Problem::new(&program, &analysis::analyse(&program)),
+        &Problem::new(&program, &analysis),
         &bare,
         (BOUNDS, usize::MAX),
         options,

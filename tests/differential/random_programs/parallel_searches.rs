@@ -2,14 +2,10 @@
 //!
 //! All findings and statistics must be equal, also if a limit cuts the search.
 
-use super::campaign::{Tally, campaign};
-use super::model::Model;
 use super::restricted::{Extra, with};
-use super::{alike, apart, library, random, relays};
-use crate::seeds;
+use super::{answers, random};
 use cli::commands::test::walk;
-use dedalus::program::{Order, Program, resolve};
-use dedalus::syntax::load::Input;
+use dedalus::program::{Order, Program};
 use explorer::driver::SharedStore;
 use explorer::reduction::Reductions;
 use rand::rngs::ChaCha8Rng;
@@ -19,10 +15,14 @@ use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
-use std::path::Path;
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::generators::{independent, relays, symmetric};
+use support::load::{Source, try_program};
+use support::repository::root;
+use support::seeds;
 use verify::instance::{Detail, Options, explore_instance_in};
 use verify::knowledge::Status;
-use verify::read::read;
 use verify::scheduler::{Context, Storage};
 
 /// Returns an error that shows the first difference of two texts.
@@ -127,9 +127,9 @@ fn compare_somehow(
 
 fn any_kind(seed: u64) -> Model {
     match seed % 7 {
-        0 => alike::program(seed),
+        0 => symmetric::program(seed),
         1 => relays::program(seed),
-        2 => apart::program(seed),
+        2 => independent::program(seed),
         _ => random(seed),
     }
 }
@@ -140,10 +140,10 @@ fn random_programs_have_the_same_findings_in_all_searches() {
         let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
         let program = match rng.random_range(0..6) {
             0 => with(model, Extra::Several),
-            1 => library::program(&model.text())
+            1 => try_program(&model.text())
                 .ok()
                 .map(|program| Program { order: Order::Fifo, ..program }),
-            _ => library::program(&model.text()).ok(),
+            _ => try_program(&model.text()).ok(),
         };
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))
     });
@@ -157,12 +157,9 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 #[test]
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
-    walk(&Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs"), &mut files)
-        .expect("a readable corpus");
+    walk(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
     for (file, seed) in seeds::sample(files.iter().zip(seeds::first()..), 7) {
-        let Some((program, _)) =
-            read(&[Input::Path(file.clone())], &resolve::Options::default()).program
-        else {
+        let Some((program, _)) = Source::file(file).read().program else {
             continue;
         };
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -181,7 +178,7 @@ fn order_recording(messages: usize) -> Program {
         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"
         .to_string();
     (1..=messages).for_each(|x| text.push_str(&format!("go(#c, s, x{x})@1; all(#s, x{x});")));
-    library::program(&text).expect("a program")
+    try_program(&text).expect("a program")
 }
 
 #[test]
@@ -191,7 +188,7 @@ fn a_limit_cuts_all_searches_at_the_same_transition() {
     for most in (1..states).step_by(stride).chain(states - 2..=states) {
         let by_states = Budget { max_states: most, ..Budget::default() };
         for budget in [by_states, Budget { max_transitions: 3 * most, ..Budget::default() }] {
-            compare(&program, &budget, library::WHOLE, most as u64, &mut tally)
+            compare(&program, &budget, answers::WHOLE, most as u64, &mut tally)
                 .unwrap_or_else(|error| panic!("{error}"));
         }
     }

@@ -1,12 +1,13 @@
 //! Compares temporal polarity with searches: no program that the theorem accepts may be diffluent.
 
-use super::campaign::Tally;
-use super::library;
-use super::model::Model;
+use super::answers;
 use analysis::polarity::{Mutation, Polarity, Standing};
 use analysis::recurrence::Recurrence;
 use analysis::{Class, Dependencies, analyse};
 use dedalus::program::Program;
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::try_program;
 
 /// Searches the program of a model without reductions, and compares the result with the theorem.
 pub fn what_is_accepted_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
@@ -15,7 +16,7 @@ pub fn what_is_accepted_is_confluent(model: &Model, tally: &mut Tally) -> Result
 
 /// Like [`what_is_accepted_is_confluent`], for the text of a program.
 pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(text) else {
+    let Ok(program) = try_program(text) else {
         tally.count("refused as invalid");
         return Ok(());
     };
@@ -25,7 +26,7 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     if strict && !accepted {
         return Err("in Dedalus+ and not accepted".to_string());
     }
-    let found = library::explore(&program);
+    let found = answers::explore(&program);
     let contested = !found.contested.is_empty();
     tally.count_if(!accepted && contested, "refused, and diffluent");
     tally.count_if(
@@ -62,9 +63,9 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
 
 /// Whether the type system accepts this program only with a mutation, although it is diffluent.
 pub fn is_caught(text: &str, mutation: Mutation) -> bool {
-    library::program(text).is_ok_and(|program| {
+    try_program(text).is_ok_and(|program| {
         accepts_with(&program, mutation) && !analyse(&program).polarity.is_confluent(&program) && {
-            !library::explore(&program).contested.is_empty()
+            !answers::explore(&program).contested.is_empty()
         }
     })
 }

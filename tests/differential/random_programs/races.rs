@@ -1,9 +1,10 @@
 //! Tests the race that `check` names in a diffluent answer.
 
-use super::campaign::{Tally, campaign};
-use super::model::Model;
-use super::{library, random};
+use super::{answers, random};
 use analysis::analyse;
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::load::try_program;
 use verify::{Plan, Problem, decide};
 use watershed::check::race::first_race;
 use watershed::check::view::race::describe;
@@ -11,9 +12,9 @@ use watershed::check::view::race::describe;
 /// Each message of a race must be sent to the node of the race, by the sender that it names, in a
 /// run of the answer.
 fn racing_messages_are_sent(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else { return Ok(()) };
+    let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     let analysis = analyse(&program);
-    let budget = library::budget();
+    let budget = answers::budget();
     let problem = Problem::new(&program, &analysis).with_single_outcome();
     let Ok(answer) = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ()) else {
         return Ok(());

@@ -1,20 +1,21 @@
 //! Compares searches with each reduction, and with all of them, with searches without reductions.
 
-use super::campaign::Tally;
-use super::library;
-use super::model::Model;
-use crate::unreduced::{Verified, compare};
+use super::answers;
 use dedalus::program::Program;
 use explorer::reduction::{Mutation, Reductions};
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::try_program;
+use support::oracles::unreduced::{Verified, compare};
 use verify::instance::explore_instance;
 use verify::knowledge::Status;
 use verify::{Evidence, instance};
 
 /// Searches a program with these reductions.
 pub fn explore(program: &Program, reductions: Reductions) -> Evidence {
-    explore_instance(program, &library::budget(), options(reductions), &mut |_| ())
+    explore_instance(program, &answers::budget(), options(reductions), &mut |_| ())
 }
 
 fn options(reductions: Reductions) -> instance::Options {
@@ -36,14 +37,14 @@ pub fn tried() -> Vec<(String, Reductions)> {
 
 /// Compares searches of a model's program with and without reductions, and replays their runs.
 pub fn reductions_change_nothing(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Ok(program) = library::program(&model.text()) else { return Ok(()) };
+    let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     reductions_change_nothing_in(&program, tally)
 }
 
 /// Like [`reductions_change_nothing`], for a program.
 pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Result<(), String> {
     let findings = explore(program, Reductions::NONE);
-    let Some(whole) = library::answer(program, &findings) else {
+    let Some(whole) = answers::answer(program, &findings) else {
         tally.count("cut without reductions");
         return Ok(());
     };
@@ -52,7 +53,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     let mut limit = None;
     for (name, reductions) in tried() {
         let found = explore(program, reductions);
-        let Some(reduced) = library::answer(program, &found) else {
+        let Some(reduced) = answers::answer(program, &found) else {
             let complaint = format!(
                 "{name}: cut by {:?}, but {} transitions suffice without it",
                 found.cut, whole.transitions
@@ -95,7 +96,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
 }
 
 pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
-    let budget = library::budget();
+    let budget = answers::budget();
     if let Some(divergence) = found.outcome.counterexample() {
         for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
             check_claim(program, schedule, &divergence.fact, holds, &budget).map_err(|error| {
@@ -118,7 +119,7 @@ pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
 /// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does
 /// not replay, or if the search panics.
 pub fn is_caught(model: &Model, mutation: Mutation) -> bool {
-    library::program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
+    try_program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
 }
 
 /// Like [`is_caught`], for a program.

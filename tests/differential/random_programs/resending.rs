@@ -1,9 +1,11 @@
 //! Reductions on protocols that resend messages.
 
-use super::campaign::{Tally, each_seed};
-use super::{library, reductions, retries};
-use crate::seeds;
+use super::reductions;
 use dedalus::program::{Order, Program};
+use support::campaign::{Tally, each_seed};
+use support::generators::retries;
+use support::load::try_program;
+use support::seeds;
 
 /// Programs for conditions that no program of [`retries`] needs. Node `b` reacts to messages in its
 /// first three steps only.
@@ -35,7 +37,7 @@ fn restrict(program: &mut Program, seed: u64) {
 fn reductions_keep_every_answer_of_retry_loops() {
     let tally = each_seed(seeds::size(30, 200), |seed, tally| {
         let text = retries::program(seed);
-        let Ok(mut program) = library::program(&text) else { return Ok(()) };
+        let Ok(mut program) = try_program(&text) else { return Ok(()) };
         if seed % 4 == 3 {
             restrict(&mut program, seed / 4);
         }
@@ -51,7 +53,7 @@ fn reductions_keep_every_answer_of_retry_loops() {
 #[test]
 fn further_copies_of_a_message_can_matter() {
     for text in RARE {
-        let program = library::program(&format!("{text} {RESENT}")).expect("a valid program");
+        let program = try_program(&format!("{text} {RESENT}")).expect("a valid program");
         reductions::reductions_change_nothing_in(&program, &mut Tally::default())
             .unwrap_or_else(|error| panic!("{error}"));
     }
@@ -84,7 +86,7 @@ fn reductions_keep_answers_that_were_once_wrong() {
         (0, "nodes b; o(#b)@async :- notin o(#b); o()@next :- o();".to_string()),
     ];
     for (crashes, text) in programs {
-        let mut program = library::program(&text).expect("a valid program");
+        let mut program = try_program(&text).expect("a valid program");
         program.faults.crashes = crashes;
         reductions::reductions_change_nothing_in(&program, &mut Tally::default())
             .unwrap_or_else(|error| panic!("{error}\n{text}"));

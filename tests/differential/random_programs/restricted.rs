@@ -1,13 +1,14 @@
 //! Tests random programs with restrictions on deliveries and with faults. Compares searches with
 //! brute force, and searches with and without reductions.
 
-use super::campaign::{Tally, campaign};
-use super::model::Model;
-use super::{compare_program_with_the_definition, library, random, reductions};
+use super::{compare_program_with_the_definition, random, reductions};
 use dedalus::program::{FaultLimits, Kind, NodeId, Order, Program, RelationId};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use support::campaign::{Tally, campaign};
+use support::generators::model::Model;
+use support::load::try_program;
 
 /// A restriction or fault to add to a random program.
 #[derive(Clone, Copy, PartialEq)]
@@ -29,7 +30,7 @@ fn generator(model: &Model) -> ChaCha8Rng {
 
 /// Returns the program of a model with an extra. The same model gives the same program.
 pub fn with(model: &Model, extra: Extra) -> Option<Program> {
-    let mut program = library::program(&model.text()).ok()?;
+    let mut program = try_program(&model.text()).ok()?;
     let mut rng = generator(model);
     let idb: Vec<RelationId> = (0u32..)
         .zip(&program.relations)

@@ -1,13 +1,14 @@
 //! Tests that the answer does not depend on how a program is printed, on the order of its rules, or
 //! on its names.
 
-use super::campaign::Tally;
-use super::library::{self, Answer};
-use super::model::Model;
+use super::answers::{self, Answer};
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 use std::collections::BTreeMap;
+use support::campaign::Tally;
+use support::generators::model::Model;
+use support::load::try_program;
 
 /// Returns new names for the symbols of a program. They have the same order if the program orders
 /// values, and otherwise any order.
@@ -25,8 +26,8 @@ fn names(model: &Model, rng: &mut ChaCha8Rng) -> BTreeMap<String, String> {
 /// Prints, shuffles and renames a program, and compares the answers.
 pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let answer = |text: &str| {
-        let program = library::program(text).map_err(|why| format!("{why}\n{text}"))?;
-        Ok::<_, String>(library::answer(&program, &library::explore(&program)))
+        let program = try_program(text).map_err(|why| format!("{why}\n{text}"))?;
+        Ok::<_, String>(answers::answer(&program, &answers::explore(&program)))
     };
     let text = model.text();
     let Ok(Some(expected)) = answer(&text) else {
@@ -52,8 +53,8 @@ pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
         Some(_) => Ok(()),
         None => tally.skip_at_limit(format!("{how}: cut")),
     };
-    let printed = library::printed(&text);
-    if library::printed(&printed) != printed {
+    let printed = answers::printed(&text);
+    if answers::printed(&printed) != printed {
         return Err(format!("printing is not idempotent\n{printed}"));
     }
     same("printed", &expected, &printed)?;

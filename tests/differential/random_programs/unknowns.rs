@@ -1,11 +1,8 @@
 //! Compares the cases of unknown inputs with random values, for random programs.
 
-use super::campaign::Tally;
-use super::library;
-use super::model::{Constant, Model, Term};
-use dedalus::program::{Value, resolve};
+use super::answers;
+use dedalus::program::Value;
 use dedalus::syntax::ast::TermKind;
-use dedalus::syntax::load::Input;
 use dedalus::syntax::unknowns::Valuation;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -13,8 +10,10 @@ use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use support::campaign::Tally;
+use support::generators::model::{Constant, Model, Term};
+use support::load::Source;
 use verify::read::open::Open;
-use verify::read::read;
 use verify::valuations::{NoAnswer, search};
 use verify::{Plan, Problem, Verdict, decide};
 
@@ -103,8 +102,7 @@ fn integral(open: &Open) -> BTreeSet<String> {
 
 /// Reads a program. Returns `None` unless it is valid and has unknown inputs.
 fn read_open(text: &str) -> Option<Box<Open>> {
-    let input = Input::Text { name: "p.ded".to_string(), text: text.to_string() };
-    read(&[input], &resolve::Options::default()).open
+    Source::text(text).read().open
 }
 
 /// The verdict for any values must be the verdict of some case.
@@ -120,7 +118,7 @@ pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), Stri
     let text = text + &assumed;
     let Some(open) = read_open(&text) else { return Err(text) };
     // The limits skip the few programs that take long, because they test nothing more.
-    let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..library::budget() };
+    let budget = Budget { max_states: 1_000, max_transitions: 10_000, ..answers::budget() };
     let options = Plan::CHECK.without_theorems();
     // If this instance is too large, the others are too, and the search would take long without an
     // answer.

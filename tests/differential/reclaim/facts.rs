@@ -1,10 +1,11 @@
 //! Programs whose rewrite was once wrong for other facts than their own. The rules must be right
 //! for all facts that keep the declared promises.
 
-use super::{read, reclaimed};
+use super::reclaimed;
 use dedalus::program::Program;
 use edelweiss::question::{Options, recheck};
 use semantics::budget::Budget;
+use support::load::Source;
 use watershed::equiv::question::Comparison;
 
 /// What is special about each program, its rules and declarations, its own facts, and other facts.
@@ -168,7 +169,7 @@ const PROGRAMS: [(&str, &str, &str, &str); 19] = [
 ];
 
 fn program(text: &str) -> Program {
-    let (read, _) = read(text);
+    let (read, _) = Source::text(text).read_trees();
     read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics)).0
 }
 
@@ -184,7 +185,7 @@ fn the_rules_are_right_for_other_facts() {
         let after: Vec<&str> = answer.written.text.lines().filter(|line| !is_event(line)).collect();
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
-        let (_, trees) = read(&before);
+        let (_, trees) = Source::text(&before).read_trees();
         let options = Options { faults: [0, 0], instance: Default::default(), mutation: None };
         let checks =
             recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());

@@ -1,6 +1,6 @@
 //! A session with a program of 3,000 rules, for a test and a benchmark.
 
-use super::client::{Client, at};
+use super::{Client, at};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 

@@ -1,7 +1,7 @@
 //! Generates random programs from two or three independent programs. These run on the same nodes,
 //! on different ones, or with one node in common. Sometimes, a program occurs twice.
 
-use super::generator::{self, Fragment};
+use super::general::{self, Fragment};
 use super::model::{Constant, Literal, Model};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -13,7 +13,7 @@ pub fn program(seed: u64) -> Model {
     let mut next = seed.wrapping_mul(1 << 20);
     let mut part = |hash: Option<bool>| loop {
         next += 1;
-        let part = generator::program(next, Fragment::Dedalus);
+        let part = general::program(next, Fragment::Dedalus);
         if hash.is_none_or(|hash| part.hash == hash) {
             return part;
         }

@@ -10,7 +10,7 @@ mod questions;
 mod shorthands;
 mod snapshots;
 
-use super::program::{
+use crate::oracles::mixed::program::{
     Atom, CRASHED, Comparison, Faults, Given, HERE, LAST_EVENT, Literal, NODE, Node, Program,
     Property, RESTARTED, Relation, RelationId, Rule, RuleKind, Storage, Term, VARIABLES,
 };
@@ -613,4 +613,22 @@ impl Generator {
         self.program.spelling.constants = self.chance(30);
         self.program.spelling.by_option = self.chance(40);
     }
+}
+
+/// Returns the text of the program of a seed, and its limits on faults.
+pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::Faults) {
+    let program = program(seed, None);
+    let Faults { omissions, crashes, restarts, duplications } = program.faults;
+    let [omissions, crashes, restarts, duplications] =
+        [omissions, crashes, restarts, duplications].map(u32::from);
+    (
+        program.text(),
+        dedalus::program::resolve::Faults {
+            omissions,
+            crashes,
+            restarts,
+            duplications,
+            nodes: None,
+        },
+    )
 }

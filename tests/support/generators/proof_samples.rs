@@ -1,13 +1,14 @@
 //! Random programs from four generators, and protocols of `benchmarks/proofs` with random changes.
 
-use crate::properties::generator::{self, Fragment};
+use super::general::{self, Fragment};
+use crate::load::Source;
+use crate::repository::root;
 use analysis::Analysis;
 use dedalus::program::{Program, resolve};
-use dedalus::syntax::load::Input;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// Two halves of the voters choose different values.
 pub const HALVES: &str = "nodes a, b; never both; assume shared voter; assume never wish(#N, V), wish(#N, W), V != W;
@@ -48,11 +49,8 @@ pub struct Sample {
 
 impl Sample {
     pub fn read(text: String, faults: resolve::Faults) -> Option<Sample> {
-        let input = Input::Text { name: "random.ded".to_string(), text: text.clone() };
+        let (program, analysis) = Source::text(&text).with_faults(faults.clone()).read().program?;
         let text = format!("{text}\n// {faults:?}");
-        let (program, analysis) =
-            verify::read::read(&[input], &resolve::Options { faults, ..Default::default() })
-                .program?;
         let properties = (0..program.properties.len()).collect();
         (!program.breaks_key()).then_some(Sample {
             text,
@@ -65,7 +63,7 @@ impl Sample {
 }
 
 pub fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("benchmarks/proofs")
+    root().join("benchmarks/proofs")
 }
 
 /// Returns a protocol without a literal or a line, or with another comparison.
@@ -113,15 +111,13 @@ pub fn sample(seed: u64) -> Option<Sample> {
     let sample = match seed % 12 {
         0 => Sample::read(changed(random), Default::default()),
         1 | 2 => {
-            let protocol = crate::protocols::protocol(seed);
+            let protocol = super::protocols::protocol(seed);
             Sample::read(protocol.text, protocol.faults)
         }
-        3 | 4 => {
-            Sample::read(generator::program(seed, Fragment::Dedalus).text(), Default::default())
-        }
-        8.. => Sample::read(super::odd::program(random), Default::default()),
+        3 | 4 => Sample::read(general::program(seed, Fragment::Dedalus).text(), Default::default()),
+        8.. => Sample::read(super::edge_cases::program(random), Default::default()),
         _ => {
-            let (text, faults) = crate::mixed::text_and_faults(seed);
+            let (text, faults) = super::mixed::text_and_faults(seed);
             Sample::read(text, faults)
         }
     };

@@ -1,14 +1,17 @@
-//! Generates protocols, without their properties.
+//! Generates protocols, to which [`questions`] adds properties.
 //!
 //! A protocol is a chain of phases. Each phase sends a message `mI(Sender, Term, Value)` because of
 //! the event of the phase before. If the addressee accepts the message, it has the event
 //! `eI(Sender, Term, Value)`, which can change its state. Terms are limited, and no phase leads
 //! back to an earlier one. So only heartbeats and repetitions go on forever.
 
+mod questions;
+
+use crate::load::Source;
 use dedalus::program::resolve::Faults;
-use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
 
 /// The maximum of [`Generator::size`].
 const MAX_SIZE: u32 = 9;
@@ -20,6 +23,10 @@ pub struct Protocol {
 }
 
 impl Protocol {
+    pub fn source(&self) -> Source {
+        Source::text(&self.text).with_faults(self.faults.clone())
+    }
+
     /// Returns a shell command that checks the protocol.
     pub fn command(&self) -> String {
         let Faults { omissions, crashes, restarts, duplications, nodes } = &self.faults;
@@ -61,7 +68,7 @@ struct Generator<'r> {
 
 /// Returns a random protocol. Its nodes are `s1`, `s2`, … and perhaps `hub`, and its values are
 /// `v1`, `v2` and `none`.
-pub fn protocol(random: &mut ChaCha8Rng) -> Protocol {
+fn without_properties(random: &mut ChaCha8Rng) -> Protocol {
     std::iter::repeat_with(|| attempt(random)).flatten().next().expect("a protocol")
 }
 
@@ -388,4 +395,13 @@ open$()@next :- door$();  keep open$;",
         }
         faults
     }
+}
+
+/// Returns the protocol of a seed, with its properties.
+pub fn protocol(seed: u64) -> Protocol {
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    let mut protocol = without_properties(&mut random);
+    let (program, _) = protocol.source().analyzed();
+    protocol.text += &questions::questions(&program, &mut random);
+    protocol
 }

@@ -1,7 +1,7 @@
 //! Random replicated systems: a data type, a way to spread its updates, a view and a network, often
 //! with a random mistake.
 
-use super::programs::Sample;
+use super::proof_samples::Sample;
 use dedalus::program::resolve::Faults;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;

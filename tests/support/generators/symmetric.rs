@@ -2,7 +2,8 @@
 //! adds the images under some exchanges of names.
 
 use super::model::{Atom, Constant, Literal, Model, Place, Rule, Term, When};
-use super::{apart, generator, library, relays};
+use super::{general, independent, relays};
+use crate::load::try_program;
 use explorer::reduction::symmetry::classes;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
@@ -11,7 +12,7 @@ use rand::{RngExt, SeedableRng};
 pub fn program(seed: u64) -> Model {
     // A symmetry is only found if no rule names its values, so we prefer such a program.
     let is_symmetric = |model: &Model| {
-        library::program(&model.text()).is_ok_and(|program| !classes(&program, None).is_empty())
+        try_program(&model.text()).is_ok_and(|program| !classes(&program, None).is_empty())
     };
     (0..8)
         .map(|attempt| closed(seed ^ attempt << 32))
@@ -23,8 +24,8 @@ fn closed(seed: u64) -> Model {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut model = match rng.random_range(0..4) {
         0 | 1 => relays::program(seed),
-        2 => apart::program(seed),
-        _ => generator::program(seed, generator::Fragment::Dedalus),
+        2 => independent::program(seed),
+        _ => general::program(seed, general::Fragment::Dedalus),
     };
     count_something(&mut model, &mut rng);
     let symbols = [Constant::symbol("a"), Constant::symbol("b")];

@@ -22,7 +22,7 @@ use dedalus::program::{Aggregate, Fact, HeadTerm, Program, RelationId, Value, Wh
 use std::fmt::Write as _;
 
 /// The rules that are the same for every program (`theories/dedalus.lp`).
-pub const THEORY: &str = include_str!("../../theories/dedalus.lp");
+pub const THEORY: &str = include_str!("../../../theories/dedalus.lp");
 
 /// The maximum absolute value of an integer. The sum of two such integers fits into 32 bits.
 pub const MOST: i64 = 1_000_000_000;

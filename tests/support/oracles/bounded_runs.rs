@@ -2,7 +2,7 @@
 //! shows. One function uses exact buffers and the naive evaluator, and the other one the transition
 //! system that Watershed searches.
 
-use crate::answer_sets::asp::{fact_term, value_term};
+use super::asp::{fact_term, value_term};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, When};
 use explorer::system::asynchronous::{Asynchronous, Counting};
 use search::system::{Effect, Outcomes as _, System};

@@ -610,3 +610,38 @@ fn observed(
         observed.into_iter().map(|fact| fact.relation).collect()
     })
 }
+
+/// Adds all meets of values of the same cell.
+pub fn closed(program: &Program, facts: BTreeSet<LocatedFact>) -> BTreeSet<LocatedFact> {
+    let mut cells: BTreeMap<(u32, u32, Vec<dedalus::program::Value>), BTreeSet<LocatedFact>> =
+        BTreeMap::new();
+    for located in facts {
+        let merges = program.relation(located.fact.relation).lattice.is_some();
+        let key = &located.fact.values[..located.fact.values.len() - usize::from(merges)];
+        cells
+            .entry((located.node.0, located.fact.relation.0, key.to_vec()))
+            .or_default()
+            .insert(located);
+    }
+    let mut all = BTreeSet::new();
+    for (_, mut values) in cells {
+        loop {
+            let meet = |a: &LocatedFact, b: &LocatedFact| {
+                let lattice = program.relation(a.fact.relation).outcome_lattice()?;
+                let (value, cell) = a.fact.values.split_last()?;
+                let value = lattice.meet(*value, *b.fact.values.last()?)?;
+                let values = cell.iter().copied().chain([value]).collect();
+                Some(LocatedFact { node: a.node, fact: Fact { relation: a.fact.relation, values } })
+            };
+            let more: Vec<LocatedFact> =
+                values.iter().flat_map(|a| values.iter().filter_map(move |b| meet(a, b))).collect();
+            let before = values.len();
+            values.extend(more);
+            if values.len() == before {
+                break;
+            }
+        }
+        all.extend(values);
+    }
+    all
+}

@@ -1,11 +1,12 @@
 //! Runs clingo in one process, through `theories/solve.py`.
 
-use super::walk::Trace;
-use crate::answer_sets::asp::THEORY;
+use super::asp::THEORY;
+use super::bounded_runs::Trace;
+use crate::repository::root;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 /// If this variable is set, a missing solver is a failure. Continuous integration sets it, because
@@ -22,7 +23,7 @@ impl Solver {
     /// Starts the solver. Returns `None` and prints a message if no Python has the package
     /// `clingo`.
     pub fn find() -> Option<Solver> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let root = root();
         let candidates = [root.join(".venv/bin/python"), PathBuf::from("python3")];
         let has_clingo = |python: &&PathBuf| {
             let mut command = Command::new(python);

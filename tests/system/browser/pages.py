@@ -2,7 +2,7 @@
 
     python pages.py DIRECTORY [CHECK...]
 
-The directory contains the pages that `tests/browser.rs` has written. If WATERSHED_SCREENSHOTS is set, screenshots are saved
+The directory contains the pages that `tests/system/browser.rs` has written. If WATERSHED_SCREENSHOTS is set, screenshots are saved
 there, too. Without names of checks, all of them run.
 """
 

@@ -16,7 +16,7 @@ import zlib
 import pages
 
 URL, OTHER = (f"http://{host}/" for host in sys.argv[2:4])
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[3]
 
 
 class Explorer(pages.Page):
@@ -189,7 +189,7 @@ def violations_load_with_their_inputs(browser):
 
 def programs_and_links_inject_nothing(browser):
     attack = "\"'></textarea><img src=x onerror=alert(1)>"
-    scripted = (ROOT / "tests/browser/scripted.ded").read_text()
+    scripted = (ROOT / "tests/system/browser/scripted.ded").read_text()
     page = Explorer(browser, link(scripted, attack, schedule=json.dumps(attack)))
 
     def is_text_in(selector):

@@ -1,7 +1,7 @@
 //! Verdicts of `check` and other commands: exit codes, text, JSON and SARIF.
 
-use crate::cli::invocation::{corpus, directory, file, strings, watershed, with_input};
 use serde_json::Value;
+use support::command::{corpus, directory, file, strings, watershed, with_input};
 
 const MARRIAGE: &str = "papers/marriage.ded";
 

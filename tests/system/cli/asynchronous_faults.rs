@@ -1,7 +1,7 @@
 //! Tests faults together with message orders: `check` on programs whose `pre` and `post` are made a
 //! property.
 
-use crate::cli::invocation::{Output, corpus, strings, watershed, with_input};
+use support::command::{Output, corpus, strings, watershed, with_input};
 
 /// Checks that each `pre` fact eventually has its `post` fact. `columns` are the arguments of both
 /// relations.

@@ -1,6 +1,6 @@
 //! Ordered channels on the command line (`--network fifo`).
 
-use crate::cli::invocation::{corpus, directory, file, strings, watershed};
+use support::command::{corpus, directory, file, strings, watershed};
 
 const SHIPPING: &str = "channels/log-shipping.ded";
 const TWO: &str = "channels/log-shipping-two-primaries.ded";
@@ -63,30 +63,6 @@ fn a_witness_names_its_network_and_the_senders() {
     let wrong = file(directory.path(), "wrong.json", &edited.to_string());
     let output = watershed(&["replay", &corpus(TWO), "--schedule", wrong.to_str().expect("UTF-8")]);
     assert!(output.code == Some(2) && output.stderr.contains("E0706"), "{output:#?}");
-}
-
-#[test]
-fn deliveries_out_of_order_have_their_code() {
-    let replay = |program: &str, schedule: &str, network: &str| {
-        watershed(&["replay", &corpus(program), "--network", network, "--schedule", schedule])
-    };
-    let overtaking = "p ; p ; r{ship(#r, 2, y)}";
-    let output = replay(SHIPPING, overtaking, "fifo");
-    assert!(output.code == Some(2) && output.stderr.contains("error[E0710]"), "{output:#?}");
-    assert_eq!(replay(SHIPPING, overtaking, "any").code, Some(0));
-    assert_eq!(replay(SHIPPING, "p ; p ; r{ship(#r, 2, y), ship(#r, 1, x)}", "fifo").code, Some(0));
-    let directory = directory();
-    let text = "nodes a, b, s; go(#a, s)@1; go(#b, s)@1; m(#S)@async :- go(#A, S); n() :- m();";
-    let path = file(directory.path(), "same.ded", text);
-    let output = watershed(&[
-        "replay",
-        path.to_str().expect("UTF-8"),
-        "--network",
-        "fifo",
-        "--schedule",
-        "a ; b ; s{m()}",
-    ]);
-    assert!(output.code == Some(2) && output.stderr.contains("error[E0711]"), "{output:#?}");
 }
 
 #[test]

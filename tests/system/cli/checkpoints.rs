@@ -1,9 +1,9 @@
 //! `--checkpoint`: searches that are killed, interrupted or stopped by a limit, and then resumed.
 
-use crate::cli::invocation::{binary, corpus, directory, file, signal_after, watershed};
-use crate::seeds;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
+use support::command::{binary, corpus, directory, file, signal_after, watershed};
+use support::seeds;
 
 /// Returns a program that records the order in which messages arrive. The messages are symmetric,
 /// so the search renames states.

@@ -1,9 +1,9 @@
 //! Tests `conform` as a command: runs that replay, exit codes, errors with their places, and the
 //! JSON object.
 
-use crate::cli::invocation::{Output, binary, directory, file, watershed, with_input};
-use crate::cli::schemas::{errors, strict};
+use super::schemas::{errors, strict};
 use serde_json::Value;
+use support::command::{Output, binary, directory, file, watershed, with_input};
 
 /// A server counts to two, and asks for the next request.
 const PROGRAM: &str = "nodes c, s; event ask; ask(#c, first)@1;\n\
@@ -148,72 +148,6 @@ fn a_refusal_says_if_a_limit_hides_the_first_wrong_line() {
 }
 
 #[test]
-fn a_failing_rule_is_an_error_only_if_no_run_explains_the_log() {
-    // The rule fails if `zero` arrives first.
-    let rules = "zero(#s, 0)@async :- ask(_); share(6 / X) :- zero(X), notin old(_);";
-    let log = r#"{"node": "c", "sent": "req(#s, first)"}
-        {"node": "s", "received": "req(first)"}"#;
-    assert_eq!(checked(rules, log, &[]).code, Some(0));
-    // The rule fails if the input comes in the first step.
-    let rules =
-        "up(#s); size(2)@next :- up(); size(0) :- up(), notin later(); later()@next :- up();
-        event cake; share(Y / X) :- cake(Y), size(X);";
-    let output = checked(
-        rules,
-        r#"{"node": "s", "input": "cake(6)", "holds": "share(3)"}"#,
-        &["--complete"],
-    );
-    assert_eq!(output.code, Some(0), "{output:?}");
-}
-
-#[test]
-fn the_error_of_a_rule_replays_with_the_inputs_of_the_log() {
-    let directory = directory();
-    let program = file(directory.path(), "p.ded", "nodes a; event e; r(#a, 10 / X) :- e(#a, X);");
-    let program = program.to_str().expect("UTF-8");
-    let output = with_input(
-        &["conform", program, "-"],
-        "{\"node\": \"a\"}\n{\"node\": \"a\", \"input\": \"e(0)\"}",
-    );
-    let instance = "nodes a; e(#a, 0)@2;";
-    for part in
-        ["E0801", "schedule: a ; a\n", "line 2 of <stdin>", &format!("--instance '{instance}'")]
-    {
-        assert!(output.code == Some(2) && output.stderr.contains(part), "{part}: {output:?}");
-    }
-    let replayed = watershed(&["replay", program, "--schedule", "a ; a", "--instance", instance]);
-    assert!(replayed.stderr.contains("divides by zero"), "{replayed:?}");
-}
-
-#[test]
-fn a_step_happens_between_its_first_and_its_last_line() {
-    let (sends, gets) = (
-        r#"{"node": "c", "step": 1, "sent": "req(#s, first)"}"#,
-        r#"{"node": "s", "received": "req(first)"}"#,
-    );
-    let holds = r#"{"node": "c", "step": 1, "holds": "ask(first)"}"#;
-    assert_eq!(checked("", &[sends, gets, holds].join("\n"), &["--ordered"]).code, Some(0));
-    assert_eq!(checked("", &[gets, sends, holds].join("\n"), &["--ordered"]).code, Some(1));
-}
-
-#[test]
-fn each_received_copy_must_have_been_sent() {
-    let line = r#"{"node": "s", "step": 1, "received": "req(first)"}"#;
-    for log in
-        [r#"{"node": "s", "received": ["req(first)", "req(first)"]}"#, &[line, line].join("\n")]
-    {
-        assert_eq!(checked("ask(#c, first)@2;", log, &[]).code, Some(0));
-        for (rules, reason) in [
-            ("", "too few copies in flight"),
-            ("ask(#c, first)@2; serial;", "one message at a time"),
-        ] {
-            let output = checked(rules, log, &[]);
-            assert!(output.code == Some(1) && output.stdout.contains(reason), "{output:?}");
-        }
-    }
-}
-
-#[test]
 fn a_refusal_names_the_later_line_that_holds_a_message_back() {
     let log = r#"{"node": "s", "received": "req(x)"}
         {"node": "c", "received": "answer(y)"}
@@ -227,13 +161,6 @@ fn a_refusal_names_the_later_line_that_holds_a_message_back() {
         {"node": "s", "received": "req(x)"}
         {"node": "c", "step": 1, "holds": "ask(y)"}"#;
     assert!(checked("", log, &["--ordered"]).stdout.contains("line 3"));
-}
-
-#[test]
-fn inputs_of_one_step_merge() {
-    let log = r#"{"node": "c", "input": ["bid(1)", "bid(2)"], "holds": "bid(2)"}"#;
-    let output = checked("event bid; lattice bid(V: max); high() :- bid(V), V >= 2;", log, &[]);
-    assert_eq!(output.code, Some(0), "{output:?}");
 }
 
 #[test]
@@ -251,49 +178,6 @@ fn messages_that_were_not_sent_cause_no_errors_and_explain_no_lines() {
         "left(#s, 6)@1; left(N - 1)@next :- left(N), req(_); left(N)@next :- left(N), notin req(_);
         share(6 / N) :- left(N);";
     assert_eq!(refused(countdown, &[r#"{"node": "s", "holds": "left(9)"}"#], &[]), 6);
-}
-
-#[test]
-fn an_observer_fact_is_an_error_and_an_empty_log_a_warning() {
-    let output = checked(
-        "never bad; bad(#A) :- seen(#A, X), ask(#B, X);",
-        r#"{"node": "s", "holds": "bad()"}"#,
-        &[],
-    );
-    assert!(output.code == Some(2) && output.stderr.contains("E1901"), "{output:?}");
-    let output = checked("", "\n", &[]);
-    assert!(output.code == Some(0) && output.stderr.contains("W1904"), "{output:?}");
-}
-
-#[test]
-fn a_complete_log_can_lack_steps_without_messages() {
-    // The message must arrive in the second step of the server, so the log lacks the first one.
-    let rules = "event tick; tick(#s)@2; met(X)@next :- req(#s, X), tick(); keep met;";
-    let sent = "{\"node\": \"c\", \"sent\": \"req(#s, first)\"}\n";
-    let seen = "{\"node\": \"s\", \"received\": \"req(first)\"}\n{\"node\": \"s\", \"holds\": \"met(first)\"}\n";
-    for options in [&["--complete"][..], &["--complete", "--ordered"], &[]] {
-        let output = checked(rules, &format!("{sent}{seen}"), options);
-        assert_eq!(output.code, Some(0), "{output:?}");
-    }
-    // If the log has two steps before it, the message arrives too late.
-    let early = "{\"node\": \"s\", \"received\": []}\n".repeat(2);
-    assert_eq!(checked(rules, &format!("{sent}{early}{seen}"), &["--complete"]).code, Some(1));
-}
-
-#[test]
-fn facts_can_have_sets_and_names_that_the_program_does_not_have() {
-    let rules = "lattice all(v: set); all({X}) :- req(X); all(V)@next :- all(V); event more; req(#s, X)@async :- more(X);";
-    let lines = |last: &str| {
-        format!(
-            "{{\"node\": \"c\", \"input\": [\"more(\\\"New York\\\")\", \"more(oslo)\"]}}\n\
-             {{\"node\": \"s\", \"received\": \"req(oslo)\"}}\n\
-             {{\"node\": \"s\", \"holds\": \"all({last})\"}}\n"
-        )
-    };
-    let output = checked(rules, &lines("{oslo, \\\"New York\\\"}"), &[]);
-    assert_eq!(output.code, Some(0), "{output:?}");
-    let output = checked(rules, &lines("{paris}"), &[]);
-    assert_eq!(output.code, Some(1), "{output:?}");
 }
 
 #[test]
@@ -342,29 +226,4 @@ fn limits_end_a_search_that_has_no_end() {
     let failing = "half(#s, 1)@1; half(1 / N)@next :- half(N), M = N - 1, M != 5; bad(1 / (N - 1)) :- half(N);";
     let output = checked(failing, line.replace("tick(-1)", "seen(a)").as_str(), &[]);
     assert!(output.code == Some(2) && output.stderr.contains("E08"), "{output:?}");
-}
-
-#[test]
-fn an_invariant_across_nodes_is_checked_while_a_node_is_silent() {
-    let line = r#"{"node": "c"}"#;
-    assert!(
-        checked("never both; both() :- ask(#c, X), seen(#s, X), old(#s, y);", line, &[])
-            .stdout
-            .contains("satisfies ")
-    );
-    assert!(
-        checked("never both; up(); both() :- up(#c), up(#s);", line, &[])
-            .stdout
-            .starts_with("violated")
-    );
-}
-
-#[test]
-fn a_node_can_crash_while_a_timer_waits() {
-    let log = r#"{"node": "c", "sent": "t(#c)"}
-        {"node": "c", "sent": "t(#c)", "crash": true}"#;
-    assert_eq!(
-        checked("timer t; t(#c)@async :- ask(#c, _); seen(late) :- t();", log, &[]).code,
-        Some(0)
-    );
 }

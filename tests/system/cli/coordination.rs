@@ -1,8 +1,8 @@
 //! Tests `watershed coordinate`: its programs are confluent, and its JSON objects and exit codes
 //! are as documented.
 
-use crate::cli::invocation::{corpus, directory, file, watershed};
-use crate::seeds;
+use support::command::{corpus, directory, file, watershed};
+use support::seeds;
 
 #[test]
 fn printed_programs_are_confluent() {
@@ -109,21 +109,6 @@ fn prices_change_plans() {
         let output = watershed(&["coordinate", &marriage, "--prices", prices]);
         assert!(output.code == Some(2) && output.stderr.contains(code), "{}", output.stderr);
         assert_eq!(output.stdout, "");
-    }
-}
-
-#[test]
-fn unsupported_options_are_refused() {
-    let output = watershed(&["coordinate", &corpus("cart/destructive.ded"), "--full"]);
-    assert!(output.code == Some(2) && output.stderr.contains("E1401"), "{}", output.stderr);
-    for option in ["--instance", "--valuation"] {
-        let output =
-            watershed(&["coordinate", &corpus("papers/marriage.ded"), option, "nodes n1;"]);
-        assert!(
-            output.code == Some(2) && output.stderr.contains("does not accept `--instance`"),
-            "{}",
-            output.stderr
-        );
     }
 }
 

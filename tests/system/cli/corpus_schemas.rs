@@ -2,9 +2,7 @@
 //! schema, and must not have other fields. Limits keep each command short, and an answer that
 //! reached a limit has the same schema. `make test` takes one program in 17.
 
-use crate::cli::invocation::{corpus, directory, watershed};
-use crate::cli::schemas::{errors, strict};
-use crate::seeds;
+use super::schemas::{errors, strict};
 use cli::commands::test::walk;
 use jsonschema::Validator;
 use serde_json::Value;
@@ -12,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use support::command::{corpus, directory, watershed};
+use support::seeds;
 
 /// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has
 /// written one.

@@ -1,6 +1,6 @@
 //! `equiv`: programs that are the same, programs that differ, and comparisons that are refused.
 
-use crate::cli::invocation::{corpus, directory, file, watershed};
+use support::command::{corpus, directory, file, watershed};
 
 const RULES: &str =
     "nodes a, b; output got; m(#b, X)@async :- put(X); got(X)@next :- m(X); got(X)@next :- got(X);";
@@ -125,24 +125,6 @@ fn programs_that_are_the_same_on_their_own_instance_may_differ_on_another() {
     assert!(quiet.starts_with("different: ") && quiet.lines().count() == 1, "{quiet}");
 }
 
-/// `q` is an event of both programs, but only one of them has `off`. An instance with `off` must
-/// work for both.
-#[test]
-fn an_instance_with_a_relation_of_one_program_can_be_given_to_both() {
-    let directory = directory();
-    let name = |name: &str, text: &str| {
-        file(directory.path(), name, text).to_str().expect("UTF-8").to_string()
-    };
-    let one =
-        name("one.ded", "nodes a; output p; p(X)@next :- q(#L, X); p(X)@next :- p(X); event q;");
-    let other = name(
-        "other.ded",
-        "nodes a; output p; p(X)@next :- q(#L, X), notin off(X); p(X)@next :- p(X); event q, off;",
-    );
-    let instance = "nodes n1; q(#n1, v1)@1; off(#n1, v1)@1;";
-    assert_eq!(watershed(&["equiv", &one, "--instance", instance, "--", &other]).code, Some(1));
-}
-
 #[test]
 fn programs_with_unknowns_are_compared_for_given_values() {
     let directory = directory();
@@ -165,68 +147,4 @@ fn programs_with_unknowns_are_compared_for_given_values() {
         "{}",
         output.stderr
     );
-}
-
-#[test]
-fn mistakes_with_unknowns_of_two_programs_are_named() {
-    use crate::cli::invocation::with_input;
-
-    let start = "nodes a; output p; p(X)@next :- p(X); ";
-    let directory = directory();
-    let other = |text: &str| {
-        let path = file(directory.path(), "other.ded", &format!("{start}{text}"));
-        path.to_str().expect("UTF-8").to_string()
-    };
-    let own = format!("{start}p(X)@next :- q(X); q(#a, ?x); assume ?x > 3;");
-    for (text, options, code, message) in [
-        ("p(X)@next :- q(X); q(#a, ?x);", &[][..], "E1202", "choose values with `--valuation"),
-        (
-            "p(10 / (X - 5))@next :- q(X); q(#a, ?x);",
-            &["--valuation", "?x == 5"],
-            "E0801",
-            "in a reachable step",
-        ),
-        (
-            "p(X)@next :- q(X); q(#a, ?y);",
-            &["--valuation", "?x == 4"],
-            "E1203",
-            "the program has no unknown `?x`",
-        ),
-        (
-            "p(X)@next :- q(X); q(#a, 1);",
-            &["--instance", "nodes a;"],
-            "E1202",
-            "values are needed here",
-        ),
-        ("p(X, 1)@next :- q(X); q(#a, 1);", &[], "E02", "p"),
-    ] {
-        let output = with_input(&[&["equiv", "-"], options, &["--", &other(text)]].concat(), &own);
-        assert_eq!(output.code, Some(2), "{text}: {}", output.stderr);
-        assert!(
-            output.stderr.contains(code) && output.stderr.contains(message),
-            "{text}: {}",
-            output.stderr
-        );
-    }
-    let known = other("p(X)@next :- q(X); q(#a, 1);");
-    let output = watershed(&["equiv", &known, "--valuation", "?x == 1", "--", &known]);
-    assert!(
-        output.code == Some(2) && output.stderr.contains("the program has no unknowns"),
-        "{}",
-        output.stderr
-    );
-    let without =
-        with_input(&["equiv", "-", "--", &known], "output p; p(X)@next :- q(X); input q(x);");
-    assert!(without.code == Some(2) && without.stderr.contains("no nodes"), "{}", without.stderr);
-}
-
-#[test]
-fn options_after_the_dashes_are_rejected_with_help() {
-    let p = corpus("papers/overwrite.ded");
-    let output = watershed(&["equiv", &p, "--", &p, "--compare", "value"]);
-    assert_eq!(output.code, Some(2), "{output:#?}");
-    for part in ["E0606", "found the option `--compare`", "write options before `--`"] {
-        assert!(output.stderr.contains(part), "{part}: {}", output.stderr);
-    }
-    assert!(!output.stderr.contains("E0601"), "the relation is no file: {}", output.stderr);
 }

@@ -1,9 +1,9 @@
 //! `expand`: prints the plain program for a program with shorthands.
 
-use crate::cli::invocation::{directory, file, watershed, with_input};
-use crate::seeds;
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use support::command::{watershed, with_input};
+use support::seeds;
 
 fn plain(text: &str) -> String {
     let output = with_input(&["expand", "-"], text);
@@ -42,19 +42,6 @@ fn each_shorthand_stands_for_rules() {
     }
 }
 
-#[test]
-fn the_last_file_counts_for_a_constant() {
-    let directory = directory();
-    let path = |path: PathBuf| path.to_str().expect("UTF-8").to_string();
-    let included = "const n = 1, m = 1; p(#a, n); p(#a, m);\n";
-    file(directory.path(), "library.ded", included);
-    let program =
-        path(file(directory.path(), "program.ded", "include \"library.ded\"; const n = 2;"));
-    let instance = path(file(directory.path(), "instance.ded", "const m = 3;"));
-    assert_eq!(watershed(&["expand", &program]).stdout, "p(#a, 2);\np(#a, 1);\n");
-    assert_eq!(watershed(&["expand", &program, &instance]).stdout, "p(#a, 2);\np(#a, 3);\n");
-}
-
 /// Each program with shorthands has the same answer as its plain program.
 #[test]
 fn plain_programs_have_the_same_answers() {
@@ -75,7 +62,7 @@ fn plain_programs_have_the_same_answers() {
     for path in seeds::sample(programs, 4) {
         let path = path.to_str().expect("UTF-8");
         let long = watershed(&["expand", path]).stdout;
-        let answer = |output: crate::cli::invocation::Output| {
+        let answer = |output: support::command::Output| {
             let mut json = output.json();
             let states: Vec<Value> = json["invariants"]
                 .as_array()

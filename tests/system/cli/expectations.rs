@@ -1,10 +1,10 @@
 //! `test`: checks the expectations in programs.
 
-use crate::cli::invocation::{corpus, directory, file, watershed};
-use crate::seeds;
+use support::command::{corpus, directory, file, watershed};
+use support::seeds;
 
-/// The families of programs that `make test` gives to the command. `tests/corpus.rs` checks
-/// expectations in the library.
+/// The families of programs that `make test` gives to the command. `tests/differential/corpus.rs`
+/// checks expectations in the library.
 const SAMPLE: [&str; 5] = ["channels", "counting", "papers", "reclamation", "unknown"];
 
 #[test]

@@ -1,12 +1,12 @@
-//! Questions that engineers ask about a protocol, with the options for them.
+//! The options for faults, deliveries and clocks, on the programs of the family `questions`.
 
-use crate::cli::invocation::{corpus, watershed, with_input};
+use support::command::{corpus, watershed};
 
 /// Runs `watershed check` on a program of the family `questions`. If the check fails, also replays
 /// the witness.
 fn check(program: &str, options: &[&str], code: i32, verdict: &str) -> serde_json::Value {
     let program = corpus(&format!("questions/{program}.ded"));
-    let directory = crate::cli::invocation::directory();
+    let directory = support::command::directory();
     let witness = directory.path().join("witness.json");
     let witness = witness.to_str().expect("UTF-8");
     let mut arguments = vec!["check", &program, "--format", "json"];
@@ -63,33 +63,4 @@ fn a_key_excludes_inputs() {
     let program = corpus("questions/ledger.ded");
     let json = watershed(&["prove", &program, "--format", "json"]).json();
     assert!(json["invariants"][0]["holds"].is_null() && json["verdict"] != "violated", "{json:#}");
-}
-
-/// Crashed nodes lack facts, but this is not a difference between outcomes.
-#[test]
-fn crashed_nodes_do_not_count_beside_a_choice() {
-    let text = "nodes b, c; choice ack; output log; log(#c, x)@2; log(P)@next :- log(P);
-        own(#b); ack()@async :- own(); ack()@next :- ack();";
-    let output = with_input(&["check", "-", "--crashes", "1"], text);
-    assert_eq!(output.code, Some(0), "{output:#?}");
-    let output = with_input(&["check", "-", "--crashes", "1", "--why"], text);
-    assert_eq!(output.code, Some(0), "{output:#?}");
-    assert_eq!(with_input(&["check", "-"], text).code, Some(0));
-    let text = "nodes a, b; output got; choice got; f(#a)@1; m(#b)@async :- f(#a); got()@next :- m(); keep got;";
-    assert_eq!(with_input(&["check", "-"], text).code, Some(0));
-    let output = with_input(&["check", "-", "--crashes", "1", "--faulty", "a"], text);
-    assert!(output.code == Some(1) && output.stdout.starts_with("diffluent"), "{output:#?}");
-}
-
-#[test]
-fn a_choice_is_compared_in_whole_runs() {
-    let text =
-        "nodes a, b; choice ack; log(#a, x)@2; log(#a, y)@1; log(P)@next :- log(P); peer(#a, b);
-        msg(#B, A, P)@async :- log(#A, P), peer(#A, B), notin ack(#A, B, P);
-        ack(#A, B, P)@async :- kept(#B, P), peer(#B, A); ack(B, P)@next :- ack(B, P);
-        kept(P)@next :- msg(_, P); kept(P)@next :- kept(P);";
-    for reductions in [&[][..], &["--no-reduction"]] {
-        let output = with_input(&[&["explore", "-"], reductions].concat(), text);
-        assert_eq!(output.code, Some(1), "{reductions:?}: {output:#?}");
-    }
 }

@@ -1,8 +1,8 @@
 //! `faults` on the command line: verdicts, exit codes, reports and refused questions.
 
-use crate::cli::invocation::{corpus, watershed, with_input};
+use support::command::{corpus, watershed, with_input};
 
-fn faults(program: &str, options: &[&str]) -> crate::cli::invocation::Output {
+fn faults(program: &str, options: &[&str]) -> support::command::Output {
     let file = corpus(&format!("faults/{program}.ded"));
     watershed(&[&["faults", &file], options].concat())
 }
@@ -61,32 +61,6 @@ fn verdicts_have_exit_codes() {
     let timed =
         faults("redundant", &["--eot", "11", "--eff", "10", "--timeout", "0", "--format", "json"]);
     assert_eq!((timed.code, &timed.json()["basis"]), (Some(3), &"bound:time".into()));
-}
-
-#[test]
-fn invalid_questions_are_refused() {
-    let refused = |options: &[&str], code: &str| {
-        let output = faults("retry", options);
-        assert_eq!(output.code, Some(2), "{options:?}");
-        assert!(output.stderr.contains(code), "{options:?}: {}", output.stderr);
-    };
-    refused(&["--eot", "4", "--eff", "5"], "E0901");
-    refused(&["--eot", "0"], "E0901");
-    refused(&["--eot", "many"], "E0607");
-    refused(&["--nodes", "a,b,cc"], "E0903");
-    let text = "nodes a; p(a); q(X) :- p(X);";
-    assert!(with_input(&["faults", "-"], text).stderr.contains("E0902"));
-    let errs =
-        "nodes a, b; go(a, b, 0)@1; m(Y, N)@async :- go(X, Y, N); at(b, 1)@2; missing(Y) :- at(Y, _), notin m(Y, _);
-                bad(Y) :- missing(Y), at(Y, K), Z == K / 0, Z > 0;
-                pre(Y) :- at(Y, _)@2; post(Y) :- at(Y, _)@2, notin bad(Y)@2;";
-    let output = with_input(&["faults", "-", "--eot", "3", "--eff", "2"], errs);
-    assert_eq!(output.code, Some(2), "{output:?}");
-    assert!(
-        output.stderr.contains("E0801") && output.stderr.contains("a to b lost in round 1"),
-        "{}",
-        output.stderr
-    );
 }
 
 #[test]
@@ -196,31 +170,6 @@ fn options_of_check_are_usage_errors() {
     let help = watershed(&["faults", "--help"]).stdout;
     let words: Vec<&str> = help.split_whitespace().collect();
     assert!(words.join(" ").contains("watershed check --omissions 1"), "{help}");
-}
-
-/// Without an explicit location, `pre` is at the client and `post` at a replica. So their tuples
-/// are never equal.
-#[test]
-fn a_specification_at_two_nodes_is_explained() {
-    let program = |pre: &str, post: &str| {
-        format!(
-            "nodes client, a, b; send(#client, x)@1; stored(#a, X)@async :- send(#client, X);
-            stored(#b, X)@async :- send(#client, X); stored(#N, X)@next :- stored(#N, X);
-            sent(#client, X)@next :- send(#client, X); sent(#client, X)@next :- sent(#client, X);
-            {pre} :- sent(#client, X); {post} :- stored(#a, X), stored(#b, X);"
-        )
-    };
-    let options = ["faults", "-", "--eot", "6", "--eff", "0"];
-    let nowhere = with_input(&options, &program("pre(X)", "post(X)"));
-    assert!(
-        nowhere.stderr.contains("`pre` has a location, but `post` has none"),
-        "{}",
-        nowhere.stderr
-    );
-    let apart = with_input(&options, &program("pre(X)", "post(#a, X)"));
-    assert!(apart.stderr.contains("give both rules the same location"), "{}", apart.stderr);
-    let together = with_input(&options, &program("pre(#client, X)", "post(#client, X)"));
-    assert_eq!((together.code, together.stderr.as_str()), (Some(0), ""));
 }
 
 #[test]

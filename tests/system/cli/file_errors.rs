@@ -1,13 +1,13 @@
 //! Lets each call that reads or writes a file fail once. Each time, there must be a clear error,
 //! and the user's files must be unchanged.
 
-use crate::cli::checkpoints::order_recording;
-use crate::cli::files::contents;
-use crate::cli::invocation::{binary, corpus, directory, file};
-use crate::seeds;
+use super::checkpoints::order_recording;
+use super::files::contents;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::{Output, Stdio};
+use support::command::{binary, corpus, directory, file};
+use support::seeds;
 
 /// Commands that together contain all calls. `%` marks the files that a command writes.
 const COMMANDS: [&str; 15] = [
@@ -87,7 +87,7 @@ fn call_sites() -> BTreeSet<String> {
     let mut sites = BTreeSet::new();
     let mut open = vec![Path::new("src").to_path_buf()];
     while let Some(path) = open.pop() {
-        // `tests/lsp.rs` tests the calls of the language server.
+        // `tests/system/lsp.rs` tests the calls of the language server.
         if path.ends_with("src/lsp") {
             continue;
         }

@@ -1,10 +1,10 @@
 //! Protects the files of users: no command replaces a file that it reads, or reads a file that the
 //! user did not name.
 
-use crate::cli::invocation::{Output, binary, corpus, directory, file, with_input};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use support::command::{Output, binary, corpus, directory, file, with_input};
 
 /// Runs the binary in a directory.
 fn run_in(directory: &Path, arguments: &[&str]) -> Output {

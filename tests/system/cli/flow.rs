@@ -1,6 +1,6 @@
 //! `flow` on the command line: verdicts, exit codes, reports and refused descriptions.
 
-use crate::cli::invocation::{corpus, watershed, with_input};
+use support::command::{corpus, watershed, with_input};
 
 #[test]
 fn an_anomaly_is_a_no_with_its_derivation_and_its_remedy() {
@@ -124,29 +124,6 @@ fn a_program_comes_with_the_runs_that_bear_its_labels_out() {
     );
     let verbose = watershed(&["flow", &file, "-v"]);
     assert!(verbose.stdout.contains("Then forever:"), "{}", verbose.stdout);
-}
-
-#[test]
-fn a_program_whose_labels_hold_is_a_yes_and_one_that_is_cut_is_open() {
-    let file = corpus("flow/ads-campaign-sealed-rules.yaml");
-    let output = watershed(&["flow", &file]);
-    assert_eq!(output.code, Some(0), "{}", output.stderr);
-    assert!(
-        output
-            .stdout
-            .contains("answer     the same in every run on this network: all were explored"),
-        "{}",
-        output.stdout
-    );
-    let cut = watershed(&["flow", &file, "--max-states", "2"]);
-    assert_eq!(cut.code, Some(3), "{}", cut.stdout);
-    assert!(
-        cut.stdout.starts_with("inconclusive: ") && cut.stdout.contains("bound:states"),
-        "{}",
-        cut.stdout
-    );
-    let wrong = watershed(&["flow", &file, "--max-states", "few"]);
-    assert!(wrong.code == Some(2) && wrong.stderr.contains("--max-states"), "{}", wrong.stderr);
 }
 
 #[test]

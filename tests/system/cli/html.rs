@@ -1,7 +1,8 @@
-//! Answers as web pages (`--format html`). `tests/browser.rs` tests how they behave in a browser.
+//! Answers as web pages (`--format html`). `tests/system/browser.rs` tests how they behave in a
+//! browser.
 
-use crate::cli::invocation::{corpus, directory, file, watershed};
 use std::collections::BTreeSet;
+use support::command::{corpus, directory, file, watershed};
 
 /// Checks a page: it has one style and no script, loads nothing, and its links lead to places on
 /// the page.
@@ -118,7 +119,7 @@ fn a_page_is_the_same_at_any_number_of_threads() {
 
 #[test]
 fn symbols_that_are_markup_stay_text() {
-    let page = page(&["check", "tests/browser/scripted.ded"]);
+    let page = page(&["check", "tests/system/browser/scripted.ded"]);
     assert!(page.contains("&lt;script&gt;document.title='taken'&lt;/script&gt;"));
 }
 

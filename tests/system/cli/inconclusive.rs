@@ -1,10 +1,10 @@
 //! Limits: the answer is inconclusive, names the limit and the progress, and suggests what to try.
 //! Also tests signals.
 
-use crate::cli::invocation::{binary, corpus, signal_after, watershed, with_input};
-use crate::seeds;
 use std::process::Stdio;
 use std::time::Duration;
+use support::command::{binary, corpus, signal_after, watershed, with_input};
+use support::seeds;
 
 /// A counter that grows forever.
 const COUNTER: &str = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1; m(#X)@async :- s(#X, N);";
@@ -38,23 +38,6 @@ fn each_bound_is_named() {
 }
 
 #[test]
-fn a_counter_is_said_to_be_infinite() {
-    let output = with_input(&["check", "-", "--max-states", "100"], COUNTER);
-    assert_eq!(output.code, Some(3), "{output:#?}");
-    assert!(
-        output.stdout.starts_with(
-            "inconclusive: the search reached its state limit (`--max-states`) before it found an answer\n"
-        )
-    );
-    assert!(output.stdout.contains("of the 100 states are not explored yet"), "{}", output.stdout);
-    assert!(output.stdout.contains("add a guard such as `N < 10`"), "{}", output.stdout);
-    assert!(output.stderr.contains("W0704"), "{}", output.stderr);
-    let run = with_input(&["run", "-", "--max-states", "10"], COUNTER);
-    assert_eq!(run.code, Some(3), "{run:#?}");
-    assert!(run.stdout.starts_with("inconclusive: "), "{}", run.stdout);
-}
-
-#[test]
 fn too_many_messages_at_one_node_are_named() {
     let events: String = (1..=24).map(|value| format!("go(#c, {value})@1;\n")).collect();
     let text = format!(
@@ -83,8 +66,8 @@ fn the_time_is_kept_and_leaves_room_to_judge() {
 
 #[test]
 fn a_signal_ends_a_search_with_a_report() {
-    let directory = crate::cli::invocation::directory();
-    let program = crate::cli::invocation::file(directory.path(), "counter.ded", COUNTER);
+    let directory = support::command::directory();
+    let program = support::command::file(directory.path(), "counter.ded", COUNTER);
     for signal in ["-INT", "-TERM"] {
         let child = binary()
             .args([
@@ -113,11 +96,11 @@ fn a_signal_ends_a_search_with_a_report() {
 /// signal.
 #[test]
 fn a_signal_keeps_violations_that_are_known() {
-    let directory = crate::cli::invocation::directory();
+    let directory = support::command::directory();
     let text = format!(
         "never bad, other; {COUNTER} bad(#a) :- s(#a, 3); other(#a) :- s(#a, 3), s(#a, 4);"
     );
-    let program = crate::cli::invocation::file(directory.path(), "bad.ded", &text);
+    let program = support::command::file(directory.path(), "bad.ded", &text);
     let child = binary()
         .args([
             "check",

@@ -1,6 +1,6 @@
 //! Invalid input: exit code 2, with diagnostics on standard error and in the JSON object.
 
-use crate::cli::invocation::{binary, corpus, directory, file, strings, watershed, with_input};
+use support::command::{binary, corpus, directory, file, strings, watershed, with_input};
 
 #[test]
 fn every_program_that_must_be_refused_is() {

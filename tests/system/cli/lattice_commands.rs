@@ -1,9 +1,9 @@
 //! Commands on programs whose columns merge. Where possible, they are compared with the same
 //! program in plain Dedalus.
 
-use super::invocation::{Output, corpus, directory, file, watershed};
 use serde_json::Value;
 use std::fs;
+use support::command::{corpus, directory, file, watershed};
 
 /// Programs whose outputs have sets in place of single elements, so that the plain versions have
 /// other outcomes.
@@ -102,37 +102,6 @@ fn streams_that_merge_have_labels() {
     );
 }
 
-/// Returns a program whose join is wrong if the greatest times are equal, and above 100.
-fn late_mistake(time: u64) -> Output {
-    let text = format!(
-        "nodes a, b, r; output value; lattice last = (T: max, V: max);
-        join last((T, V), (U, W)) = (T, V) :- T > U; join last((T, V), (U, W)) = (U, W) :- U > T;
-        join last((T, V), (T, W)) = (T, V) :- T > 100; join last((T, V), (T, W)) = (T, max(V, W));
-        lattice store(P: last); put(#a, {time}, 5)@1; put(#b, {time}, 7)@1; store(#r, (T, V))@async :- put(T, V);
-        keep store; value(V) :- exact store((_, V));"
-    );
-    let directory = directory();
-    let path = file(directory.path(), "program.ded", &text);
-    watershed(&["check", path.to_str().expect("UTF-8")])
-}
-
-#[test]
-fn a_search_checks_the_laws_on_the_values_that_it_meets() {
-    let output = late_mistake(20);
-    assert!(output.code == Some(0) && output.stderr.contains("W1703"), "{output:#?}");
-    let output = late_mistake(200);
-    assert!(output.code == Some(2) && output.stderr.contains("E1707"), "{output:#?}");
-    assert!(output.stderr.contains("(200, 5) with (200, 7)"), "{output:#?}");
-}
-
-#[test]
-#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
-fn a_proved_join_allows_theorems() {
-    let output = watershed(&["check", "--quiet", &corpus("lattices/newest-values.ded")]);
-    assert!(output.stdout.contains("for any number of nodes and any input"), "{output:#?}");
-    assert_eq!(output.stderr, "");
-}
-
 /// Three replicas send their whole state again and again. Without the reduction for messages that
 /// the addressee already carries, there are millions of states.
 #[test]
@@ -143,70 +112,4 @@ fn gossip_has_few_states() {
     let (code, found) = answer(&["explore"], text);
     let states = found["statistics"]["states"].as_u64();
     assert!(code == Some(0) && states.is_some_and(|states| states < 5_000), "{found:#}");
-}
-
-/// Programs whose answers were once wrong, with the command, the exit code, and a part of what it
-/// prints.
-const ONCE_WRONG: [(&str, i32, &str, &str); 8] = [
-    (
-        "explore",
-        1,
-        "diffluent",
-        "nodes a, b; output seen; lattice pair = (A: max, B: max); lattice seen(P: pair); measured(#a, 7, 1);
-        seen(#b, (S, L))@async :- measured(S, L);",
-    ),
-    (
-        "explore",
-        2,
-        "both is monotone, but not a morphism",
-        "nodes a, b, d; output done; lattice s(M: map<max>); lattice t(N: max);
-        morphism both(M: map<max>): max = min(at(M, x), at(M, y)); keep t; t(both(M)) :- s(M); s(#d, M)@async :- mine(M);
-        mine(#a, {x: 5, y: 1})@1; mine(#b, {x: 1, y: 5})@1; done() :- t(N), N >= 2;",
-    ),
-    (
-        "prove",
-        2,
-        "E1707",
-        "nodes a, b, d; output done; lattice s(S: set); lattice t(N: max); morphism inner(S: set): max = size(S) / 4;
-        morphism outer(S: set): max = inner(S); keep t; t(outer(S)) :- s(S); s(#d, S)@async :- mine(S);
-        mine(#a, {1, 2, 3})@1; mine(#b, {4, 5, 6})@1; done() :- t(N), N >= 1;",
-    ),
-    (
-        "check --omissions 1 --duplications 1",
-        0,
-        "holds: ",
-        "nodes a, b; lattice s(N: max); m(#a, 1)@1; s(N) :- m(N); keep s; s(#b, N)@async :- s(#a, N);
-        pre(#b) :- s(#b, _); post(#b) :- s(#b, _); lost(#b) :- pre(#b), notin post(#b); finally never lost;",
-    ),
-    (
-        "explore --max-states 1000",
-        1,
-        "diffluent",
-        "nodes a, b, d; output s; lattice rec = (A: max, B: set); lattice s(V: rec); mine(#a, 1); mine(#a, 2); mine(#b, 2);
-        s((N, {N})) :- mine(N); s(#M, V)@async :- s(#N, V), node(M);",
-    ),
-    (
-        "check -v", 0, "last(#a, 7, red)",
-        "nodes a; output last; lattice best(P: max); e(#a, 3, blue)@1; e(#a, 7, red)@1; best((T, V)) :- e(T, V); keep best;
-        last(T, V) :- exact best(P), (T, V) == P;",
-    ),
-    ("check", 2, "`in` cannot be negated", "nodes a; s(#a, {1}); p(X) :- s(S), e(X), notin X in S; e(#a, 1);"),
-    (
-        "check",
-        2,
-        "E1701",
-        "nodes a; output total; lattice c(C: map<max>); e(#a)@1; c({x: 1}) :- e(); keep c; total(T) :- c(C), T == sum(C);",
-    ),
-];
-
-#[test]
-fn answers_that_were_once_wrong_are_right() {
-    for (command, code, part, text) in ONCE_WRONG {
-        let directory = directory();
-        let path = file(directory.path(), "program.ded", text);
-        let arguments: Vec<&str> = command.split(' ').chain(path.to_str()).collect();
-        let output = watershed(&arguments);
-        let all = format!("{}{}", output.stdout, output.stderr);
-        assert!(output.code == Some(code) && all.contains(part), "{command} {text}\n{output:#?}");
-    }
 }

@@ -1,7 +1,7 @@
 //! Answers for programs with columns that merge, where the values of a cell can rise and fall
 //! forever.
 
-use crate::cli::invocation::with_input;
+use support::command::with_input;
 
 /// Returns the contested facts, after both runs were replayed.
 fn contested(program: &str) -> Vec<String> {
@@ -27,34 +27,4 @@ fn many_values_in_a_loop_are_no_limit() {
          s({{X}}) :- phase(P), item(X), X != P; s({{99}}) :- late();"
     );
     assert_eq!(contested(&text), ["s(#n, {99})"]);
-}
-
-#[test]
-fn promises_read_final_values() {
-    let text = |seal: &str| {
-        format!(
-            "nodes a; lattice votes(P, W: set); key votes(P, _); v(#a, p, x)@1; v(#a, p, y)@2; {seal}
-             votes(P, {{X}}) :- v(P, X); keep votes, done; seal votes(P, _) :- done(P);"
-        )
-    };
-    assert_eq!(with_input(&["check", "-"], &text("done(#a, p)@2;")).code, Some(0));
-    assert_eq!(with_input(&["check", "-"], &text("done(#a, p)@1;")).code, Some(1));
-}
-
-#[test]
-fn versions_and_joins_can_stand_in_every_condition() {
-    let declared = "nodes a; output p; f(#a, 1)@1; lattice s(S: set); lattice d(D: dom<map<max>, set>); s({X}) :- f(X);
-        d({{a: X}: {X}}) :- f(X); z({9});";
-    for rule in [
-        "p(X) :- d(D), X in versions(D);",
-        "p(1) :- d(D), at(versions(D), a) >= 1;",
-        "p(X) :- s(S), X in S | {3};",
-        "p(1) :- exact s(S), notin z(S | {3});",
-    ] {
-        let output = with_input(
-            &["check", "-", "-v", "--compare", "p"],
-            &format!("{declared} {rule} keep p;"),
-        );
-        assert!(output.code == Some(0) && output.stdout.contains("p(#a, "), "{rule}: {output:#?}");
-    }
 }

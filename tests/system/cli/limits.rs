@@ -3,19 +3,19 @@
 //! The tests check answers and processor time, which unlike the time on the clock does not grow on
 //! a busy machine. Without its limit, each command takes tens of seconds or several gigabytes.
 
-use crate::cli::invocation::{
-    Output, binary, directory, eventually, file, signal_after, watershed, with_input,
-};
-use crate::cli::schemas::{errors, strict};
+use super::schemas::{errors, strict};
 use serde_json::Value;
 use std::fs::{self, File};
 use std::process::{Child, Stdio};
 use std::time::Duration;
+use support::command::{
+    Output, binary, directory, eventually, file, signal_after, watershed, with_input,
+};
 use wait4::Wait4 as _;
 
 /// A correct program whose proof takes seconds.
 #[cfg(feature = "z3")]
-const HARD_TO_PROVE: &str = include_str!("../../benchmarks/proofs/map-reduce.ded");
+const HARD_TO_PROVE: &str = include_str!("../../../benchmarks/proofs/map-reduce.ded");
 
 fn many_facts(count: usize) -> String {
     let facts: String = (0..count).map(|value| format!("r(#a, {value});\n")).collect();

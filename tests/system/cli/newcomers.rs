@@ -1,8 +1,8 @@
 //! Programs with typical mistakes of new users. A mistake must not look like an answer, and answers
 //! must not contradict each other.
 
-use crate::cli::invocation::{binary, with_input};
-use crate::seeds;
+use support::command::with_input;
+use support::seeds;
 
 /// Two clients write to a server that keeps the last write. The server has no facts, so only
 /// messages show that it is a node.
@@ -43,61 +43,6 @@ fn addresses_belong_to_a_network_that_is_not_declared() {
 }
 
 #[test]
-fn a_message_to_a_name_outside_a_declared_network_is_a_warning_that_names_its_source() {
-    let declared = format!("nodes a, b; {ADDRESS_FROM_DATA}");
-    let output = with_input(&["check", "-", "-q"], &declared);
-    assert!(
-        output.stderr.contains("W0505") && output.stderr.contains("the address comes from here"),
-        "{}",
-        output.stderr
-    );
-    assert!(output.stderr.contains("server(#a, s)"), "{}", output.stderr);
-}
-
-#[test]
-fn faults_know_the_same_network() {
-    let program = "begin(\"n1\", \"n2\", \"data\")@1; msg(M, N, D)@async :- begin(N, M, D);
-        got(M, D) :- msg(M, _, D); got(M, D)@next :- got(M, D); pre(D) :- got(M, D); post(D) :- got(M, D);";
-    let output = with_input(&["faults", "-", "--eot", "6", "--eff", "3"], program);
-    assert!(
-        output.stdout.starts_with("certified") && output.stdout.contains("n1, n2"),
-        "{output:#?}"
-    );
-}
-
-#[test]
-fn files_that_are_programs_by_themselves_are_not_silently_joined() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let [one, two] =
-        [("one.ded", "output p; nodes a; p(#a, x);"), ("two.ded", "nodes b; q(#b, x);")].map(
-            |(name, text)| {
-                let path = directory.path().join(name);
-                std::fs::write(&path, text).expect("written");
-                path
-            },
-        );
-    let output = binary().args(["check", "-q"]).args([&one, &two]).output().expect("it runs");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("W0508"), "{output:?}");
-}
-
-#[test]
-fn an_instance_has_a_network_and_facts_only() {
-    let program = "output v; nodes a; w(#a, x)@1; v(X)@next :- w(X); v(X)@next :- v(X);";
-    for (instance, code) in [
-        ("nodes a; w(#a, y)@1;", Some(0)),
-        ("nodes a; w(#a, y)@1; v(zz) :- w(X);", Some(2)),
-        ("nodes a; v(#a, y);", Some(2)),
-        ("nodes a; never v;", Some(2)),
-    ] {
-        let output = with_input(&["check", "-", "-q", "--instance", instance], program);
-        assert_eq!(output.code, code, "{instance}: {output:#?}");
-    }
-    let misspelt =
-        with_input(&["check", "-", "-q", "--instance", "nodes a; ww(#a, y)@1;"], program);
-    assert!(misspelt.stderr.contains("W0509"), "{misspelt:#?}");
-}
-
-#[test]
 fn a_theorem_does_not_pass_over_integers_beyond_their_bound() {
     let program = "output big; nodes a, s; p(#a, 4000000000)@1; m(#s, X)@async :- p(X);
         big(X * X)@next :- m(X); big(X)@next :- big(X);";
@@ -107,16 +52,6 @@ fn a_theorem_does_not_pass_over_integers_beyond_their_bound() {
         (&"inconclusive".into(), &"bound:integer".into()),
         "{json}"
     );
-}
-
-#[test]
-fn a_theorem_needs_steps_that_end() {
-    let output = with_input(
-        &["check", "-", "--max-facts", "1000"],
-        "output top; nodes n; top(#n, 1); top(N + 1) :- top(N);",
-    );
-    assert_eq!(output.code, Some(3), "{output:#?}");
-    assert!(output.stdout.contains("bound:facts"), "{}", output.stdout);
 }
 
 /// Returns a program that violates `never rare` only if the writes arrive in descending order. Few
@@ -179,54 +114,4 @@ fn coordination_keeps_every_payment_and_prints_a_program() {
     let printed = with_input(&["coordinate", "-"], confluent);
     assert!(printed.code == Some(0) && printed.stdout.ends_with(confluent), "{printed:#?}");
     assert_eq!(with_input(&["check", "-", "-q"], &printed.stdout).code, Some(0));
-}
-
-#[test]
-fn facts_with_an_arrow_are_facts_and_a_broken_item_changes_no_spelling() {
-    let written = "seed(#a) :- .\nr() :- seed();\ns()@next :- r();";
-    assert_eq!(with_input(&["check", "-", "-q"], written).code, Some(0));
-    let broken = with_input(&["check", "-"], "seed(#a, ) ;\nr() :- seed();\ns()@next :- r();");
-    assert_eq!(broken.stderr.matches("error[").count(), 1, "{}", broken.stderr);
-}
-
-#[test]
-fn a_stream_that_is_the_same_in_all_runs_is_no_anomaly() {
-    let directory = tempfile::tempdir().expect("a directory");
-    let program = "output joined; nodes left, p1, p2; moved(#left, p1, p2)@1; right(#p2, value);
-        subscribe(#P, left)@async :- moved(#left, _, P); answer(#L, V)@async :- subscribe(#P, L), right(V);
-        pick(max<V>) :- answer(V); joined(V)@next :- pick(V); joined(V)@next :- joined(V), notin pick(_);";
-    std::fs::write(directory.path().join("join.ded"), program).expect("written");
-    let description = "program: join.ded\ncomponents:\n  Send: { rules: [subscribe] }\n  Right: { rules: [answer] }\n  Resolve: { rules: [pick, joined] }\n";
-    let path = directory.path().join("join.yaml");
-    std::fs::write(&path, description).expect("written");
-    let output = binary().args(["flow", "-q"]).arg(&path).output().expect("it runs");
-    assert!(String::from_utf8_lossy(&output.stdout).starts_with("no-anomaly"), "{output:#?}");
-}
-
-#[test]
-fn misplaced_arguments_have_a_hint() {
-    let output = with_input(&["my.ded"], "");
-    assert!(
-        output.code == Some(2) && output.stderr.contains("`watershed check my.ded`"),
-        "{output:#?}"
-    );
-    let output = with_input(&["check", "--nodes", "a", "b"], "");
-    assert!(output.code == Some(2) && output.stderr.contains("`--nodes a,b`"), "{output:#?}");
-}
-
-#[test]
-fn drift_takes_a_constant() {
-    let program =
-        |steps: &str| format!("const lead = 2; drift {steps}; nodes a, b; output up; up(#a);");
-    assert!(with_input(&["check", "-"], &program("lead")).stdout.contains("drift"));
-    for wrong in ["slow", "0", "X"] {
-        let output = with_input(&["check", "-"], &program(wrong));
-        assert!(output.stderr.contains("expected a number of steps"), "{}", output.stderr);
-    }
-}
-
-#[test]
-fn words_of_a_property_in_the_wrong_order_are_explained() {
-    let output = with_input(&["check", "-"], "nodes a; up(#a); never finally up;");
-    assert!(output.stderr.contains("write `finally never r;`"), "{}", output.stderr);
 }

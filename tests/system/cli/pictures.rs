@@ -1,7 +1,7 @@
 //! Runs as pictures and traces (`--format svg|itf`).
 
-use crate::cli::invocation::{corpus, directory, file, watershed};
 use serde_json::Value;
+use support::command::{corpus, directory, file, watershed};
 
 /// Programs with all kinds of runs: two runs that differ, loops that return to a state, loops with
 /// growing buffers, a run to a violation, and runs on ordered channels.

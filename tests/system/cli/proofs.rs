@@ -1,7 +1,7 @@
 //! `prove`: its answers, their format, and its exit codes.
 
-use crate::cli::invocation::{corpus, directory, watershed, with_input};
-use crate::seeds;
+use support::command::{corpus, directory, watershed, with_input};
+use support::seeds;
 
 /// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule
 /// never fires, but it looks like a step that may not end, so the prover of whole runs does not

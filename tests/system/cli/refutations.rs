@@ -1,7 +1,7 @@
 //! `prove` without a proof: it looks for small instances as counterexamples.
 
-use crate::cli::invocation::{directory, file, watershed, with_input};
 use serde_json::Value;
+use support::command::{directory, file, watershed, with_input};
 
 /// A register that keeps the last write. Its instance has one write.
 const REGISTER: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
@@ -119,7 +119,7 @@ fn an_obligation_that_fails_refutes_nothing() {
         "{goal}"
     );
     // `proofs.rs` checks the same text for a cheaper program.
-    if crate::seeds::is_full() {
+    if support::seeds::is_full() {
         let shown = with_input(&["prove", "-"], LATE).stdout;
         assert!(
             shown.starts_with("not proved") && shown.contains("on this network or on small ones"),

@@ -1,12 +1,12 @@
 //! `reproduce` on small artifacts: the status of rows, exit codes, refused descriptions, and
 //! written files.
 
-use crate::cli::invocation::{Output, binary, directory, signal_after, watershed};
-use crate::cli::schemas::{errors, strict};
+use super::schemas::{errors, strict};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
+use support::command::{Output, binary, directory, signal_after, watershed};
 
 const DIFFLUENT: &str =
     "nodes n; g(#n); m(#n)@async :- g(#n); h(#n)@async :- g(#n); seen() :- m(), h(); output seen;";

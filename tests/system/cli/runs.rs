@@ -1,6 +1,6 @@
 //! `run`: in rounds, and with a random seed.
 
-use crate::cli::invocation::{corpus, strings, watershed, with_input};
+use support::command::{corpus, strings, watershed, with_input};
 
 #[test]
 fn a_run_ends_and_its_schedule_replays() {

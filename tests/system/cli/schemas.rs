@@ -1,20 +1,21 @@
 //! The JSON schema: `docs/schema.json` corresponds to the Rust types, and all output is valid. The
 //! example in `docs/interface.md` is valid, too.
 
-use crate::cli::invocation::{corpus, directory, file, watershed, with_input};
-use crate::seeds;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::path::Path;
+use support::command::{corpus, directory, file, watershed, with_input};
+use support::golden::assert_file;
+use support::repository::root;
+use support::seeds;
 
 /// With `WATERSHED_BLESS=1`, this test writes the schema instead of comparing it.
 #[test]
 fn the_schema_of_the_repository_is_that_of_the_types() {
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/schema.json");
+    let kept = root().join("docs/schema.json");
     let text =
         serde_json::to_string_pretty(&cli::schema::schema()).expect("a schema is JSON") + "\n";
-    let found = std::fs::read_to_string(&kept).unwrap_or_default();
-    crate::pages::commands::compare(&kept, &found, &text).unwrap_or_else(|wrong| panic!("{wrong}"));
+    assert_file(&kept, &text);
 }
 
 fn validator(name: &str) -> Validator {
@@ -269,9 +270,7 @@ fn witnesses_and_their_replays_validate() {
 /// steps. This test tries each alternative.
 #[test]
 fn the_example_of_the_interface_validates() {
-    let page =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/interface.md"))
-            .expect("a page");
+    let page = std::fs::read_to_string(root().join("docs/interface.md")).expect("a page");
     let block = page
         .split("## JSON")
         .nth(1)

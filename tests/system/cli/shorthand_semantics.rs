@@ -1,6 +1,6 @@
 //! Shorthands keep their meaning, and an instance fits its program.
 
-use crate::cli::invocation::{Output, with_input};
+use support::command::{Output, with_input};
 
 fn run(command: &str, options: &[&str], text: &str) -> Output {
     with_input(&[&[command, "-"], options].concat(), text)
@@ -114,22 +114,4 @@ fn const_works_wherever_a_constant_can_stand() {
     );
     let open = "const n = 2; nodes a; p(#a, ?v); q() :- p(2); never q;";
     assert_eq!(verdict("check", &["--valuation", "?v == n"], open), "violated");
-}
-
-#[test]
-fn an_instance_keeps_the_kinds_of_inputs() {
-    let text = "nodes a; p(#a, 1); e(#a, 1)@1; keep k; q(X) :- p(X), e(X), k(X); never q;";
-    let with = |facts: &str| verdict("check", &["--instance", &format!("nodes a; {facts}")], text);
-    assert_eq!(with("p(#a, 1); e(#a, 1)@2; k(#a, 1)@1; // a comment"), "violated");
-    assert_eq!([with("p(#a, 1)@1;"), with("k(#a, 1)@2;")], ["E0509"; 2]);
-    let sets = "nodes a; p(#a, {1}); q(X) :- p(S), X in S; never q;";
-    assert_eq!(verdict("check", &["--instance", "nodes a;"], sets), "holds");
-}
-
-#[test]
-fn faulty_names_nodes_of_the_instance() {
-    let text = "nodes a, b; to(#a, b)@1; post(#N)@async :- to(N); keep post; pre(N) :- to(N); finally post;";
-    let given = ["--instance", "nodes x, y; to(#x, y)@1;", "--omissions", "1", "--faulty", "x"];
-    assert_eq!(verdict("check", &given, text), "violated");
-    assert_eq!(verdict("check", &["--omissions", "1", "--faulty", ""], text), "E0901");
 }

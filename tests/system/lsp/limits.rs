@@ -1,8 +1,8 @@
 //! The server reports a program that exceeds its limits, and goes on.
 
-use super::client::{Client, on};
 use super::{REGISTER, URI};
 use serde_json::json;
+use support::editor::{Client, on};
 
 /// Starts a session about a type with this number of values. Its check takes cubic time and
 /// quadratic memory.

@@ -1,11 +1,10 @@
 //! Checks the references of a page of the book: links to pages and headings, and names of files in
 //! the repository.
 
+use super::{Piece, pieces};
 use std::collections::HashMap;
 use std::fs;
 use std::path::Path;
-
-use super::commands::{Piece, pieces};
 
 /// The folders of the repository. If text in code style starts with one of them, it must name an
 /// existing file.

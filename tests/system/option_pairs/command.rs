@@ -2,9 +2,9 @@
 //! replays.
 
 use super::ingredients::{BASE, INGREDIENTS, Ingredient, Role};
-use crate::cli::invocation::{Output, binary, directory, file, watershed};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use support::command::{Output, binary, directory, file, watershed};
 
 /// A set of ingredients, as indices into [`INGREDIENTS`].
 pub type Case = BTreeSet<usize>;

@@ -175,8 +175,8 @@ pub const EXEMPT: &[(&str, &str)] = &[
     ("--color", "it only colors the answer"),
     ("--help", "it reads no program"),
     ("--version", "it reads no program"),
-    ("--processes", "`distributed.rs` starts several processes"),
-    ("--rank", "`distributed.rs` starts several processes"),
-    ("--hostfile", "`distributed.rs` starts several processes"),
-    ("--secret-file", "`distributed.rs` starts several processes"),
+    ("--processes", "`tests/system/cluster.rs` starts several processes"),
+    ("--rank", "`tests/system/cluster.rs` starts several processes"),
+    ("--hostfile", "`tests/system/cluster.rs` starts several processes"),
+    ("--secret-file", "`tests/system/cluster.rs` starts several processes"),
 ];

@@ -55,6 +55,14 @@ fn quoted(rest: &str, quote: char) -> usize {
 
 /// Returns the text before its `#[cfg(test)]` module, which by convention is the last item of a
 /// file.
-fn without_tests(text: &str) -> &str {
-    text.find("\n#[cfg(test)]\nmod ").map_or(text, |at| &text[..at + 1])
+pub fn without_tests(text: &str) -> &str {
+    const START: &str = "\n#[cfg(test)]\nmod ";
+    for (at, _) in text.match_indices(START) {
+        // A declaration such as `mod tests;` can also stand at the top of a file.
+        let name = text[at + START.len()..].lines().next().unwrap_or_default();
+        if !name.ends_with(';') {
+            return &text[..at + 1];
+        }
+    }
+    text
 }

@@ -3,13 +3,10 @@
 
 #![forbid(unsafe_code)]
 
-#[path = "../../../generators/family.rs"]
-mod family;
-
 use std::process::ExitCode;
 
 use clap::Parser;
-use family::{Family, Receiver, Votes};
+use families::{Family, Receiver, Votes};
 use watershed_peers::families::{FamiliesArgs, Instance};
 use watershed_peers::protocol::Protocol;
 

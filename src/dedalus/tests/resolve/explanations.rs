@@ -2,9 +2,9 @@
 //! right one does not.
 
 use super::reading::{findings_with, read_whole};
-use crate::seeds::is_full;
 use dedalus::diagnostic::codes::TABLE;
 use dedalus::program::resolve::Options;
+use support::seeds::is_full;
 
 /// The code whose wrong example `make test` leaves out, because the resolver computes thousands of
 /// addresses before it gives up, which takes half a minute.

@@ -1,10 +1,11 @@
 //! Locations of rule bodies and heads in both spellings. Also tests the roles of rules, and the
 //! rules that are refused.
 
-use super::reading::{diagnostics, findings, findings_with, program, read_with, relation};
+use super::reading::{diagnostics, findings, findings_with, read_with, relation};
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::resolve::Options;
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Term, Value};
+use support::load::program;
 
 /// A program like Molly's assertions about message delivery.
 const DELIVERY: &str = "

@@ -1,7 +1,8 @@
 //! Resolves complete programs of the papers.
 
-use super::reading::{findings, program, relation};
+use super::reading::{findings, relation};
 use dedalus::program::{Destination, Kind, RuleKind, Spelling};
+use support::load::program;
 
 const ORDER_RECORDING: &str = "
 m(#S, X)@async :- go(#C, S, X);   seen(X) :- m(X);   seen(X)@next :- seen(X);

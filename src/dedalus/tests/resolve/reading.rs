@@ -1,10 +1,10 @@
 //! Functions that read program texts, for the other tests of the resolver.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::{Options, resolve};
+use dedalus::program::resolve::Options;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{Input, Loaded, load};
+use support::load::{Resolved, Source};
 
 /// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are
 /// left out.
@@ -17,14 +17,11 @@ pub fn read_with(text: &str, options: &Options) -> (SourceMap, Option<Program>, 
 
 /// Resolves a text, which must have no syntax errors.
 pub fn read_whole(text: &str, options: &Options) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
-    let Loaded { sources, mut trees, diagnostics: mut mistakes } =
-        load(&[Input::Text { name: "test.ded".to_string(), text: text.to_string() }]);
+    let source = Source::text(text).with_options(options);
+    let mistakes = source.parse().diagnostics;
     let of_syntax = |mistake: &Diagnostic| mistake.code.0.starts_with("E01");
     assert!(!mistakes.iter().any(of_syntax), "{text}\n{mistakes:#?}");
-    dedalus::program::resolve::forall::write_out(&sources, &mut trees, options, &mut mistakes);
-    let (program, mut diagnostics) = resolve(&sources, &trees, options);
-    let program = program.filter(|_| !mistakes.iter().any(Diagnostic::is_error));
-    diagnostics.extend(mistakes);
+    let Resolved { sources, program, diagnostics } = source.resolve();
     assert_eq!(
         program.is_none(),
         diagnostics.iter().any(Diagnostic::is_error),
@@ -52,12 +49,6 @@ pub fn findings_with(text: &str, options: &Options) -> Vec<(&'static str, usize)
 /// Like [`findings_with`], with default options.
 pub fn findings(text: &str) -> Vec<(&'static str, usize)> {
     findings_with(text, &Options::default())
-}
-
-/// Resolves a text that must have no errors.
-pub fn program(text: &str) -> Program {
-    let (_, program, diagnostics) = read_with(text, &Options::default());
-    program.unwrap_or_else(|| panic!("{text}\n{diagnostics:#?}"))
 }
 
 /// Returns the diagnostics of a text.

@@ -1,7 +1,7 @@
 //! The order and the repetition of items do not matter: a program stays valid or invalid, and a
 //! valid program stays the same.
 
-use super::reading::{findings, program, read_with};
+use super::reading::{findings, read_with};
 use dedalus::diagnostic::any_error;
 use dedalus::program::resolve::{Options, resolve};
 use dedalus::source::SourceMap;
@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use proptest::sample::subsequence;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
+use support::load::program;
 
 /// Items that are valid, or that have one error each. All families of errors occur.
 const ITEMS: [&str; 22] = [

@@ -1,11 +1,12 @@
 //! Checks resolved rules: the order of conditions, existential variables, possible runtime errors,
 //! repeated rules, kinds, strata and facts.
 
-use super::reading::{findings, findings_with, program, read_with, relation};
+use super::reading::{findings, findings_with, read_with, relation};
 use dedalus::program::resolve::Options;
 use dedalus::program::{
     Condition, Expr, Kind, NegatedTerm, Program, Rule, SymbolId, Term, Value, When,
 };
+use support::load::program;
 
 fn only(program: &Program) -> &Rule {
     let [rule] = &program.rules[..] else { panic!("{} rules", program.rules.len()) };

@@ -1,6 +1,6 @@
 //! Checks the table of codes, and its examples for syntax errors.
 
-use crate::syntax::parse;
+use super::parse;
 use dedalus::diagnostic::codes::{Code, NESTING_TOO_DEEP, TABLE, TOO_MANY_MISTAKES, lookup};
 use std::collections::BTreeSet;
 

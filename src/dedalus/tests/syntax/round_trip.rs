@@ -2,7 +2,6 @@
 //! preserved, and no text causes a panic.
 
 use super::{parse, parse_clean, trees};
-use crate::seeds;
 use cpu_time::ThreadTime;
 use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::{Ast, Comment, ItemKind, Spacing};
@@ -10,6 +9,7 @@ use dedalus::syntax::lexer::lex;
 use dedalus::syntax::parser::{parse_fact, parse_steps};
 use dedalus::syntax::print::{WIDTH, print};
 use proptest::prelude::*;
+use support::seeds;
 
 /// Returns the comments of a tree, in the order of the text.
 fn comments(ast: &Ast) -> Vec<String> {

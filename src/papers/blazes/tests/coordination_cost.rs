@@ -1,24 +1,17 @@
 //! Checks the generated systems of `benchmarks/generators/bin/coordination_cost.rs`. With seals or
 //! with a fixed order, all runs have the same outcome. This coordination costs messages or rounds.
 
-#[path = "../benchmarks/generators/coordination.rs"]
-mod coordination;
-#[path = "../benchmarks/generators/cost.rs"]
-mod cost;
-
-use coordination::{Coordination, ad_reporting, word_count};
-use cost::cost;
-use dedalus::program::resolve;
-use dedalus::syntax::load::Input;
+use families::coordination::{Coordination, ad_reporting, word_count};
 use semantics::budget::Budget;
-use verify::read::read;
+use support::cost::cost;
+use support::load::Source;
+use support::repository::root;
 use verify::{Plan, Problem, Verdict, decide};
 
 /// `paper-artifacts/blazes-2014` contains the generated programs. `WATERSHED_BLESS=1` updates them.
 #[test]
 fn the_artifact_contains_the_generated_programs() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("paper-artifacts/blazes-2014/programs");
+    let folder = root().join("paper-artifacts/blazes-2014/programs");
     for (system, generate) in [
         ("word-count", word_count as fn(usize, Coordination) -> String),
         ("ad-reporting", ad_reporting),
@@ -27,11 +20,7 @@ fn the_artifact_contains_the_generated_programs() {
             for coordination in Coordination::ALL {
                 let file = folder.join(format!("{system}-{workers}-{}.ded", coordination.name()));
                 let text = generate(workers, coordination);
-                if std::env::var_os("WATERSHED_BLESS").is_some() {
-                    std::fs::write(&file, &text).expect("a file that can be written");
-                }
-                let kept = std::fs::read_to_string(&file).unwrap_or_default();
-                assert!(kept == text, "{} is out of date: use `WATERSHED_BLESS=1`", file.display());
+                support::golden::assert_file(&file, &text);
             }
         }
     }
@@ -83,11 +72,7 @@ fn coordinated_word_count_is_confluent() {
         (Coordination::Ordered, Verdict::Confluent),
     ] {
         let text = word_count(1, coordination);
-        let read = read(
-            &[Input::Text { name: "generated.ded".to_string(), text }],
-            &resolve::Options::default(),
-        );
-        let (program, analysis) = read.program.unwrap_or_else(|| panic!("{:#?}", read.diagnostics));
+        let (program, analysis) = Source::text(&text).analyzed();
         let answer = decide(
             &Problem::new(&program, &analysis),
             Plan::CHECK.without_proofs(),

@@ -3,11 +3,12 @@
 
 mod white_box;
 
-use crate::seeds;
 use blazes::flow::strategy::Measure;
 use blazes::flow::{Answer, Graph, Label, analyse, read};
 use dedalus::syntax::load::Input;
 use proptest::prelude::*;
+use support::repository::root;
+use support::seeds;
 
 fn graph_of(text: &str) -> Graph {
     let read = read(&Input::Text { name: "graph.yaml".to_string(), text: text.to_string() });
@@ -52,7 +53,7 @@ fn the_oracles_of_the_paper() {
         ("ads-window-sealed", "response", "Async"),
         ("ads-campaign-window-sealed", "response", "Diverge"),
     ] {
-        let path = format!("{}/benchmarks/programs/flow/{file}.yaml", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/benchmarks/programs/flow/{file}.yaml", root().display());
         let text = std::fs::read_to_string(path).expect("the oracle's file");
         let graph = graph_of(&text);
         let answer = analyse(&graph);

@@ -1,9 +1,7 @@
 //! Tests explanations. Some are compared with expected trees. Random ones must consist of true
 //! claims, and must be sufficient for the fact.
 
-use crate::faults::random::{self, Choices, Fragment};
-use crate::faults::text::{node, program, run_of, specification};
-use crate::seeds;
+use crate::running::{node, run_of, specification};
 use dedalus::program::{Fact, Program, RelationId};
 use dedalus::source::SourceMap;
 use ldfi::view::reasons::of_rounds;
@@ -16,6 +14,9 @@ use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
+use support::generators::local_steps::{self, Choices, Fragment};
+use support::load::synchronous_program;
+use support::seeds;
 
 const RETRY: &str = "peer(a, b); bcast(a, x)@1;
 log(N, P) :- bcast(N, P);
@@ -35,7 +36,7 @@ fn shown(
     relation: &str,
     columns: [&str; 2],
 ) -> String {
-    let program = program(text);
+    let program = synchronous_program(text);
     let mut sources = SourceMap::new();
     sources.add("p.ded", text.to_string());
     let run = run_of(&program, spec, faults);
@@ -73,7 +74,7 @@ fn a_fact_is_explained_by_rules_messages_and_given_facts() {
 
 #[test]
 fn a_missing_fact_is_explained_by_lost_messages_and_failing_rules() {
-    let text = program(RETRY);
+    let text = synchronous_program(RETRY);
     let lost = Omission { time: 1, from: node(&text, "a"), to: node(&text, "b") };
     let faults = FaultSet::new([Fault::Omission(lost)]);
     let found = shown(RETRY, &specification(3, 2, 0), &faults, "post", ["b", "x"]);
@@ -219,7 +220,7 @@ proptest! {
     #![proptest_config(seeds::proptest_cases(seeds::size(500, 1500)))]
     fn explanations(choices in prop::collection::vec(any::<u16>(), 60..400), full: bool, chosen: u64, stops: bool, picked: u64) {
         let fragment = if full { Fragment::Full } else { Fragment::Finite };
-        let mut program = random::program(&mut Choices::new(&choices), fragment);
+        let mut program = local_steps::program(&mut Choices::new(&choices), fragment);
         if !full {
             program.rules.retain(|rule| rule.negative.is_empty() && !rule.head.is_aggregated());
         }

@@ -1,28 +1,25 @@
 //! Tests programs that are written for Molly. There is a test for each special case that they rely
 //! on (semantics §5), with results that were derived by hand.
 
-use crate::faults::text::{outcome, round};
+use crate::running::{outcome, round};
 use dedalus::program::resolve::Options;
 use dedalus::program::{NodeId, Program};
-use dedalus::syntax::load::Input;
 use ldfi::{Crash, CrashMode, FaultSet, Omission, Run, Specification, run};
 use semantics::budget::Budget;
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::fs;
 use std::path::Path;
-use verify::read::read;
+use support::load::Source;
 
 /// Reads a program for the nodes `a`, `b` and `c`.
-fn given(input: Input) -> Program {
+fn given(source: Source) -> Program {
     let nodes = Some(["a", "b", "c"].map(str::to_string).to_vec());
-    let found = read(&[input], &Options { synchronous: true, nodes, ..Options::default() });
-    let Some((program, _)) = found.program else { panic!("{:#?}", found.diagnostics) };
-    program
+    source.with_options(&Options { synchronous: true, nodes, ..Options::default() }).analyzed().0
 }
 
 fn of_text(text: &str) -> Program {
-    given(Input::Text { name: "molly.ded".to_string(), text: text.to_string() })
+    given(Source::text(text))
 }
 
 fn run_with(program: &Program, faults: &FaultSet) -> Run {
@@ -231,8 +228,7 @@ fn includes_are_searched_next_to_each_file_and_then_next_to_the_first() {
     );
     write(directory.path(), "lib/inner.ded", r#"r(N, V)@next :- q(N, V);"#);
     write(directory.path(), "facts.ded", r#"p("b", "y")@2;"#);
-    let program =
-        given(Input::from_argument(directory.path().join("main.ded").display().to_string()));
+    let program = given(Source::file(directory.path().join("main.ded").display().to_string()));
     let run = run_with(&program, &FaultSet::none());
     assert_eq!(in_round(&program, &run, 2, "r"), ["r(a, x)"]);
     assert_eq!(in_round(&program, &run, 3, "r"), ["r(b, y)"]);

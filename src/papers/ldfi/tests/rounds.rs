@@ -1,10 +1,7 @@
 //! Tests synchronous runs with faults. They are compared with results that were derived by hand,
 //! and with the local steps of each node.
 
-use crate::faults::brute::{fault_sets, minimal_counterexamples};
-use crate::faults::random::{self, Choices, Fragment};
-use crate::faults::text::{node, outcome, program, round, run_of, specification};
-use crate::seeds;
+use crate::running::{node, outcome, round, run_of, specification};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use ldfi::{Crash, CrashMode, FaultSet, Judgement, Omission, Specification, VerdictRule, run};
 use proptest::prelude::*;
@@ -14,6 +11,10 @@ use semantics::eval::{EvalError, LocalStep};
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::collections::BTreeSet;
+use support::generators::local_steps::{self, Choices, Fragment};
+use support::load::synchronous_program;
+use support::oracles::fault_sets::{fault_sets, minimal_counterexamples};
+use support::seeds;
 
 /// One node sends its facts to its peers in every round.
 const RETRY: &str = "peer(a, b); peer(a, c); bcast(a, x)@1;
@@ -34,7 +35,7 @@ fn crash(program: &Program, time: u64, at: &str) -> Fault {
 
 #[test]
 fn messages_arrive_in_the_next_round_or_never() {
-    let program = program(RETRY);
+    let program = synchronous_program(RETRY);
     let spec = specification(3, 3, 1);
     let free = run_of(&program, &spec, &FaultSet::none());
     assert_eq!(round(&program, &free, 1), ["peer(a, b)", "peer(a, c)", "bcast(a, x)", "log(a, x)"]);
@@ -51,7 +52,7 @@ fn messages_arrive_in_the_next_round_or_never() {
 
 #[test]
 fn a_crashed_node_sends_nothing_and_computes_or_stops() {
-    let program = program(RETRY);
+    let program = synchronous_program(RETRY);
     let mut spec = specification(4, 2, 1);
     let faults = FaultSet::new([omission(&program, 1, "a", "b"), crash(&program, 2, "a")]);
     let run = run_of(&program, &spec, &faults);
@@ -72,7 +73,7 @@ fn a_crashed_node_sends_nothing_and_computes_or_stops() {
 
 #[test]
 fn all_fault_sets_are_tried() {
-    let program = program(RETRY);
+    let program = synchronous_program(RETRY);
     let global = Global::new(&program);
     for (eot, eff, crashes, expected) in [(4, 2, 0, 0), (4, 2, 1, 2), (4, 0, 1, 0), (3, 3, 0, 2)] {
         let spec = specification(eot, eff, crashes);
@@ -96,7 +97,7 @@ fn all_fault_sets_are_tried() {
 fn the_two_rules_of_judgement_differ() {
     // If the message to b is lost, `pre(broken)` holds without `post(broken)`. In the run without
     // faults, `post(broken)` is missing, too, so the baseline ignores it.
-    let program = program(
+    let program = synchronous_program(
         "nodes a, b; go(a, b)@1; fine(B)@async :- go(A, B); fine(B)@next :- fine(B); late(b)@1; late(B)@next :- late(B);
          pre(kept) :- fine(b); post(kept) :- fine(b); pre(broken) :- late(B), notin fine(B);",
     );
@@ -113,7 +114,7 @@ fn the_two_rules_of_judgement_differ() {
 
 #[test]
 fn rules_across_nodes_and_named_rounds() {
-    let program = program(
+    let program = synchronous_program(
         "nodes a, b; p(a, b)@1; q(b, a)@1; first(a, one)@1; first(a, two)@2;
          met(X, Y) :- p(X, Y), q(Y, X);
          told(Y, X)@async :- q(Y, X), p(X, Y), X != Y;
@@ -192,7 +193,7 @@ fn node_by_node(
 
 /// Returns a random program without named rounds.
 fn random_program(choices: &[u16]) -> Program {
-    let mut program = random::program(&mut Choices::new(choices), Fragment::Full);
+    let mut program = local_steps::program(&mut Choices::new(choices), Fragment::Full);
     for rule in &mut program.rules {
         rule.positive.iter_mut().for_each(|atom| atom.time = None);
         rule.negative.iter_mut().for_each(|atom| atom.time = None);

@@ -1,23 +1,9 @@
-//! Reads programs from text, and runs them in synchronous rounds.
+//! Runs programs in synchronous rounds, for the other tests.
 
-use dedalus::program::resolve::Options;
-use dedalus::program::{NodeId, Program, resolve};
-use dedalus::source::SourceMap;
-use dedalus::syntax::parser;
+use dedalus::program::{NodeId, Program};
 use ldfi::{CrashMode, FaultSet, Run, Specification, run};
 use semantics::budget::Budget;
 use semantics::rounds::global::Global;
-
-/// Reads a program that must have no errors.
-pub fn program(text: &str) -> Program {
-    let mut sources = SourceMap::new();
-    let file = sources.add("p.ded", text.to_string());
-    let (tree, mistakes) = parser::parse(&sources, file);
-    assert_eq!(mistakes, [], "{text}");
-    let options = Options { synchronous: true, ..Options::default() };
-    let (program, diagnostics) = resolve::resolve(&sources, &[tree], &options);
-    program.unwrap_or_else(|| panic!("{diagnostics:#?}"))
-}
 
 pub fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
     Specification { eot, eff, crashes, crash_mode: CrashMode::default() }

@@ -7,8 +7,6 @@
 //! fault sets, messages can be lost in fewer of its rounds.
 
 use super::table::{Row, checked, enumerated};
-use crate::faults::brute::{fault_sets, number_of_fault_sets};
-use crate::seeds;
 use dedalus::program::{Program, Value};
 use ldfi::circuit::{Aggregated, Circuit, Gate, GateId, Literal, Switch};
 use ldfi::unroll::unroll;
@@ -21,6 +19,8 @@ use semantics::eval::scalar;
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::collections::BTreeSet;
+use support::oracles::fault_sets::{fault_sets, number_of_fault_sets};
+use support::seeds;
 
 /// The maximum number of fault sets for each row and crash mode. In a long `make test-all`, the
 /// second number applies, and the test takes one or two minutes.

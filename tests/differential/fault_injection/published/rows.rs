@@ -5,13 +5,13 @@
 //! messages can be lost in fewer of its rounds.
 
 use super::table::{Row, checked, enumerated};
-use crate::faults::brute::{minimal_counterexamples, number_of_fault_sets};
-use crate::seeds;
 use ldfi::{
     FaultSet, Judgement, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate, run,
 };
 use semantics::budget::Budget;
 use semantics::rounds::global::Global;
+use support::oracles::fault_sets::{minimal_counterexamples, number_of_fault_sets};
+use support::seeds;
 
 /// The maximum number of fault sets for each row. In a long `make test-all`, the second number
 /// applies.

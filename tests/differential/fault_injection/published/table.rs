@@ -2,16 +2,13 @@
 //!
 //! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates
 //! it. To print it with the times on your machine, run
-//! `WATERSHED_FULL=1 cargo test faults::published::table -- --nocapture`. Without that variable,
-//! the test leaves out the slowest row and the column of random runs.
+//! `WATERSHED_FULL=1 cargo test --test differential fault_injection::published::table -- --nocapture`.
+//! Without that variable, the test leaves out the slowest row and the column of random runs.
 //!
 //! The programs are written from the descriptions in the paper. So only verdicts can be compared,
 //! not runs and sizes.
 
-use crate::seeds;
-use dedalus::program::resolve::{Options, resolve};
 use dedalus::program::{Program, RelationId, Value};
-use dedalus::syntax::load::{Input, load};
 use ldfi::unroll::{Unrolled, unroll};
 use ldfi::{
     Answer, Counterexample, CrashMode, FaultSet, Judgement, MAX_LINEAGE_RUNS, Question,
@@ -23,8 +20,11 @@ use semantics::budget::Budget;
 use semantics::rounds::global::Global;
 use semantics::rounds::specification::Fault;
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Instant;
+use support::load::Source;
+use support::repository::root;
+use support::seeds;
 
 /// A row of the published table, the program that was written for it, and the expected results.
 pub struct Row {
@@ -106,16 +106,10 @@ pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
     rows.map(|(at, row)| (row, seeds::size(vec![modes[at % 2]], modes.to_vec()))).collect()
 }
 
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
 /// Resolves a program of the corpus for synchronous rounds.
 pub fn checked(program: &str) -> Program {
     let file = root().join(format!("benchmarks/programs/faults/{program}.ded"));
-    let options = Options { synchronous: true, ..Options::default() };
-    let loaded = load(&[Input::from_argument(file.display().to_string())]);
-    resolve(&loaded.sources, &loaded.trees, &options).0.expect("a program without errors")
+    Source::file(file).synchronous().program()
 }
 
 /// Returns the cells of the published table, row by row.
@@ -286,7 +280,7 @@ fn compare_with(file: &PathBuf, table: &str) {
     let (old, after) = rest
         .split_once("\n\n")
         .map_or((rest, String::new()), |(old, after)| (old, format!("\n{after}")));
-    if std::env::var_os("WATERSHED_BLESS").is_some() {
+    if support::golden::is_blessing() {
         std::fs::write(file, format!("{before}{table}{after}"))
             .expect("a file that can be written");
         return;

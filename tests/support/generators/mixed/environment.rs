@@ -1,7 +1,9 @@
 //! Generates timers, inputs that may come, and rules that react to a restart.
 
 use super::{Feature, Generator, Readable, X, atom};
-use crate::mixed::program::{Atom, Literal, RESTARTED, RelationId, RuleKind, Storage, Term};
+use crate::oracles::mixed::program::{
+    Atom, Literal, RESTARTED, RelationId, RuleKind, Storage, Term,
+};
 use rand::RngExt;
 
 pub(super) fn positive(relation: RelationId, term: Term) -> Literal {

@@ -2,7 +2,7 @@
 
 use super::environment::positive;
 use super::{Feature, Generator, Readable, X, atom};
-use crate::mixed::program::{Atom, Literal, RelationId, RuleKind, Term};
+use crate::oracles::mixed::program::{Atom, Literal, RelationId, RuleKind, Term};
 
 fn negated(relation: RelationId) -> Literal {
     Literal::Negated(atom(relation, vec![X]))

@@ -4,7 +4,7 @@
 
 use super::questions::unlocated;
 use super::{Generator, X, atom};
-use crate::mixed::program::{Atom, HERE, Literal, RelationId, RuleKind, Term};
+use crate::oracles::mixed::program::{Atom, HERE, Literal, RelationId, RuleKind, Term};
 use rand::RngExt;
 
 impl Generator {

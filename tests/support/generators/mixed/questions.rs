@@ -1,7 +1,7 @@
 //! Generates outputs, properties, and the history and observer rules that properties read.
 
 use super::{Feature, Generator, THERE, X, Y, atom};
-use crate::mixed::program::{
+use crate::oracles::mixed::program::{
     Atom, CRASHED, Comparison, HERE, Literal, NOWHERE, Property, RelationId, RuleKind, Storage,
     Term,
 };

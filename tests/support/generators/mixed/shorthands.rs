@@ -2,7 +2,7 @@
 
 use super::questions::unlocated;
 use super::{Generator, Readable, THERE, X, atom};
-use crate::mixed::program::{
+use crate::oracles::mixed::program::{
     Atom, Comparison, Literal, NODE, NOWHERE, Property, RelationId, Rule, RuleKind, Storage, Term,
 };
 use rand::RngExt;

@@ -3,7 +3,7 @@
 
 use super::questions::unlocated;
 use super::{Generator, Readable, THERE, X, atom};
-use crate::mixed::program::{Atom, HERE, Literal, RelationId, RuleKind, Storage, Term};
+use crate::oracles::mixed::program::{Atom, HERE, Literal, RelationId, RuleKind, Storage, Term};
 use rand::RngExt;
 
 impl Generator {

@@ -9,7 +9,7 @@
 //! Variables of the rule that start with a capital letter keep their names. All others, and the
 //! generated ones, start with `_`.
 
-use crate::answer_sets::asp::{MAX_TERM, MOST, Unsupported, fact_of, value_term};
+use super::{MAX_TERM, MOST, Unsupported, fact_of, value_term};
 use dedalus::program::rule::{Behavior, BinaryOperator, Comparator};
 use dedalus::program::{
     Aggregate, Condition, Destination, Expr, HeadTerm, NegatedAtom, NegatedTerm, Program, Rule,

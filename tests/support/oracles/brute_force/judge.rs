@@ -1,7 +1,7 @@
 //! Evaluates an explored system: its fair components, the facts that become permanently true, the
 //! ultimate models, and the `finally` properties.
 
-use super::super::merging::closed;
+use super::closed;
 use super::{Explored, Transition, Ultimate, observed};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, PropertyKind};
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,7 +2,6 @@
 //! too. Other tests cover each rule of the derivation, and runs that confirm or refute labels.
 
 use super::{graph_of, label};
-use crate::seeds;
 use blazes::flow::contents::{Claim, Difference, Found};
 use blazes::flow::question::{Described, Examined, Read, Verdict, WhiteBox, examine};
 use blazes::flow::{analyse, question};
@@ -10,6 +9,8 @@ use dedalus::syntax::load::Input;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::path::PathBuf;
+use support::repository::root;
+use support::seeds;
 use verify::Plan;
 
 fn read(input: &Input) -> Read {
@@ -17,7 +18,7 @@ fn read(input: &Input) -> Read {
 }
 
 fn corpus(file: &str) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("benchmarks/programs/flow").join(file)
+    root().join("benchmarks/programs/flow").join(file)
 }
 
 /// The result of reading a description with a program. Keeps the folder of both files.

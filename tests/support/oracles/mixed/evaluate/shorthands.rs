@@ -2,7 +2,7 @@
 //! §1).
 
 use super::{Binding, Facts, apply, instantiate, of, satisfy};
-use crate::mixed::program::{Atom, CRASHED, Fact, Literal, Program, RelationId};
+use crate::oracles::mixed::program::{Atom, CRASHED, Fact, Literal, Program, RelationId};
 
 impl Literal {
     /// Returns the atom of the literal, or all atoms inside a `forall`.

@@ -6,7 +6,7 @@
 //! relation numbers beyond those of the program.
 
 use super::{Facts, Instance, Local, apply};
-use crate::mixed::program::{
+use crate::oracles::mixed::program::{
     Atom, CRASHED, Fact, Literal, NODE, Program, Property, RelationId, Rule, RuleKind, Storage,
     Term,
 };

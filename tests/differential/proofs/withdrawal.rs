@@ -1,12 +1,12 @@
-//! Gives the cross-examination proofs that rest on a wrong analysis, and proofs that are right.
+//! Checks that the audit rejects unsound proofs and accepts sound ones.
 
-use super::programs::Sample;
 use super::task;
 use analysis::{Analysis, analyse};
 use dedalus::program::Program;
 use prover::audit::cross_examine;
 use prover::theory::RUNS;
 use semantics::budget::Budget;
+use support::generators::proof_samples::Sample;
 use verify::{Plan, Problem, Verdict, decide};
 
 fn read(text: &str) -> Sample {
@@ -15,7 +15,7 @@ fn read(text: &str) -> Sample {
 
 fn case(name: &str) -> String {
     std::fs::read_to_string(format!(
-        "{}/tests/cases/answers/{name}.ded",
+        "{}/tests/golden/answers/{name}.ded",
         env!("CARGO_MANIFEST_DIR")
     ))
     .expect("a file")

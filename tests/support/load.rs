@@ -1,0 +1,201 @@
+//! Loads the programs of tests.
+//!
+//! Describe a [`Source`], and take it as far as the test needs, as in
+//! `Source::text("p(#a);").synchronous().program()`:
+//!
+//! | Stage | Returns errors | Panics on errors |
+//! |---|---|---|
+//! | syntax trees | `parse` | |
+//! | resolved program | `resolve` | `checked`, `program` |
+//! | analyzed program, as a command reads it (feature `verify`) | `read` | `analyzed` |
+
+use dedalus::diagnostic::render::render;
+use dedalus::diagnostic::{Diagnostic, any_error};
+use dedalus::program::resolve::{Faults, Options, forall, resolve};
+use dedalus::program::{Program, RelationId};
+use dedalus::source::{SourceMap, Span};
+use dedalus::syntax::load::{Input, Loaded, load, load_alone};
+use std::path::PathBuf;
+
+/// Resolves a text that must have no errors.
+pub fn program(text: &str) -> Program {
+    Source::text(text).program()
+}
+
+/// Like [`program`], but for the synchronous rounds of `watershed faults`.
+pub fn synchronous_program(text: &str) -> Program {
+    Source::text(text).unexpanded().synchronous().program()
+}
+
+/// Like [`program`], but keeps the sources, and takes the rules exactly as they are written.
+pub fn checked(text: &str) -> Checked {
+    Source::text(text).unexpanded().checked()
+}
+
+/// The text or file of a program, and how to read it.
+pub struct Source {
+    inputs: [Input; 1],
+    options: Options,
+    expands: bool,
+}
+
+/// The result of the resolver.
+pub struct Resolved {
+    pub sources: SourceMap,
+    /// `None` if there are errors.
+    pub program: Option<Program>,
+    /// The diagnostics of the resolver, followed by those of the earlier stages.
+    pub diagnostics: Vec<Diagnostic>,
+}
+
+/// A program without errors, and its sources.
+pub struct Checked {
+    pub sources: SourceMap,
+    pub program: Program,
+}
+
+impl Source {
+    fn new(input: Input) -> Source {
+        Source { inputs: [input], options: Options::default(), expands: true }
+    }
+
+    /// A text, which diagnostics call `test.ded`.
+    pub fn text(text: &str) -> Source {
+        Source::new(Input::Text { name: "test.ded".to_string(), text: text.to_string() })
+    }
+
+    pub fn file(path: impl Into<PathBuf>) -> Source {
+        Source::new(Input::Path(path.into()))
+    }
+
+    /// Replaces all options of the resolver.
+    pub fn with_options(mut self, options: &Options) -> Source {
+        self.options = options.clone();
+        self
+    }
+
+    pub fn with_faults(mut self, faults: Faults) -> Source {
+        self.options.faults = faults;
+        self
+    }
+
+    /// Reads the program as `watershed faults` does.
+    pub fn synchronous(mut self) -> Source {
+        self.options.synchronous = true;
+        self
+    }
+
+    /// Makes `parse` and `resolve` skip includes, shorthands and the warning about variables that
+    /// occur once.
+    pub fn unexpanded(mut self) -> Source {
+        self.expands = false;
+        self
+    }
+
+    pub fn parse(&self) -> Loaded {
+        if self.expands { load(&self.inputs) } else { load_alone(&self.inputs[0]) }
+    }
+
+    /// Resolves the program. Facts with a body need an evaluator, so they are errors here.
+    pub fn resolve(&self) -> Resolved {
+        let mut loaded = self.parse();
+        forall::write_out(
+            &loaded.sources,
+            &mut loaded.trees,
+            &self.options,
+            &mut loaded.diagnostics,
+        );
+        self.resolve_trees(loaded)
+    }
+
+    fn resolve_trees(&self, loaded: Loaded) -> Resolved {
+        let (mut program, mut diagnostics) = resolve(&loaded.sources, &loaded.trees, &self.options);
+        if any_error(&loaded.diagnostics) {
+            program = None;
+        }
+        diagnostics.extend(loaded.diagnostics);
+        Resolved { sources: loaded.sources, program, diagnostics }
+    }
+
+    #[track_caller]
+    pub fn checked(&self) -> Checked {
+        self.resolve().checked()
+    }
+
+    #[track_caller]
+    pub fn program(&self) -> Program {
+        self.checked().program
+    }
+}
+
+#[cfg(feature = "verify")]
+impl Source {
+    /// Like `resolve`, but first evaluates the facts that have a body.
+    pub fn resolve_with_facts(&self) -> Resolved {
+        self.resolve_trees(verify::read::with_facts(self.parse(), &self.options))
+    }
+
+    pub fn read(&self) -> verify::read::Read {
+        verify::read::read(&self.inputs, &self.options)
+    }
+
+    /// Like `read`, but also returns the syntax trees.
+    pub fn read_trees(&self) -> (verify::read::Read, Vec<dedalus::syntax::ast::Ast>) {
+        verify::read::read_trees(&self.inputs, &self.options)
+    }
+
+    /// Like `read`, but also returns the program without its instance. `None` if there are errors.
+    pub fn read_bare(&self) -> Option<(Program, analysis::Analysis, verify::read::bare::Bare)> {
+        let (read, bare) = verify::read::read_bare(&self.inputs, &self.options);
+        let (program, analysis) = read.program?;
+        Some((program, analysis, bare?))
+    }
+
+    #[track_caller]
+    pub fn analyzed(&self) -> (Program, analysis::Analysis) {
+        let read = self.read();
+        let Some(analyzed) = read.program else { fail(&read.sources, &read.diagnostics) };
+        analyzed
+    }
+}
+
+/// Resolves a generated text, which may be invalid, and tries to prove the laws of its lattices.
+#[cfg(feature = "verify")]
+pub fn try_program(text: &str) -> Result<Program, String> {
+    let Resolved { program, diagnostics, .. } = Source::text(text).resolve();
+    if any_error(&diagnostics) {
+        let describe = |found: &Diagnostic| format!("{}: {}", found.code.0, found.message);
+        return Err(diagnostics.iter().map(describe).collect::<Vec<_>>().join("; "));
+    }
+    let program = program.expect("a program without errors");
+    prover::lattice_laws::prove(&program, &mut Vec::new());
+    Ok(program)
+}
+
+impl Resolved {
+    /// Asserts that no stage has found an error.
+    #[track_caller]
+    pub fn checked(self) -> Checked {
+        if any_error(&self.diagnostics) {
+            fail(&self.sources, &self.diagnostics);
+        }
+        Checked { sources: self.sources, program: self.program.expect("a program without errors") }
+    }
+}
+
+impl Checked {
+    pub fn text(&self, span: Span) -> &str {
+        self.sources.text(span)
+    }
+
+    pub fn name(&self, relation: RelationId) -> &str {
+        &self.program.relation(relation).name
+    }
+}
+
+/// Panics with the diagnostics and the whole text, because a random program is in no file.
+#[track_caller]
+fn fail(sources: &SourceMap, diagnostics: &[Diagnostic]) -> ! {
+    let texts: Vec<&str> = sources.files().map(|(_, file)| &*file.text).collect();
+    panic!("{}\n{}", texts.join("\n"), render(sources, diagnostics, false))
+}
