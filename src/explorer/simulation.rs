@@ -1,34 +1,48 @@
-//! Random runs, with faults. They find violations and outcomes that are too far away for a search.
+//! Random simulation, which finds violations and outcomes that are too deep for a search.
 //!
-//! A run often starts like an earlier one ([`starts`]). It takes random steps ([`draw`]) on
-//! remembered local steps ([`run`]). For `finally` and for outcomes, it then ends in a fair loop
-//! ([`rounds`]). A run that shows something is shortened ([`shorten`]). The runs count all copies
-//! exactly and use no reduction, so they are real. If they find nothing, this proves nothing.
+//! A run goes through up to four phases:
 //!
-//! Work is counted and not timed, so the same program always gets the same runs. A unit of work
-//! takes about as long as a transition of a fast search.
+//! 1. It usually replays an interesting prefix of an earlier run ([`corpus`]).
+//! 2. It takes random steps with faults ([`walk`]), from a distribution of its own ([`bias`]).
+//! 3. For `finally` and for outcomes, it continues in rounds until they form a fair loop
+//!    ([`rounds`]).
+//! 4. If it is a counterexample, it is shortened ([`shorten`]).
+//!
+//! [`run`] executes the steps, [`envelopes`] keeps the messages in flight, and [`log`] records what
+//! has happened. The runs count all copies exactly and use no reduction, so whatever they find is
+//! real. If they find nothing, that proves nothing.
+//!
+//! *Work* is counted instead of timed, so the same program always gets the same runs. A unit of
+//! work takes about as long as a transition of a fast search, and the amounts that these modules
+//! add to it are estimates of their running time.
 
-mod draw;
+mod bias;
+mod corpus;
+mod envelopes;
+mod log;
+mod outcomes;
+mod random;
 mod rounds;
 mod run;
 mod shorten;
-mod starts;
+mod walk;
 
-use crate::eval::store::FactId;
-use crate::system::local::StepKey;
-use dedalus::program::{Feature, LocatedFact, NodeId, Order, Program};
+pub use outcomes::Outcome;
+
+use bias::{Bias, Focus};
+use corpus::PrefixCorpus;
+use dedalus::program::{Feature, Order, Program};
 use dedalus::schedule::Schedule;
-use draw::{Bias, Focus, Random, Walk};
-use run::{Event, Run};
-use rustc_hash::FxHashMap;
-use search::sorting::SharedSort;
+use log::Event;
+use outcomes::SampledOutcomes;
+use random::SplitMix64;
+use rounds::{FairLoop, RoundDelivery};
+use run::RandomRun;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
-use starts::Starts;
-use std::collections::BTreeSet;
 
-/// Returns whether the runs are real for programs with a feature. `reachable` must be asked as
-/// `never`.
+/// Returns whether the runs are real for programs with a feature. The caller must turn `reachable`
+/// into `never`, whose counterexample is the wanted run.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
@@ -38,126 +52,141 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
-/// The maximum number of messages that arrive first or last in a run of their own.
-const MAX_FOCUSED: usize = 1 << 7;
-
-/// The maximum number of steps for each node in the first run, if it needs no fair end.
-const FIRST_STEPS: u32 = 1 << 5;
-
-/// The maximum number of outcomes.
-const MAX_OUTCOMES: usize = 1 << 10;
+/// The maximum number of steps for each node in the first run, if it needs no fair loop.
+const FIRST_RUN_STEPS_PER_NODE: u32 = 1 << 5;
 
 /// The maximum number of facts in a step. Larger steps take the most work and show the least.
 const MAX_FACTS: usize = 1 << 16;
 
 /// The tables are emptied after this much work on evaluating rules, which limits their memory.
-const MAX_EVALUATION: usize = 1 << 26;
+const MAX_EVALUATION_WORK: usize = 1 << 26;
 
-/// How some fair runs end.
-#[derive(Debug, Clone)]
-pub struct Outcome {
-    /// The output facts of running nodes that become permanently true.
-    pub model: BTreeSet<LocatedFact>,
-    /// The nodes that crash.
-    pub crashed: BTreeSet<NodeId>,
-    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them.
-    pub inputs: Vec<LocatedFact>,
-    /// Whether all these runs have faults.
-    pub has_faults: bool,
-    /// The shortest run so far, the number of its events before the loop, and how its rounds
-    /// deliver.
-    log: Vec<Event>,
-    stem: usize,
-    apart: bool,
+/// One in this many runs begins in the initial state, and not with a prefix of an earlier run.
+const FRESH_START_ODDS: u32 = 6;
+
+/// One in this many runs adds no faults, because outcomes are compared with the fault-free ones.
+const FAULT_FREE_ODDS: u32 = 4;
+
+/// What a run is taken for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// Violations of `never`, for which a finite run is enough.
+    Safety,
+    /// Outcomes and violations of `finally`, which need a fair loop.
+    Liveness,
 }
 
-impl Outcome {
-    /// Returns a key that is least for the outcome whose run is easiest to read.
-    pub fn complexity(&self) -> impl Ord + use<> {
-        (self.has_faults, self.crashed.len(), self.log.len())
-    }
-}
-
-/// An [`Outcome`] in numbers: the set of output facts of each running node, and the inputs with
-/// their nodes.
-type Ending = (Vec<Option<u32>>, Vec<(NodeId, FactId)>);
-
-/// Takes random runs of a program, and collects what they show.
+/// Takes random runs of a program, and collects their violations and outcomes.
+///
+/// ```
+/// # use dedalus::program::resolve::resolve;
+/// # use dedalus::syntax::load::{Input, load};
+/// use explorer::simulation::Sampler;
+/// use semantics::budget::Budget;
+///
+/// let text = "
+///     nodes a, b;
+///     start(#a)@1;
+///     ping(#b)@async :- start(#a);
+///     pinged() :- ping();
+///     never pinged;";
+/// # let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+/// # let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
+/// # let program = program.expect("the program is valid");
+/// let mut sampler = Sampler::new(&program, &Budget::default());
+/// sampler.seeks.fill(true);
+///
+/// let counterexamples = sampler.sample(10_000);
+/// let (property, run) = &counterexamples[0];
+/// assert_eq!(*property, 0);
+/// assert_eq!(run.stem.len(), 2);
+/// ```
 #[derive(Debug)]
 pub struct Sampler<'p> {
-    run: Run<'p>,
-    random: Random,
-    /// For each property, whether a run that violates it is wanted.
+    /// For each property, whether the caller wants a run that violates it.
+    // RENAME: seeks_violation
     pub seeks: Vec<bool>,
-    /// Whether outcomes are wanted.
+    /// Whether the caller wants [`Self::outcomes`].
+    // RENAME: collects_outcomes
     pub compares: bool,
-    /// The latest runtime error or limit of values that has ended a run.
+    /// The latest runtime error or limit that has ended a run, other than the limits on its length.
     pub error: Option<Stop>,
-    starts: Starts,
-    outcomes: Vec<Outcome>,
-    endings: FxHashMap<Ending, usize>,
-    /// The messages that still get a run of their own. `None` before the first run.
+
+    run: RandomRun<'p>,
+    random: SplitMix64,
+    corpus: PrefixCorpus,
+    outcomes: SampledOutcomes,
+    /// The messages that still get a run of their own. This is `None` until the first run, from
+    /// which they are taken, has ended.
     focuses: Option<Vec<Focus>>,
-    /// The number of runs, and the number of random steps of the latest one.
-    runs: usize,
-    length: u32,
-    /// The work on earlier tables, and on runs with fair ends.
+    run_count: usize,
+    /// The number of steps of the latest run, without its rounds.
+    last_walk_length: u32,
+    /// The work before the tables were last emptied.
     earlier_work: usize,
-    fair_work: usize,
+    /// The part of all work that went into runs for [`Purpose::Liveness`].
+    liveness_work: usize,
 }
 
 impl<'p> Sampler<'p> {
-    /// Creates a sampler that wants nothing yet. The limits on states and transitions apply to the
-    /// steps of all runs.
+    /// Creates a sampler, which looks for nothing until [`Self::seeks`] or [`Self::compares`] is
+    /// set. The limits on states and transitions both apply to the total number of steps.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
+        let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
         Sampler {
-            run: Run::new(
-                program,
-                &Budget { max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() },
-            ),
-            random: Random(0),
             seeks: vec![false; program.properties.len()],
             compares: false,
             error: None,
-            starts: Starts::default(),
-            outcomes: Vec::new(),
-            endings: FxHashMap::default(),
+            run: RandomRun::new(program, &budget),
+            random: SplitMix64::new(0),
+            corpus: PrefixCorpus::default(),
+            outcomes: SampledOutcomes::default(),
             focuses: None,
-            runs: 0,
-            length: 0,
+            run_count: 0,
+            last_walk_length: 0,
             earlier_work: 0,
-            fair_work: 0,
+            liveness_work: 0,
         }
     }
 
-    /// The work so far.
+    /// The work so far, in units of about one transition of a search.
     pub fn work(&self) -> usize {
-        self.earlier_work + self.run.all_work()
+        self.earlier_work + self.run.total_work()
     }
 
     /// The number of steps of all runs.
     pub fn steps(&self) -> usize {
-        self.run.steps
+        self.run.total_steps
     }
 
     /// The number of distinct local steps in which a `never` property was violated.
     pub fn violating_steps(&self) -> usize {
-        self.run.violations.len()
+        self.run.violating_steps.len()
     }
 
-    /// For each `never` property that some run has violated, the number of distinct local steps in
-    /// which it did.
+    /// For each `never` property, the number of distinct local steps in which it was violated, or
+    /// `None` if no run has violated it.
     pub fn hits(&self) -> &[Option<usize>] {
         &self.run.hits
     }
 
-    /// The outcomes of the runs so far.
+    /// The distinct outcomes of the runs so far.
     pub fn outcomes(&self) -> &[Outcome] {
-        &self.outcomes
+        self.outcomes.as_slice()
     }
 
-    /// Whether the limits allow another run. Other runs would reach a step with too many facts,
-    /// too.
+    /// Returns a run with one of [`Self::outcomes`], without shortening it.
+    pub fn schedule(&self, outcome: &Outcome) -> Schedule {
+        outcome.schedule(&self.run)
+    }
+
+    /// Returns a shortened run with the outcome that has this index in [`Self::outcomes`].
+    pub fn short_schedule(&mut self, index: usize) -> Schedule {
+        self.outcomes.short_schedule(&mut self.run, index)
+    }
+
+    /// Whether the limits allow another run. A step with too many facts ends the sampling, because
+    /// other runs would reach such a step too.
     pub fn can_go_on(&self) -> bool {
         self.steps_left() > 0
             && self.error != Some(Stop::Bound(Bound::Facts))
@@ -165,239 +194,221 @@ impl<'p> Sampler<'p> {
     }
 
     fn steps_left(&self) -> usize {
-        self.run
-            .budget
-            .max_states
-            .min(self.run.budget.max_transitions)
-            .saturating_sub(self.run.steps)
+        let budget = &self.run.budget;
+        budget.max_states.min(budget.max_transitions).saturating_sub(self.run.total_steps)
     }
 
-    /// Takes runs until [`Self::work`] is at least `work`, or until a run violates wanted
-    /// properties. Returns the index of each of them with a short run. They are then no longer
-    /// wanted.
-    pub fn sample(&mut self, work: usize) -> Vec<(usize, Schedule)> {
-        let mut found = Vec::new();
-        while found.is_empty() && self.work() < work && self.can_go_on() {
-            found = self.take_run();
+    /// Takes runs until [`Self::work`] reaches `max_work`, or until one of them has
+    /// counterexamples, which are returned as in [`Self::take_run`].
+    pub fn sample(&mut self, max_work: usize) -> Vec<(usize, Schedule)> {
+        while self.work() < max_work && self.can_go_on() {
+            let counterexamples = self.take_run();
+            if !counterexamples.is_empty() {
+                return counterexamples;
+            }
         }
-        found
+        Vec::new()
     }
 
-    /// Takes one run. Returns what [`Self::sample`] returns.
+    /// Takes one run. For each property in [`Self::seeks`] that it violates, returns the index and
+    /// a shortened counterexample, and stops seeking that property.
     pub fn take_run(&mut self) -> Vec<(usize, Schedule)> {
-        let program = self.run.system.program;
-        if self.run.all_work() - self.run.work > MAX_EVALUATION {
-            let run = Run::new(program, &self.run.budget);
-            self.earlier_work = self.work();
-            self.focuses = Some(Vec::new());
-            self.starts = Starts::default();
-            self.outcomes.clear();
-            self.endings.clear();
-            let steps = std::mem::replace(&mut self.run, run).steps;
-            self.run.steps = steps;
+        if self.run.evaluation_work() > MAX_EVALUATION_WORK {
+            self.empty_tables();
         }
-        let sought = |is_eventual| {
-            program
-                .properties
-                .iter()
-                .zip(&self.seeks)
-                .any(|(one, &seeks)| seeks && one.kind.is_eventual() == is_eventual)
-        };
-        let before = self.work();
-        let is_first = self.focuses.is_none();
-        let is_fair =
-            (self.compares || sought(true)) && !(sought(false) && self.fair_work > before / 2);
-        let bias = self.bias(is_fair);
-        let apart = self.random.one_in(2) && !is_first && program.order == Order::Any;
-        let walked = self.walk(bias);
-        if is_first && !is_fair {
-            self.run.max_clock = self.run.max_clock.min(FIRST_STEPS * self.run.nodes());
-        }
-        let closed =
-            walked.and_then(|()| (is_fair || is_first).then(|| self.run.close(apart)).transpose());
-        if is_first {
-            self.focuses = Some(focuses(&self.run.log));
-        }
-        let closed = closed.and_then(|closed| match closed {
-            Some(closed) if self.compares => {
-                self.note_outcome(closed.stem, apart).map(|()| Some(closed))
-            }
-            _ => Ok(closed),
-        });
-        let closed = closed.unwrap_or_else(|stop| {
-            if !matches!(stop, Stop::Bound(Bound::Transitions | Bound::Timely)) {
+
+        let work_before = self.work();
+        let purpose = self.next_purpose();
+        let fair_loop = match self.simulate(purpose) {
+            Ok(fair_loop) => fair_loop,
+            // The run has grown too large, or has found no loop. Its steps so far still count.
+            Err(Stop::Bound(Bound::Transitions | Bound::Timely)) => None,
+            Err(stop) => {
                 self.error = Some(stop);
+                None
             }
-            None
-        });
-        self.fair_work += if is_fair { self.work() - before } else { 0 };
-        self.violations(closed, apart)
-    }
+        };
 
-    /// Starts a run, perhaps like an earlier one, and takes its random steps.
-    fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
-        let left = self.steps_left();
-        let resumes = bias.focus.is_none() && !self.random.one_in(6);
-        let start = if resumes { self.starts.pick(&mut self.random) } else { &[] };
-        self.run.replay(start, None)?;
-        self.run.max_clock = left.min(run::MAX_STEPS as usize) as u32;
-        bias.follow(start, self.run.clock);
-        let walked = Walk::take(&mut self.run, &mut self.random, bias);
-        self.runs += 1;
-        self.length = self.run.clock;
-        self.starts.add(&self.run.log, &self.run.news, &mut self.random);
-        walked
-    }
-
-    /// Draws the bias of the next run. The first run has only rounds, and some after it have a
-    /// focus.
-    fn bias(&mut self, is_fair: bool) -> Bias {
-        let random = &mut self.random;
-        let nodes = self.run.nodes();
-        let Some(focuses) = &mut self.focuses else { return Bias::default() };
-        let focus =
-            if self.runs % if self.compares { 2 } else { 8 } == 1 { focuses.pop() } else { None };
-        let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
-        bias.length = nodes
-            << if is_fair && focus.is_none() {
-                random.below(8) as u32
-            } else {
-                random.pick(&[3, 4, 5, 5, 6, 7])
-            };
-        bias.defers_no_ops &= !is_fair || random.one_in(2);
-        let faults = &self.run.system.program.faults;
-        // Outcomes are compared with those of runs without faults.
-        if faults.allow_any() && focus.is_none() && !random.one_in(4) {
-            bias.faults = faults.clone();
-            bias.fault_odds = 2 + random.below(self.length.into()) as u32;
+        if self.is_first_run() {
+            self.focuses = Some(bias::focuses(&self.run.log));
         }
+        if purpose == Purpose::Liveness {
+            self.liveness_work += self.work() - work_before;
+        }
+        self.extract_counterexamples(fair_loop.as_ref())
+    }
+
+    fn is_first_run(&self) -> bool {
+        self.focuses.is_none()
+    }
+
+    /// Frees the tables, and forgets everything that refers to their entries.
+    fn empty_tables(&mut self) {
+        tracing::info!(
+            runs = self.run_count,
+            "random simulation starts over with empty tables, to limit its memory"
+        );
+        self.earlier_work = self.work();
+        let total_steps = self.run.total_steps;
+        self.run = RandomRun::new(self.run.system.program, &self.run.budget);
+        self.run.total_steps = total_steps;
+
+        self.focuses = Some(Vec::new());
+        self.corpus = PrefixCorpus::default();
+        self.outcomes = SampledOutcomes::default();
+    }
+
+    /// Decides what the next run is for. If both purposes are wanted, each gets half of the work.
+    fn next_purpose(&self) -> Purpose {
+        let mut wants_safety = false;
+        let mut wants_liveness = self.compares;
+        for (property, &is_sought) in self.run.system.program.properties.iter().zip(&self.seeks) {
+            if !is_sought {
+                continue;
+            }
+            if property.kind.is_eventual() {
+                wants_liveness = true;
+            } else {
+                wants_safety = true;
+            }
+        }
+
+        let is_safety_behind = wants_safety && self.liveness_work > self.work() / 2;
+        if wants_liveness && !is_safety_behind { Purpose::Liveness } else { Purpose::Safety }
+    }
+
+    /// Takes the steps of a run. If it gets a fair loop, records its outcome and returns the loop.
+    ///
+    /// The first run consists only of rounds, whatever its purpose. It shows which messages an
+    /// undisturbed execution has, so that later runs can focus on them.
+    fn simulate(&mut self, purpose: Purpose) -> Result<Option<FairLoop>, Stop> {
+        let bias = if self.is_first_run() { Bias::default() } else { self.draw_bias(purpose) };
+        let delivery = self.draw_round_delivery();
+        self.walk(bias)?;
+
+        if purpose == Purpose::Safety {
+            if !self.is_first_run() {
+                return Ok(None);
+            }
+            let max_steps = FIRST_RUN_STEPS_PER_NODE * self.run.node_count();
+            self.run.max_clock = self.run.max_clock.min(max_steps);
+        }
+
+        let fair_loop = self.run.close_loop(delivery)?;
+        if self.compares {
+            self.outcomes.record(&mut self.run, &fair_loop)?;
+        }
+        Ok(Some(fair_loop))
+    }
+
+    fn draw_bias(&mut self, purpose: Purpose) -> Bias {
+        let focus = self.next_focus();
+        let random = &mut self.random;
+        let mut bias = if focus.is_some() { Bias::default() } else { Bias::draw(random) };
         bias.focus = focus;
+
+        // If rounds finish the run anyway, even a very short walk is useful.
+        let steps_per_node = if purpose == Purpose::Liveness && focus.is_none() {
+            random.pick(&[1, 2, 4, 8, 16, 32, 64, 128])
+        } else {
+            random.pick(&[8, 16, 32, 32, 64, 128])
+        };
+        bias.max_steps = self.run.node_count() * steps_per_node;
+
+        if purpose == Purpose::Liveness && !random.one_in(2) {
+            bias.defers_no_ops = false;
+        }
+
+        let faults = &self.run.system.program.faults;
+        let may_have_faults = faults.allow_any() && focus.is_none();
+        if may_have_faults && !random.one_in(FAULT_FREE_ODDS) {
+            bias.faults_left = faults.clone();
+            // Odds up to the length of a run let faults happen late in it, too.
+            bias.fault_odds = 2 + random.below(self.last_walk_length.into()) as u32;
+        }
         bias
     }
 
-    /// Returns short runs for the wanted properties that the latest run violates.
-    fn violations(&mut self, closed: Option<rounds::Loop>, apart: bool) -> Vec<(usize, Schedule)> {
-        let in_loop = |index: usize| {
-            closed.as_ref().filter(|closed| closed.contradicted[index]).map(|closed| closed.stem)
-        };
-        let is_shown = |&index: &usize| {
-            self.seeks[index] && (self.run.violated[index] || in_loop(index).is_some())
-        };
-        let shown: Vec<usize> = (0..self.seeks.len()).filter(is_shown).collect();
-        let log = if shown.is_empty() { Vec::new() } else { self.run.log.clone() };
-        let mut found = Vec::new();
-        for index in shown {
-            let schedule = if let Some(stem) = in_loop(index) {
-                self.run.shorten(log.clone(), stem, &mut |run, events| {
-                    run.replay_fairly(events, apart, &|_, closed| closed.contradicted[index])
-                })
-            } else {
-                let mut shows = |run: &mut Run<'_>, events: &[Event]| {
-                    (run.replay(events, Some(index)).is_ok() && run.violated[index])
-                        .then_some(run.log.len())
-                };
-                let Some(length) = shows(&mut self.run, &log) else { continue };
-                self.run.shorten(self.run.log.clone(), length, &mut shows)
+    /// Returns a focus for one run in eight, or in two if outcomes are wanted, while any are left.
+    fn next_focus(&mut self) -> Option<Focus> {
+        let period = if self.compares { 2 } else { 8 };
+        if self.run_count % period != 1 {
+            return None;
+        }
+        self.focuses.as_mut()?.pop()
+    }
+
+    fn draw_round_delivery(&mut self) -> RoundDelivery {
+        let prefers_single_messages = self.random.one_in(2);
+        let is_unordered = self.run.system.program.order == Order::Any;
+        if prefers_single_messages && is_unordered && !self.is_first_run() {
+            RoundDelivery::OneByOne
+        } else {
+            RoundDelivery::Batched
+        }
+    }
+
+    /// Starts a run, perhaps with a prefix of an earlier one, and takes its random steps.
+    fn walk(&mut self, mut bias: Bias) -> Result<(), Stop> {
+        let steps_left = self.steps_left();
+        let starts_fresh = bias.focus.is_some() || self.random.one_in(FRESH_START_ODDS);
+        let prefix = if starts_fresh { &[] } else { self.corpus.pick(&mut self.random) };
+        self.run.replay(prefix)?;
+        self.run.max_clock = steps_left.min(run::MAX_STEPS as usize) as u32;
+        bias.account_for_prefix(prefix, self.run.clock);
+
+        // Even a walk that ends with an error may have found interesting prefixes.
+        let result = walk::take_random_steps(&mut self.run, &mut self.random, bias);
+        self.run_count += 1;
+        self.last_walk_length = self.run.clock;
+        self.corpus.add(&self.run.log, &self.run.novel_prefixes, &mut self.random);
+        result
+    }
+
+    /// Returns a short counterexample for each sought property that the latest run violates.
+    fn extract_counterexamples(&mut self, fair_loop: Option<&FairLoop>) -> Vec<(usize, Schedule)> {
+        let violating_loop =
+            |property: usize| fair_loop.filter(|fair_loop| fair_loop.contradicted[property]);
+        let violated: Vec<usize> = (0..self.seeks.len())
+            .filter(|&property| self.seeks[property])
+            .filter(|&property| self.run.violated[property] || violating_loop(property).is_some())
+            .collect();
+        if violated.is_empty() {
+            return Vec::new();
+        }
+
+        // Shortening takes further runs, which overwrite the log.
+        let log = self.run.log.clone();
+        let mut counterexamples = Vec::new();
+        for property in violated {
+            let schedule = match violating_loop(property) {
+                Some(fair_loop) => Some(self.shorten_lasso(&log, fair_loop, property)),
+                None => self.shorten_finite_run(&log, property),
             };
-            self.seeks[index] = false;
-            found.push((index, schedule));
-        }
-        found
-    }
-
-    /// Records how the latest run ends.
-    fn note_outcome(&mut self, stem: usize, apart: bool) -> Result<(), Stop> {
-        let ending = ending(&mut self.run, stem)?;
-        let run = &self.run;
-        let has_faults = run.log.iter().any(Event::is_fault);
-        if let Some(&known) = self.endings.get(&ending) {
-            let known = &mut self.outcomes[known];
-            if (has_faults, run.log.len()) < (known.has_faults, known.log.len()) {
-                known.has_faults = has_faults;
-                known.log = run.log.clone();
-                known.stem = stem;
-                known.apart = apart;
+            if let Some(schedule) = schedule {
+                self.seeks[property] = false;
+                counterexamples.push((property, schedule));
             }
-        } else if self.outcomes.len() < MAX_OUTCOMES {
-            let located = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
-            let mut model = BTreeSet::new();
-            let mut crashed = BTreeSet::new();
-            let mut facts = Vec::new();
-            for (node, &set) in NodeId::enumerate(&ending.0) {
-                let Some(set) = set else {
-                    crashed.insert(node);
-                    continue;
-                };
-                run.system.steps.members(node, set, &mut facts);
-                model.extend(facts.iter().map(|&fact| located(node, fact)));
-            }
-            let inputs = ending.1.iter().map(|&(node, fact)| located(node, fact)).collect();
-            self.run.work += 2 * model.len();
-            self.endings.insert(ending, self.outcomes.len());
-            self.outcomes.push(Outcome {
-                model,
-                crashed,
-                inputs,
-                has_faults,
-                log: self.run.log.clone(),
-                stem,
-                apart,
-            });
         }
-        Ok(())
+        counterexamples
     }
 
-    /// Returns a run with one of [`Self::outcomes`] as it was taken.
-    pub fn schedule(&self, Outcome { log, stem, .. }: &Outcome) -> Schedule {
-        self.run.schedule(log, *stem)
-    }
-
-    /// Returns a short run with the outcome that has this index.
-    pub fn short_schedule(&mut self, index: usize) -> Schedule {
-        let Outcome { log, stem, apart, .. } = &self.outcomes[index];
-        let endings = &self.endings;
-        self.run.shorten(log.clone(), *stem, &mut |run, events| {
-            run.replay_fairly(events, *apart, &|run, closed| {
-                ending(run, closed.stem).is_ok_and(|ending| endings.get(&ending) == Some(&index))
+    /// Shortens a run whose loop violates a property.
+    fn shorten_lasso(&mut self, log: &[Event], fair_loop: &FairLoop, property: usize) -> Schedule {
+        self.run.shorten(log.to_vec(), fair_loop.stem_len, &mut |run, events| {
+            run.replay_fairly(events, fair_loop.delivery, &|_, new_loop| {
+                new_loop.contradicted[property]
             })
         })
     }
-}
 
-/// Returns how a run ends whose loop starts at `stem`.
-fn ending(run: &mut Run<'_>, stem: usize) -> Result<Ending, Stop> {
-    let mut inputs = Vec::new();
-    for events in run.log.split_inclusive(Event::is_step) {
-        if let [Event::Input { offer }, .., Event::Step { key: StepKey { node, .. }, .. }] = *events
-            && !run.system.program.is_obligation(run.fact(offer).relation)
-        {
-            let input = run.system.program.input_of(run.fact(offer));
-            inputs.push((node, run.system.steps.fact_id(&input)));
-        }
+    /// Shortens a run that violates a `never` property. Returns `None` if it cannot be replayed,
+    /// for example because time has run out.
+    fn shorten_finite_run(&mut self, log: &[Event], property: usize) -> Option<Schedule> {
+        let length = self.run.replay_to_violation(log, property)?;
+        let log_to_violation = self.run.log.clone();
+        Some(self.run.shorten(log_to_violation, length, &mut |run, events| {
+            run.replay_to_violation(events, property)
+        }))
     }
-    inputs.shared_sort_by_key(|&(node, _)| node);
-    Ok((run.ultimate(stem)?, inputs))
-}
-
-/// Returns two focuses for each of the first messages that a run delivers, in reverse order.
-fn focuses(log: &[Event]) -> Vec<Focus> {
-    let mut messages = Vec::new();
-    for events in log.split_inclusive(Event::is_step) {
-        let Some(&Event::Step { key: StepKey { node: to, .. }, .. }) = events.last() else {
-            continue;
-        };
-        for event in events {
-            if let Event::Receive { fact, .. } = *event
-                && messages.len() < MAX_FOCUSED
-                && !messages.contains(&(to, fact))
-            {
-                messages.push((to, fact));
-            }
-        }
-    }
-    messages
-        .into_iter()
-        .rev()
-        .flat_map(|(to, fact)| [false, true].map(|is_last| Focus { to, fact, is_last }))
-        .collect()
 }

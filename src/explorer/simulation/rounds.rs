@@ -1,18 +1,29 @@
-//! Ends a run fairly: in rounds, until they form a loop.
+//! Extends a finite run to a fair lasso, by scheduling the nodes round-robin until a state repeats.
 //!
-//! A round delivers each message that is in flight at its start, and every running node takes a
-//! step. It also takes each `must` step that stays possible, but has no inputs and no faults. With
-//! `drift`, all nodes take equally many steps in it. With `timely`, only the oldest timer fires: if
-//! the system is quiet, or after rounds without timers have formed a loop.
+//! A *round* delivers each message that is in flight at its start, and every running node takes a
+//! step in it. It also takes each `must` step that stays possible, but has no other inputs and no
+//! faults. With `drift`, all nodes take equally many steps in it. With `timely` (semantics §2),
+//! only the oldest timer fires, and only if the system is quiet or if rounds without timers have
+//! formed a *waiting loop*.
 //!
-//! **Why the loop is a fair run** ([`semantics::replay`]). At its start and at its end, the words
-//! of the state are equal. So the nodes are past their events, and carry the same facts. The
-//! ordered channels and the timers are the same. The same other messages are in flight, and the end
-//! has at least as many copies; with `timely`, it has equally many. Each envelope at the end has a
-//! stamp from the loop. So the loop has delivered or cancelled what was in flight at its start.
+//! For example, let `b` send a ping to `a` in every step. The first round starts with nothing in
+//! flight, and ends with one ping. The second delivers that ping and sends another. If this changes
+//! no local state, the second round is the loop.
+//!
+//! # Why the loop is a fair run
+//!
+//! It meets the conditions of [`semantics::replay`]:
+//!
+//! - At its start and at its end, the words of the state are equal. So the nodes are past their
+//!   given events, and carry the same facts.
+//! - The ordered channels and the timers are the same. So are the other messages in flight, of
+//!   which the end has at least as many copies, or exactly as many with `timely`.
+//! - Each envelope at the end has a stamp from the loop. So the loop has delivered or cancelled
+//!   whatever was in flight at its start.
 
-use super::run::{Envelope, Event, Run};
-use crate::system::local::StepKey;
+use super::envelopes::{ALL_COPIES, Envelope, Stamp};
+use super::log::Event;
+use super::run::RandomRun;
 use crate::system::network::Addressed;
 use dedalus::program::{Feature, NodeId};
 use rustc_hash::FxHashMap;
@@ -20,239 +31,313 @@ use search::sorting::SharedSort;
 use search::system::{Outcomes as _, Stop};
 use semantics::budget::Bound;
 
-/// The start of a round.
-struct Boundary {
-    /// The length of the log.
-    stem: usize,
-    clock: u32,
-    copies: Vec<u32>,
+/// We give up on a loop that is still unfair after this many steps for each node.
+const MAX_UNFAIR_STEPS_PER_NODE: u32 = 64;
+
+/// How a round delivers the messages to a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RoundDelivery {
+    /// The node receives as many messages at once as it can.
+    Batched,
+    /// The node takes an idle step, and then a step for each message.
+    OneByOne,
 }
 
-/// The loop that ends a run.
+/// The loop at the end of the log of a run.
 #[derive(Debug)]
-pub struct Loop {
+pub(super) struct FairLoop {
     /// The number of events before the loop.
-    pub stem: usize,
-    /// For each property, whether it is a `finally` property that a snapshot of the loop
+    pub stem_len: usize,
+    pub delivery: RoundDelivery,
+    /// For each property, whether it is a `finally` property that a snapshot in the loop
     /// contradicts.
     pub contradicted: Vec<bool>,
 }
 
-impl Run<'_> {
-    /// Takes rounds until they form a loop. With `apart`, each node takes an idle step in a round,
-    /// and then a step for each message. Otherwise it receives as much at once as it can.
+impl RandomRun<'_> {
+    /// Takes rounds until they form a fair loop.
     ///
     /// # Errors
-    /// Returns an error if a step fails, or if the run becomes too long. It may have no fair end.
-    pub fn close(&mut self, apart: bool) -> Result<Loop, Stop> {
-        let timely = self.system.program.environment.timely;
-        let mut boundaries: FxHashMap<Vec<u32>, Boundary> = FxHashMap::default();
-        // For each property, the number of steps after which it was last contradicted.
-        let mut contradicted = vec![0; self.violated.len()];
-        // The clock at each boundary since the latest timer has fired.
-        let mut waiting = FxHashMap::default();
-        while self.crashed.contains(&false) {
+    /// Returns an error if a step fails or the run becomes too long. [`Bound::Timely`] means that
+    /// all nodes have crashed, or that a timer never gets to fire.
+    pub fn close_loop(&mut self, delivery: RoundDelivery) -> Result<FairLoop, Stop> {
+        let is_timely = self.system.program.environment.timely;
+        let last_contradicted = vec![0; self.violated.len()];
+        RoundRobin { run: self, delivery, is_timely, last_contradicted }.find_loop()
+    }
+}
+
+/// Everything that must be equal at both ends of a loop: the words of the state, followed by an
+/// encoding of the envelopes without their counts.
+type LoopKey = Vec<u32>;
+
+/// The point between two rounds.
+struct Boundary {
+    log_len: usize,
+    clock: u32,
+    /// The number of copies in each envelope, in the order of the [`LoopKey`].
+    copies: Vec<u32>,
+}
+
+/// What a round has to do.
+struct Agenda {
+    /// Envelopes from this time on wait for the next round.
+    start: Stamp,
+    /// The offers of `must` rules that have not had their turn yet.
+    obligations: Vec<Addressed>,
+    /// With `timely`, the only timer that may fire.
+    timely_timer: Option<Addressed>,
+}
+
+struct RoundRobin<'r, 'p> {
+    run: &'r mut RandomRun<'p>,
+    delivery: RoundDelivery,
+    is_timely: bool,
+    /// For each property, the clock after the latest step whose snapshot contradicts it, or 0.
+    last_contradicted: Vec<u32>,
+}
+
+impl RoundRobin<'_, '_> {
+    fn find_loop(&mut self) -> Result<FairLoop, Stop> {
+        let max_unfair_steps = MAX_UNFAIR_STEPS_PER_NODE * self.run.node_count();
+        let mut loop_starts: FxHashMap<LoopKey, Boundary> = FxHashMap::default();
+        // The clock at each boundary since a timer last fired. A repetition is a waiting loop.
+        let mut seen_while_waiting = FxHashMap::default();
+
+        while self.run.crashed.contains(&false) {
             let (key, now) = self.boundary();
-            let since = timely
-                .then(|| waiting.insert((key.clone(), now.copies.clone()), now.clock))
-                .flatten();
-            let repeats = |start: &&Boundary| {
-                start
-                    .copies
-                    .iter()
-                    .zip(&now.copies)
-                    .all(|(start, end)| start == end || start < end && !timely)
+            let waiting_loop_start = if self.is_timely {
+                seen_while_waiting.insert((key.clone(), now.copies.clone()), now.clock)
+            } else {
+                None
             };
-            match boundaries.get(&key).filter(repeats) {
-                Some(start)
-                    if self.envelopes.iter().all(|envelope| envelope.stamp >= 2 * start.clock) =>
-                {
-                    let contradicted =
-                        contradicted.iter().map(|&clock| clock > start.clock).collect();
-                    return Ok(Loop { stem: start.stem, contradicted });
+
+            if let Some(start) = loop_starts.get(&key)
+                && self.can_repeat(start, &now)
+            {
+                if let Some(fair_loop) = self.fair_loop_from(start) {
+                    return Ok(fair_loop);
                 }
-                // A timer still waits for its turn, unless `drift` keeps it from firing.
-                Some(start) if self.clock - start.clock > 64 * self.nodes() => break,
-                Some(_) => {}
-                None => drop(boundaries.insert(key, now)),
+                // A timer still waits for its turn, which `drift` may never let it have.
+                if now.clock - start.clock > max_unfair_steps {
+                    break;
+                }
+            } else {
+                loop_starts.insert(key, now);
             }
-            let has_fired = match since {
-                Some(since) if self.fire_overdue(since, &mut contradicted)? => true,
-                _ => self.round(apart, &mut contradicted)?,
-            };
-            if has_fired {
-                waiting.clear();
+
+            if let Some(since) = waiting_loop_start
+                && let Some(timer) = self.find_overdue_timer(since)
+            {
+                self.fire_overdue_timer(timer, since)?;
+                seen_while_waiting.clear();
+            } else {
+                let agenda = self.plan_round()?;
+                if agenda.timely_timer.is_some() {
+                    seen_while_waiting.clear();
+                }
+                self.take_round(agenda)?;
             }
         }
         Err(Stop::Bound(Bound::Timely))
     }
 
-    /// Returns what must be equal at both ends of a loop, and the present boundary.
-    fn boundary(&mut self) -> (Vec<u32>, Boundary) {
-        let mut sorted: Vec<&Envelope> = self.envelopes.iter().collect();
-        sorted.shared_sort_by_key(|one| {
-            (one.channel(), one.connection.map(|_| one.stamp), one.to, one.fact)
-        });
-        let mut key = self.state.clone();
-        let mut previous = None;
-        for envelope in &sorted {
-            let set = envelope.channel().map(|channel| (channel, envelope.stamp));
-            let begins_set = std::mem::replace(&mut previous, set) != set;
-            key.extend([
-                envelope.to.0,
-                envelope.fact.0,
-                envelope.connection.map_or(0, |_| envelope.from.0),
-                begins_set.into(),
-            ]);
+    /// Describes the current point of the run.
+    fn boundary(&mut self) -> (LoopKey, Boundary) {
+        // On an ordered channel, the messages with one stamp form a group. The order of the groups
+        // matters, but the stamps themselves differ in each repetition of a loop.
+        let group_of =
+            |envelope: &Envelope| envelope.channel().map(|channel| (channel, envelope.stamp));
+        let run = &mut *self.run;
+        let mut envelopes: Vec<&Envelope> = run.envelopes.iter().collect();
+        envelopes.shared_sort_by_key(|envelope| (group_of(envelope), envelope.to, envelope.fact));
+
+        let mut key = run.state.clone();
+        let mut previous_group = None;
+        for envelope in &envelopes {
+            let group = group_of(envelope);
+            let begins_group = group != previous_group;
+            let sender = envelope.ordered_sender().unwrap_or_default();
+            key.extend([envelope.to.0, envelope.fact.0, sender.0, begins_group.into()]);
+            previous_group = group;
         }
-        let copies = sorted.iter().map(|envelope| envelope.copies).collect();
-        self.work += 4 + self.envelopes.len() / 2;
-        (key, Boundary { stem: self.log.len(), clock: self.clock, copies })
+
+        let copies = envelopes.iter().map(|envelope| envelope.copies).collect();
+        run.scheduling_work += 4 + run.envelopes.len() / 2;
+        (key, Boundary { log_len: run.log.len(), clock: run.clock, copies })
     }
 
-    /// Fires the oldest timer if it has stayed set in the loop that began at the clock `since`.
-    /// Returns whether it did.
-    fn fire_overdue(&mut self, since: u32, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let is_overdue = |timer: &Envelope| {
-            self.is_timer(timer) && timer.stamp < 2 * since && self.may_step(timer.to)
-        };
-        let Some(at) = self.envelopes.iter().position(is_overdue) else { return Ok(false) };
-        let node = self.envelopes[at].to;
-        self.log.push(Event::Waited { steps: self.clock - since });
-        self.receive(at, 1);
-        self.observed_step(node, contradicted)?;
-        // With `drift`, the others have to keep up.
-        for other in self.node_ids() {
-            if other != node && self.system.program.has(Feature::Drift) && self.may_step(other) {
-                self.observed_step(other, contradicted)?;
+    /// Whether the steps between two boundaries with the same key leave enough copies to repeat.
+    fn can_repeat(&self, start: &Boundary, end: &Boundary) -> bool {
+        if self.is_timely {
+            start.copies == end.copies
+        } else {
+            start.copies.iter().zip(&end.copies).all(|(before, after)| before <= after)
+        }
+    }
+
+    /// Returns the loop from `start` to the current point, unless it neglects a message or a timer.
+    fn fair_loop_from(&self, start: &Boundary) -> Option<FairLoop> {
+        let start_stamp = Stamp::of_step(start.clock);
+        if self.run.envelopes.iter().any(|envelope| envelope.stamp < start_stamp) {
+            return None;
+        }
+        let contradicted =
+            self.last_contradicted.iter().map(|&clock| clock > start.clock).collect();
+        Some(FairLoop { stem_len: start.log_len, delivery: self.delivery, contradicted })
+    }
+
+    /// Returns the index of the oldest timer that can fire, and that has stayed set throughout the
+    /// waiting loop that began at the clock `since`.
+    fn find_overdue_timer(&self, since: u32) -> Option<usize> {
+        self.run.envelopes.iter().position(|envelope| {
+            self.run.is_timer(envelope)
+                && envelope.stamp < Stamp::of_step(since)
+                && self.run.may_step(envelope.to)
+        })
+    }
+
+    fn fire_overdue_timer(&mut self, index: usize, since: u32) -> Result<(), Stop> {
+        let owner = self.run.envelopes[index].to;
+        self.run.log.push(Event::Waited { steps: self.run.clock - since });
+        self.run.receive(index, 1);
+        self.take_step(owner)?;
+
+        // With `drift`, the other nodes have to keep up.
+        if self.run.system.program.has(Feature::Drift) {
+            for node in self.run.node_ids() {
+                if node != owner && self.run.may_step(node) {
+                    self.take_step(node)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn plan_round(&mut self) -> Result<Agenda, Stop> {
+        let obligations = self.obligations()?;
+        let may_fire_timer = self.is_timely && obligations.is_empty() && self.has_only_timers()?;
+        let timely_timer =
+            if may_fire_timer { self.run.envelopes.first().map(Envelope::message) } else { None };
+        Ok(Agenda { start: Stamp::of_step(self.run.clock), obligations, timely_timer })
+    }
+
+    /// Returns what `must` rules offer to the running nodes.
+    fn obligations(&mut self) -> Result<Vec<Addressed>, Stop> {
+        if !self.run.system.program.has(Feature::Must) {
+            return Ok(Vec::new());
+        }
+
+        let mut obligations = Vec::new();
+        for node in self.run.node_ids() {
+            if self.run.crashed[node] {
+                continue;
+            }
+            for offer in self.run.offers(node)? {
+                if self.run.is_obligation(offer) {
+                    obligations.push(Addressed { to: node, fact: offer });
+                }
+            }
+        }
+        Ok(obligations)
+    }
+
+    /// Whether nothing but timers is in flight, and all running nodes are at rest. Idle steps
+    /// preserve this, so it is still true when the owner of a timer has its turn.
+    fn has_only_timers(&mut self) -> Result<bool, Stop> {
+        if !self.run.envelopes.iter().all(|envelope| self.run.is_timer(envelope)) {
+            return Ok(false);
+        }
+        for node in self.run.node_ids() {
+            if !self.run.crashed[node] && !self.run.is_at_rest(node)? {
+                return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Takes a step, and notes which properties the snapshot after it contradicts.
-    fn observed_step(&mut self, node: NodeId, contradicted: &mut [u32]) -> Result<(), Stop> {
-        self.step(node)?;
-        for index in self.system.contradicted(&self.state)? {
-            contradicted[index as usize] = self.clock;
+    /// Passes over the running nodes until the agenda is done. All of them step in the first pass.
+    fn take_round(&mut self, mut agenda: Agenda) -> Result<(), Stop> {
+        let has_drift = self.run.system.program.delivery.drift.is_some();
+        let mut is_first_pass = true;
+        while is_first_pass || !self.is_done(&agenda) {
+            let is_idle_pass = is_first_pass && self.delivery == RoundDelivery::OneByOne;
+            for node in self.turn_order() {
+                if !is_idle_pass {
+                    self.receive_due_messages(node, &agenda);
+                    if self.run.inbox.is_empty() {
+                        self.accept_next_obligation(node, &mut agenda)?;
+                    }
+                }
+                if is_first_pass || has_drift || !self.run.inbox.is_empty() {
+                    self.take_step(node)?;
+                }
+            }
+
+            let scanned_envelopes = self.run.node_count() as usize * self.run.envelopes.len();
+            self.run.scheduling_work += 1 + scanned_envelopes / 64;
+            is_first_pass = false;
         }
         Ok(())
     }
 
-    /// Returns the steps that `must` rules offer, each as its node and its offer.
-    fn obligations(&mut self) -> Result<Vec<Addressed>, Stop> {
-        let mut all = Vec::new();
-        for node in self.node_ids() {
-            if self.system.program.has(Feature::Must) && !self.crashed[node] {
-                all.extend(
-                    self.offers(node)?.into_iter().map(|offer| Addressed { to: node, fact: offer }),
-                );
-            }
-        }
-        all.retain(|&Addressed { fact: offer, .. }| {
-            self.system.program.is_obligation(self.fact(offer).relation)
-        });
-        Ok(all)
+    /// Returns the running nodes. Those that `drift` holds back come last, because they can step
+    /// once all others have.
+    fn turn_order(&self) -> Vec<NodeId> {
+        let mut nodes: Vec<NodeId> =
+            self.run.node_ids().filter(|&node| !self.run.crashed[node]).collect();
+        nodes.shared_sort_by_key(|&node| !self.run.may_step(node));
+        nodes
     }
 
-    /// Takes a round, and returns whether `timely` has let a timer fire in it.
-    fn round(&mut self, apart: bool, contradicted: &mut [u32]) -> Result<bool, Stop> {
-        let program = self.system.program;
-        let start = 2 * self.clock;
-        let mut obligations = self.obligations()?;
-        let fired = if program.environment.timely && obligations.is_empty() {
-            self.timely_timer()?
-        } else {
-            None
-        };
-        let is_due = |run: &Self, envelope: &Envelope| {
-            let is_early = program.environment.timely
-                && run.is_timer(envelope)
-                && Some(Addressed { to: envelope.to, fact: envelope.fact }) != fired;
-            envelope.stamp < start && !envelope.waits && !is_early
-        };
-        let mut is_first = true;
-        while is_first
-            || !obligations.is_empty()
-            || self.envelopes.iter().any(|envelope| is_due(self, envelope))
-        {
-            // The nodes that are too far ahead can step after all others have.
-            let mut nodes: Vec<NodeId> =
-                self.node_ids().filter(|&node| !self.crashed[node]).collect();
-            nodes.shared_sort_by_key(|&node| !self.may_step(node));
-            for node in nodes {
-                let is_serial = program.is_serial(node);
-                let mut left = if apart {
-                    usize::from(!is_first)
-                } else if is_serial {
-                    1
-                } else {
-                    usize::MAX
-                };
-                let logged = self.log.len();
-                while left > 0
-                    && let Some(at) = self
-                        .envelopes
-                        .iter()
-                        .position(|envelope| envelope.to == node && is_due(self, envelope))
-                {
-                    self.receive(at, if is_serial { 1 } else { u32::MAX });
-                    left -= 1;
-                }
-                let is_free = self.log.len() == logged && !(apart && is_first);
-                if is_free && let Some(at) = obligations.iter().position(|offer| offer.to == node) {
-                    let Addressed { fact: offer, .. } = obligations.remove(at);
-                    if self.offers(node)?.contains(&offer) {
-                        self.accept(offer);
-                    }
-                }
-                if is_first || self.log.len() > logged || program.delivery.drift.is_some() {
-                    self.observed_step(node, contradicted)?;
-                }
-            }
-            self.work += 1 + self.nodes() as usize * self.envelopes.len() / 64;
-            is_first = false;
-        }
-        Ok(fired.is_some())
+    fn is_done(&self, agenda: &Agenda) -> bool {
+        agenda.obligations.is_empty()
+            && !self.run.envelopes.iter().any(|envelope| self.is_due(envelope, agenda))
     }
 
-    /// Returns the node and the fact of the oldest timer, if the system is quiet. Idle steps keep
-    /// it quiet.
-    fn timely_timer(&mut self) -> Result<Option<Addressed>, Stop> {
-        if !self.envelopes.iter().all(|envelope| self.is_timer(envelope)) {
-            return Ok(None);
-        }
-        for node in self.node_ids() {
-            if !self.crashed[node] && !self.rests(node)? {
-                return Ok(None);
-            }
-        }
-        Ok(self.envelopes.first().map(|timer| Addressed { to: timer.to, fact: timer.fact }))
+    /// Whether an envelope belongs to this round, and can be delivered now.
+    fn is_due(&self, envelope: &Envelope, agenda: &Agenda) -> bool {
+        let is_untimely = self.is_timely
+            && self.run.is_timer(envelope)
+            && agenda.timely_timer != Some(envelope.message());
+        envelope.stamp < agenda.start && !envelope.is_blocked && !is_untimely
     }
 
-    /// Returns for each node the number of the set of output facts that hold in all its steps in
-    /// the loop.
-    pub fn ultimate(&mut self, stem: usize) -> Result<Vec<Option<u32>>, Stop> {
-        let mut sets = vec![Vec::new(); self.nodes() as usize];
-        for at in stem..self.log.len() {
-            let Event::Step { key: key @ StepKey { node, local, .. }, .. } = self.log[at] else {
-                continue;
-            };
-            let set = match self.outputs.get(key) {
-                Some(set) => set,
-                None => {
-                    let delivered = self.inbox(key);
-                    self.outputs.put(key, self.system.steps.outputs(node, local, &delivered)?)
-                }
-            };
-            if !sets[node].contains(&set) {
-                sets[node].push(set);
+    /// Fills the inbox with as many due messages as the next step of a node may receive.
+    fn receive_due_messages(&mut self, node: NodeId, agenda: &Agenda) {
+        let is_serial = self.run.system.program.is_serial(node);
+        let max_copies = if is_serial { 1 } else { ALL_COPIES };
+        while let Some(index) = self.find_due(node, agenda) {
+            self.run.receive(index, max_copies);
+            if is_serial || self.delivery == RoundDelivery::OneByOne {
+                break;
             }
         }
-        let common = |(node, sets): (NodeId, Vec<u32>)| match sets[..] {
-            [] | [_] => sets.first().copied(),
-            _ => Some(self.system.steps.common_outputs(node, &sets).intersection),
-        };
-        Ok(NodeId::enumerate(sets).map(common).collect())
+    }
+
+    fn find_due(&self, node: NodeId, agenda: &Agenda) -> Option<usize> {
+        let mut envelopes = self.run.envelopes.iter();
+        envelopes.position(|envelope| envelope.to == node && self.is_due(envelope, agenda))
+    }
+
+    /// Takes the next obligation of a node off the agenda, and accepts it if it is still offered.
+    fn accept_next_obligation(&mut self, node: NodeId, agenda: &mut Agenda) -> Result<(), Stop> {
+        if let Some(index) = agenda.obligations.iter().position(|offer| offer.to == node) {
+            let offer = agenda.obligations.remove(index).fact;
+            if self.run.offers(node)?.contains(&offer) {
+                self.run.accept(offer);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a step without faults, and notes which properties the snapshot after it contradicts.
+    fn take_step(&mut self, node: NodeId) -> Result<(), Stop> {
+        let step = self.run.evaluate(node)?;
+        self.run.commit(step, &[])?;
+        for property in self.run.system.contradicted(&self.run.state)? {
+            self.last_contradicted[property as usize] = self.run.clock;
+        }
+        Ok(())
     }
 }

@@ -1,124 +1,137 @@
-//! Shortens a run: drops steps, and then single deliveries and faults, as long as the run still
-//! shows what it showed.
+//! Shortens a run by delta debugging, while preserving its violation or outcome.
 //!
-//! A replay skips what has become impossible. So dropping a step also drops the steps that depend
-//! on it.
+//! See Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input* (2002),
+//! <https://doi.org/10.1109/32.988498>. We remove ever smaller chunks of steps from the stem, and
+//! then single deliveries, inputs and faults. The loop, if there is one, is found anew each time.
+//!
+//! A replay skips what has become impossible. So removing the step in which `a` sends a ping also
+//! removes the step in which `b` receives it, and the one in which `a` receives the answer.
 
-use super::rounds::Loop;
-use super::run::{Event, Run};
-use crate::system::local::StepKey;
+use super::log::Event;
+use super::rounds::{FairLoop, RoundDelivery};
+use super::run::RandomRun;
 use dedalus::schedule::Schedule;
-use search::system::Stop;
+use itertools::Itertools;
+use std::ops::Range;
 
-/// The maximum work for one run.
+/// The maximum work for shortening one run.
 const MAX_WORK: usize = 1 << 22;
 
-impl Run<'_> {
-    /// Starts over, and takes those steps of a log that are possible. Stops after a violation of
-    /// the property `until`.
-    pub fn replay(&mut self, log: &[Event], until: Option<usize>) -> Result<(), Stop> {
-        self.reset();
-        for events in log.split_inclusive(Event::is_step) {
-            let Some(&Event::Step { key: StepKey { node, .. }, .. }) = events.last() else {
-                continue;
-            };
-            if !self.may_step(node) {
-                continue;
-            }
-            let mut faults = Vec::new();
-            let mut is_missing = false;
-            let logged = self.log.len();
-            for &event in events {
-                match event {
-                    Event::Receive { fact, from, copies } => {
-                        let found = self.envelopes.iter().position(|envelope| {
-                            (envelope.to, envelope.fact, envelope.waits) == (node, fact, false)
-                                && from.is_none_or(|from| from == envelope.from)
-                        });
-                        is_missing |= found.map(|at| self.receive(at, copies)).is_none();
-                    }
-                    Event::Input { offer } if self.offers(node)?.contains(&offer) => {
-                        self.accept(offer)
-                    }
-                    Event::Input { .. } => is_missing = true,
-                    _ => faults.extend(event.is_fault().then_some(event)),
-                }
-            }
-            if !is_missing || self.log.len() > logged {
-                let step = self.evaluate(node)?;
-                self.complete(step, &faults)?;
-            }
-            if until.is_some_and(|index| self.violated[index]) {
-                break;
+/// Takes a run that begins with the given events. If it still has the wanted violation or outcome,
+/// returns the number of events in its stem, which is the whole log of a finite run.
+type Reproduce<'f, 'p> = &'f mut dyn FnMut(&mut RandomRun<'p>, &[Event]) -> Option<usize>;
+
+impl<'p> RandomRun<'p> {
+    /// Returns a short schedule for a log whose loop begins after `stem_len` events.
+    pub fn shorten(
+        &mut self,
+        log: Vec<Event>,
+        stem_len: usize,
+        reproduce: Reproduce<'_, 'p>,
+    ) -> Schedule {
+        let work_limit = self.total_work() + MAX_WORK;
+        let mut shortener = Shortener { run: self, reproduce, log, stem_len, work_limit };
+        loop {
+            let len_before = shortener.log.len();
+            shortener.remove_steps();
+            shortener.remove_single_events();
+            if shortener.log.len() == len_before {
+                return shortener.run.schedule(&shortener.log, shortener.stem_len);
             }
         }
-        Ok(())
     }
 
-    /// Replays a log and ends the run fairly. Returns the number of events before the loop, if the
-    /// run `shows` what is wanted. Rounds with a step for each message are longer, so they are
-    /// tried last, and only with `apart`.
+    /// Replays a log and ends the run in a fair loop. If the result `is_wanted`, returns the number
+    /// of events before the loop.
+    ///
+    /// Batched rounds are shorter, so they are tried first whatever the original run has used.
     pub fn replay_fairly(
         &mut self,
         log: &[Event],
-        apart: bool,
-        shows: &dyn Fn(&mut Self, &Loop) -> bool,
+        original_delivery: RoundDelivery,
+        is_wanted: &dyn Fn(&mut Self, &FairLoop) -> bool,
     ) -> Option<usize> {
-        std::iter::once(false).chain(apart.then_some(true)).find_map(|apart| {
-            let closed = self.replay(log, None).and_then(|()| self.close(apart)).ok()?;
-            shows(self, &closed).then_some(closed.stem)
-        })
+        let mut attempt = |delivery| {
+            self.replay(log).ok()?;
+            let fair_loop = self.close_loop(delivery).ok()?;
+            if is_wanted(self, &fair_loop) { Some(fair_loop.stem_len) } else { None }
+        };
+
+        let stem_len = attempt(RoundDelivery::Batched);
+        if stem_len.is_none() && original_delivery == RoundDelivery::OneByOne {
+            return attempt(RoundDelivery::OneByOne);
+        }
+        stem_len
+    }
+}
+
+struct Shortener<'s, 'p> {
+    run: &'s mut RandomRun<'p>,
+    reproduce: Reproduce<'s, 'p>,
+    /// The shortest log so far.
+    log: Vec<Event>,
+    /// The number of its events before the loop.
+    stem_len: usize,
+    /// The total work of `run` at which shortening stops.
+    work_limit: usize,
+}
+
+impl Shortener<'_, '_> {
+    /// Tries to remove the whole stem, then its halves, its quarters, and so on down to single
+    /// steps.
+    fn remove_steps(&mut self) {
+        let mut chunk_size =
+            self.log[..self.stem_len].iter().filter(|event| event.is_step()).count();
+        while chunk_size > 0 {
+            self.remove_chunks(chunk_size);
+            chunk_size /= 2;
+        }
     }
 
-    /// Returns a short schedule for a log whose loop starts at `stem`. `shows` takes a run that
-    /// begins with some events. If the run shows what is wanted, it returns the number of events
-    /// before the loop.
-    pub fn shorten(
-        &mut self,
-        mut log: Vec<Event>,
-        mut stem: usize,
-        shows: &mut dyn FnMut(&mut Self, &[Event]) -> Option<usize>,
-    ) -> Schedule {
-        let end = self.all_work() + MAX_WORK;
-        let mut try_without =
-            |run: &mut Self, log: &mut Vec<Event>, stem: &mut usize, from: usize, to: usize| {
-                if to <= *stem && run.all_work() < end && run.budget.check().is_ok() {
-                    let candidate = [&log[..from], &log[to..*stem]].concat();
-                    if let Some(shorter) =
-                        shows(run, &candidate).filter(|_| run.log.len() < log.len())
-                    {
-                        *log = run.log.clone();
-                        *stem = shorter;
-                    }
-                }
-            };
-        let starts = |events: &[Event]| -> Vec<usize> {
-            std::iter::once(0)
-                .chain((1..=events.len()).filter(|&at| events[at - 1].is_step()))
-                .collect()
-        };
-        loop {
-            let before = log.len();
-            let mut size = starts(&log[..stem]).len() - 1;
-            while size > 0 {
-                let mut last = usize::MAX;
-                while last > 0 && self.all_work() < end {
-                    let starts = starts(&log[..stem]);
-                    last = last.min(starts.len() - 1);
-                    let first = last.saturating_sub(size);
-                    try_without(self, &mut log, &mut stem, starts[first], starts[last]);
-                    last = first;
-                }
-                size /= 2;
-            }
-            for at in (0..stem).rev() {
-                if log.get(at).is_some_and(|event| !event.is_step()) {
-                    try_without(self, &mut log, &mut stem, at, at + 1);
-                }
-            }
-            if log.len() == before {
-                return self.schedule(&log, stem);
+    /// Tries to remove each chunk of this many steps, from the end of the stem to its start.
+    fn remove_chunks(&mut self, chunk_size: usize) {
+        let mut end_step = usize::MAX;
+        while end_step > 0 && self.has_work_left() {
+            // Each successful removal changes the stem.
+            let offsets = self.step_offsets();
+            end_step = end_step.min(offsets.len() - 1);
+
+            let first_step = end_step.saturating_sub(chunk_size);
+            self.try_removing(offsets[first_step]..offsets[end_step]);
+            end_step = first_step;
+        }
+    }
+
+    /// Returns where each step of the stem begins in the log, and finally where the last one ends.
+    fn step_offsets(&self) -> Vec<usize> {
+        let last_events = self.log[..self.stem_len].iter().positions(Event::is_step);
+        std::iter::once(0).chain(last_events.map(|index| index + 1)).collect()
+    }
+
+    /// Tries to remove each delivery, input and fault of the stem, while keeping its step.
+    fn remove_single_events(&mut self) {
+        for index in (0..self.stem_len).rev() {
+            if self.log.get(index).is_some_and(|event| !event.is_step()) {
+                self.try_removing(index..index + 1);
             }
         }
+    }
+
+    /// Replays the stem without these events, and keeps the result if it is wanted and shorter.
+    fn try_removing(&mut self, events: Range<usize>) {
+        if events.end > self.stem_len || !self.has_work_left() || self.run.budget.check().is_err() {
+            return;
+        }
+
+        let candidate = [&self.log[..events.start], &self.log[events.end..self.stem_len]].concat();
+        let Some(stem_len) = (self.reproduce)(self.run, &candidate) else { return };
+        if self.run.log.len() < self.log.len() {
+            self.log.clone_from(&self.run.log);
+            self.stem_len = stem_len;
+        }
+    }
+
+    fn has_work_left(&self) -> bool {
+        self.run.total_work() < self.work_limit
     }
 }

@@ -1,0 +1,148 @@
+//! The probability distribution of one random run.
+//!
+//! Uniform choices rarely let one message overtake a whole exchange, and they use up all timeouts
+//! and requests at the start. So each run first draws its own *bias*, much as in swarm testing
+//! (Groce et al., ISSTA 2012): how slow each relation and each link between two nodes is, how slow
+//! timers and inputs are, and how often messages are held up, arrive together, or meet a fault.
+//!
+//! A *delay* is an exponent: a step with the delay d is chosen 2ᵈ times less often than one
+//! without. *Odds* of n mean a probability of 1/n, except that 0 means never.
+
+use super::log::{Event, logged_steps};
+use super::random::SplitMix64;
+use crate::system::network::Addressed;
+use dedalus::program::{FaultLimits, NodeId, RelationId};
+
+/// The maximum number of messages that get runs with a [`Focus`].
+const MAX_FOCUSED_MESSAGES: usize = 1 << 7;
+
+/// The parameters of a run. With the default, it takes no random step at all.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Bias {
+    /// The number of steps at which the random part of the run ends.
+    pub max_steps: u32,
+    pub faults_left: FaultLimits,
+    /// The odds of each fault that is possible in a step.
+    pub fault_odds: u32,
+    pub focus: Option<Focus>,
+    /// Whether unordered messages stay in flight for as long as they would have no effect.
+    pub defers_no_ops: bool,
+    /// The delay of inputs, timers and other messages of a node to itself.
+    pub timer_delay: u32,
+    /// The odds that a single message is much slower than others of its kind.
+    pub straggler_odds: u32,
+    /// The odds that a delivery brings further messages along.
+    pub batch_odds: u32,
+
+    /// Determines the delay of each [`DelaySource`].
+    seed: u64,
+    /// The delays of relations, idle steps and inputs are less than this.
+    relation_spread: u32,
+    /// The delays of links are less than this.
+    link_spread: u32,
+}
+
+/// Something that has its own delay in each run.
+pub(super) enum DelaySource {
+    IdleSteps(NodeId),
+    Inputs(NodeId),
+    Relation(RelationId),
+    Link { from: NodeId, to: NodeId },
+}
+
+impl DelaySource {
+    /// Returns a number that is different for each source.
+    fn code(&self) -> u64 {
+        const TAG_BITS: u32 = 2;
+        let pack = |tag: u32, high: u32, low: u32| {
+            (u64::from(high) << u32::BITS) | u64::from((low << TAG_BITS) | tag)
+        };
+        match self {
+            DelaySource::IdleSteps(node) => pack(0, node.0, 0),
+            DelaySource::Inputs(node) => pack(1, node.0, 0),
+            DelaySource::Relation(relation) => pack(2, relation.0, 0),
+            DelaySource::Link { from, to } => pack(3, from.0, to.0),
+        }
+    }
+}
+
+impl Bias {
+    /// Draws the timing of a run. The caller sets its length and its faults.
+    pub fn draw(random: &mut SplitMix64) -> Self {
+        Bias {
+            seed: random.next_u64(),
+            relation_spread: random.pick(&[1, 4, 8]),
+            link_spread: random.pick(&[1, 4, 8]),
+            timer_delay: random.pick(&[0, 3, 6]),
+            straggler_odds: random.pick(&[0, 4, 8, 16]),
+            defers_no_ops: !random.one_in(4),
+            batch_odds: random.pick(&[0, 0, 8, 2]),
+            ..Bias::default()
+        }
+    }
+
+    /// Adapts the limits to a run that starts with a prefix. The faults of the prefix count against
+    /// the run, but its steps do not.
+    pub fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
+        self.max_steps += prefix_steps;
+        for event in prefix {
+            let remaining = match event {
+                Event::Omission { .. } => &mut self.faults_left.omissions,
+                Event::Duplication { .. } => &mut self.faults_left.duplications,
+                Event::Restart => &mut self.faults_left.restarts,
+                Event::Crash { .. } => &mut self.faults_left.crashes,
+                _ => continue,
+            };
+            *remaining = remaining.saturating_sub(1);
+        }
+    }
+
+    /// Returns the delay of a source. It is a hash of the seed, so it stays the same during the run
+    /// without being stored.
+    pub fn delay(&self, source: DelaySource) -> u32 {
+        let spread = match source {
+            DelaySource::Link { .. } => self.link_spread,
+            _ => self.relation_spread,
+        };
+        SplitMix64::new(self.seed ^ source.code()).below(spread.into()) as u32
+    }
+}
+
+/// A single message that a run delivers as early or as late as it can, which exposes most races.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Focus {
+    /// The message arrives before all others to its addressee.
+    First(Addressed),
+    /// The message arrives after all others.
+    Last(Addressed),
+}
+
+impl Focus {
+    /// Whether a message should wait for as long as anything else can happen.
+    pub fn holds_back(self, message: Addressed) -> bool {
+        match self {
+            Focus::First(focused) => message.to == focused.to && message.fact != focused.fact,
+            Focus::Last(focused) => message == focused,
+        }
+    }
+}
+
+/// Returns both focuses for each of the first messages that a run delivers. The list is meant to be
+/// popped, so the earliest message comes last.
+pub(super) fn focuses(log: &[Event]) -> Vec<Focus> {
+    let mut messages = Vec::new();
+    for step in logged_steps(log) {
+        for event in step.events {
+            let Event::Receive { fact, .. } = *event else { continue };
+            let message = Addressed { to: step.node, fact };
+            if messages.len() < MAX_FOCUSED_MESSAGES && !messages.contains(&message) {
+                messages.push(message);
+            }
+        }
+    }
+    messages
+        .into_iter()
+        .rev()
+        .flat_map(|message| [Focus::First(message), Focus::Last(message)])
+        .collect()
+}

@@ -1,0 +1,179 @@
+//! Collects the distinct outcomes of random runs, each with the simplest run that has led to it.
+//!
+//! The *outcome* of a fair run is the set of output facts that become permanently true (semantics
+//! §3). In a lasso, these are the facts that hold in every step that their node takes in the loop.
+
+use super::log::{Event, logged_steps};
+use super::rounds::{FairLoop, RoundDelivery};
+use super::run::RandomRun;
+use crate::eval::store::FactId;
+use crate::system::network::Addressed;
+use dedalus::program::{LocatedFact, NodeId};
+use dedalus::schedule::Schedule;
+use rustc_hash::FxHashMap;
+use search::sorting::SharedSort;
+use search::system::Stop;
+use std::collections::BTreeSet;
+
+/// The maximum number of outcomes. Further ones are ignored.
+const MAX_OUTCOMES: usize = 1 << 10;
+
+/// The outcome that some random runs have in common, along with their crashes and inputs.
+#[derive(Debug, Clone)]
+// RENAME: SampledOutcome
+pub struct Outcome {
+    /// The output facts of running nodes that become permanently true.
+    pub model: BTreeSet<LocatedFact>,
+    /// The nodes that crash.
+    pub crashed: BTreeSet<NodeId>,
+    /// The inputs from `may` rules, as [`Schedule::inputs`] returns them.
+    pub inputs: Vec<LocatedFact>,
+    /// Whether all these runs have faults.
+    pub has_faults: bool,
+    /// The shortest of these runs, or the shortest without faults if there is one.
+    witness: Lasso,
+}
+
+impl Outcome {
+    /// Returns a sort key that puts the outcome first whose run is easiest to read.
+    pub fn complexity(&self) -> impl Ord + use<> {
+        (self.has_faults, self.crashed.len(), self.witness.log.len())
+    }
+
+    pub(super) fn schedule(&self, run: &RandomRun<'_>) -> Schedule {
+        run.schedule(&self.witness.log, self.witness.stem_len)
+    }
+}
+
+/// A copy of a run that ends in a [`FairLoop`].
+#[derive(Debug, Clone)]
+struct Lasso {
+    log: Vec<Event>,
+    stem_len: usize,
+    delivery: RoundDelivery,
+}
+
+impl Lasso {
+    fn new(run: &RandomRun<'_>, fair_loop: &FairLoop) -> Self {
+        Lasso { log: run.log.clone(), stem_len: fair_loop.stem_len, delivery: fair_loop.delivery }
+    }
+}
+
+/// Identifies an [`Outcome`] by interned numbers, which are cheap to compare.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct OutcomeKey {
+    /// For each node, the number of its set of ultimate output facts, or `None` if it has crashed.
+    output_sets: Vec<Option<u32>>,
+    inputs: Vec<Addressed>,
+}
+
+impl OutcomeKey {
+    fn new(run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<Self, Stop> {
+        let inputs = optional_inputs(run);
+        let output_sets = ultimate_output_sets(run, fair_loop)?;
+        Ok(OutcomeKey { output_sets, inputs })
+    }
+
+    /// Looks up the facts behind the numbers.
+    fn to_outcome(&self, run: &RandomRun<'_>, witness: Lasso) -> Outcome {
+        let locate = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
+        let mut model = BTreeSet::new();
+        let mut crashed = BTreeSet::new();
+        let mut facts = Vec::new();
+        for (node, &set) in NodeId::enumerate(&self.output_sets) {
+            if let Some(set) = set {
+                run.system.steps.members(node, set, &mut facts);
+                model.extend(facts.iter().map(|&fact| locate(node, fact)));
+            } else {
+                crashed.insert(node);
+            }
+        }
+
+        let inputs = self.inputs.iter().map(|input| locate(input.to, input.fact)).collect();
+        let has_faults = witness.log.iter().any(Event::is_fault);
+        Outcome { model, crashed, inputs, has_faults, witness }
+    }
+}
+
+/// The distinct outcomes so far, in the order in which they were found.
+#[derive(Debug, Default)]
+pub(super) struct SampledOutcomes {
+    outcomes: Vec<Outcome>,
+    indices: FxHashMap<OutcomeKey, usize>,
+}
+
+impl SampledOutcomes {
+    pub fn as_slice(&self) -> &[Outcome] {
+        &self.outcomes
+    }
+
+    /// Records the outcome of the current run, which ends in this loop.
+    pub fn record(&mut self, run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<(), Stop> {
+        let key = OutcomeKey::new(run, fair_loop)?;
+        if let Some(&index) = self.indices.get(&key) {
+            let known = &mut self.outcomes[index];
+            let has_faults = run.log.iter().any(Event::is_fault);
+            let is_simpler =
+                (has_faults, run.log.len()) < (known.has_faults, known.witness.log.len());
+            if is_simpler {
+                known.has_faults = has_faults;
+                known.witness = Lasso::new(run, fair_loop);
+            }
+        } else if self.outcomes.len() < MAX_OUTCOMES {
+            let outcome = key.to_outcome(run, Lasso::new(run, fair_loop));
+            run.scheduling_work += 2 * outcome.model.len();
+            self.indices.insert(key, self.outcomes.len());
+            self.outcomes.push(outcome);
+        }
+        Ok(())
+    }
+
+    /// Returns a shortened run with the outcome that has this index.
+    pub fn short_schedule(&self, run: &mut RandomRun<'_>, index: usize) -> Schedule {
+        let has_same_outcome = |run: &mut RandomRun<'_>, fair_loop: &FairLoop| {
+            OutcomeKey::new(run, fair_loop).is_ok_and(|key| self.indices.get(&key) == Some(&index))
+        };
+        let witness = &self.outcomes[index].witness;
+        run.shorten(witness.log.clone(), witness.stem_len, &mut |run, events| {
+            run.replay_fairly(events, witness.delivery, &has_same_outcome)
+        })
+    }
+}
+
+/// Returns the inputs that the run has taken from `may` rules, sorted by node and then by time.
+fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<Addressed> {
+    let mut inputs = Vec::new();
+    for step in logged_steps(&run.log) {
+        if let Event::Input { offer } = step.events[0]
+            && !run.is_obligation(offer)
+        {
+            let input = run.system.program.input_of(run.fact(offer));
+            inputs.push(Addressed { to: step.node, fact: run.system.steps.fact_id(&input) });
+        }
+    }
+    inputs.shared_sort_by_key(|input| input.to);
+    inputs
+}
+
+/// Returns for each node the number of the set of output facts that hold in all its steps in the
+/// loop, or `None` if it takes no step there.
+fn ultimate_output_sets(
+    run: &mut RandomRun<'_>,
+    fair_loop: &FairLoop,
+) -> Result<Vec<Option<u32>>, Stop> {
+    let mut sets_by_node = vec![Vec::new(); run.node_count() as usize];
+    for index in fair_loop.stem_len..run.log.len() {
+        let Event::Step { key, .. } = run.log[index] else { continue };
+        let set = run.output_set(key)?;
+        if !sets_by_node[key.node].contains(&set) {
+            sets_by_node[key.node].push(set);
+        }
+    }
+
+    let intersections = NodeId::enumerate(sets_by_node).map(|(node, sets)| match sets[..] {
+        [] => None,
+        [set] => Some(set),
+        _ => Some(run.system.steps.common_outputs(node, &sets).intersection),
+    });
+    Ok(intersections.collect())
+}
