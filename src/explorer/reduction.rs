@@ -1,20 +1,56 @@
-//! The switches of the reductions, their deliberate bugs for tests, and what the searches on tables
-//! share.
+//! An index of the state-space reductions, with their switches and statistics.
 //!
-//! The reductions themselves, each with its argument, are in [`crate::liveness`] and
-//! [`crate::safety`].
+//! Each reduction has its soundness argument at the top of its file. The paths below are relative
+//! to `src/explorer`, and the last column names the switch in [`Reductions`] and after `--reduce`.
+//!
+//! # In the [safety search](crate::safety)
+//!
+//! | Reduction | Leaves out | File | Switch |
+//! |---|---|---|---|
+//! | Lipton's reduction | interleavings of unnoticed steps | `safety/moves.rs` | `tables` |
+//! | coverability | states with fewer messages | `safety/coverability.rs` | `tables` |
+//! | Karp–Miller acceleration | repetitions of a loop | `safety/coverability.rs` | `tables` |
+//! | snapshot subsumption† | snapshots that violate less | `reduction/observed.rs` | `tables` |
+//! | dead messages† | messages without any future effect | `reduction/dead.rs` | `eager` |
+//! | symmetry reduction | states that differ only in names | `reduction/renaming.rs` | `symmetry` |
+//!
+//! # In the [liveness search](crate::liveness)
+//!
+//! **Partial-order reduction** comes in two forms, which are the first two rows.
+//!
+//! | Reduction | Leaves out | File | Switch |
+//! |---|---|---|---|
+//! | persistent sets | moves of other nodes | `liveness/partial_order.rs` | `persistent` |
+//! | eager steps† | alternatives to a step that commutes | `liveness/partial_order.rs` | `eager` |
+//! | Lipton's reduction | interleavings of unnoticed steps | `liveness/moves.rs` | `tables` |
+//! | coverability | states that another state subsumes | `liveness/stems.rs` | `tables` |
+//! | lasting messages† | counts of resent messages | `liveness/configurations.rs` | `tables` |
+//! | dead messages† | messages without any future effect | `liveness/dead.rs` | `eager` |
+//! | staging† | batches of messages that a node keeps | `liveness/monotonicity.rs` | `batches` |
+//! | early facts† | delays that change nothing | `liveness/monotonicity.rs` | `batches`, `eager` |
+//! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
+//!
+//! † The name is our own. Eager steps are closest to singleton ample sets, lasting messages to
+//! counter abstraction, and dead messages to dead-variable reduction.
+//!
+//! Both searches get their symmetries from [`symmetry`], which infers them from the program.
+//! Simplifications that change the program before a search are in `src/verify/simplify/`.
 
+mod colors;
 pub(crate) mod dead;
+mod mutation;
 pub mod names;
 pub(crate) mod observed;
 pub(crate) mod renaming;
 pub mod symmetry;
 
+pub use mutation::Mutation;
+
 use dedalus::program::feature::Supports;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What the reductions of a search have left out.
+/// Statistics on how much each reduction has left out of a search.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Savings {
     /// The number of stored states that were covered before they were expanded.
@@ -31,11 +67,19 @@ pub struct Savings {
     pub eager: usize,
     /// The number of states in which only a persistent set of nodes moved.
     pub persistent: usize,
-    /// The level of a search for fair runs, which is 1 or 2, and otherwise 0.
+    /// The level of precision of a [liveness search](crate::liveness): 1 or 2. Other searches
+    /// have 0.
     pub level: u8,
 }
 
 /// The reductions that are switched on (`--reduce` and `--no-reduction`).
+///
+/// ```
+/// use explorer::reduction::Reductions;
+///
+/// let reductions = Reductions::only("symmetry").expect("the reduction exists");
+/// assert_eq!(reductions.to_string(), "symmetry,tables");
+/// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Reductions {
     /// Drop dead messages and take eager steps. With `batches`, also deliver early messages at
@@ -56,98 +100,6 @@ pub struct Reductions {
     pub mutation: Option<Mutation>,
 }
 
-/// A deliberate bug that tests must detect.
-///
-/// Tests compare answers with and without reductions. With these bugs, they show that they would
-/// notice a wrong reduction. No command uses them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Mutation {
-    /// Persistent sets ignore what other nodes may send.
-    Senders,
-    /// Messages that seemed dead are not tested again after the search.
-    Unconfirmed,
-    /// A message counts as dead although observers or properties notice it.
-    DeadUnseen,
-    /// A message counts as dead although outputs show it.
-    DeadOutputs,
-    /// Nodes that receive batches drop dead messages too.
-    DeadInBatch,
-    /// A restart does not count among the steps that can revive a message.
-    DeadAfterRestart,
-    /// The steps that can revive a message do not include the images of the steps of the search.
-    DeadImages,
-    /// Properties are tested only on the snapshots after steps that are not silent.
-    SilentUnseen,
-    /// A step counts as silent although history rules may notice when it is taken.
-    SilentHistory,
-    /// A snapshot stands for those with fewer facts, even if observers negate them.
-    ShowsMore,
-    /// A move is left out although only it has its snapshot.
-    MoveUnseen,
-    /// A state covers another one whatever their snapshots are.
-    CoverUnseen,
-    /// A state covers another one although it has fewer faults or inputs left.
-    CoverFaults,
-    /// A state covers another one although it has fewer copies of a message.
-    CoverCopies,
-    /// A loop is accelerated in all messages in flight, and not only in those that it adds.
-    Accelerated,
-    /// The symmetry that is found in the rules ignores one way in which symbols can differ.
-    Overlooked(crate::reduction::symmetry::Difference),
-    /// What a free step sends does not become lasting.
-    NeverLasting,
-    /// A loop has to receive a lasting message even if it does not send it.
-    LastingMustArrive,
-    /// A state covers another one although more messages are due in it.
-    CoverDue,
-    /// A move stands in for a later one although they send different messages.
-    MovesAlike,
-    /// A message is staged as its copy although something else reads it.
-    StagedCopy,
-    /// A message is staged although a restart can undo that.
-    StagedVolatile,
-    /// A fact is early although it can keep a message from being sent.
-    EarlySends,
-    /// A fact is early although a rule remembers when it came.
-    EarlyLatches,
-    /// An early message arrives although a run need not take the free step that sends it.
-    EarlyUnsent,
-    /// No step with an input is cyclic.
-    CyclicInputs,
-    /// A timer has to fire in a loop although the loop can cancel it.
-    NeverCancelled,
-    /// With `timely`, timers wait for a quiet state although the system can stay busy forever.
-    AlwaysQuiet,
-    /// A persistent set needs no node that must move.
-    PersistentAtRest,
-    /// The look-ahead ignores what nodes send in response to each other.
-    ShortLookAhead,
-    /// Reduced states are not tested again with the steps that were found later.
-    StaleReductions,
-    /// Steps commute although the two orders lead to different local states.
-    EagerStates,
-    /// Steps commute although the two orders send different messages.
-    EagerSends,
-    /// Steps commute although one sets or cancels a timer of the other.
-    EagerTimers,
-    /// Steps commute although they send on the same ordered channel.
-    EagerChannels,
-    /// A step is eager although it withdraws an offer.
-    EagerOffers,
-    /// A step is eager although its message has another effect in a batch.
-    EagerBatches,
-    /// A step is eager whatever faults its node can have.
-    EagerFaults,
-    /// A step is eager although it can repeat forever.
-    EagerForever,
-    /// Only the outcomes of maximal fair components count, although outputs flicker.
-    Steady,
-    /// The outcomes of a symmetric search are not renamed.
-    OutcomeImages,
-    /// Outcomes count as real without a replay although messages are lasting.
-    Unreplayed,
-}
-
 /// The searches on tables and their reductions, each with the features that it supports.
 pub const SUPPORT: [(&str, Supports); 7] = [
     ("safety on tables", crate::safety::supports),
@@ -159,7 +111,7 @@ pub const SUPPORT: [(&str, Supports); 7] = [
     ("orbits", crate::liveness::symmetry::orbits_support),
 ];
 
-/// Finds the switch of a reduction.
+/// An accessor for one of the flags in [`Reductions`].
 type Switch = fn(&mut Reductions) -> &mut bool;
 
 impl Reductions {
@@ -198,16 +150,19 @@ impl Reductions {
     /// Returns only the reduction with this name and the tables that it needs, or `None` if there
     /// is no such reduction.
     pub fn only(name: &str) -> Option<Reductions> {
-        let (_, switch) = Reductions::SWITCHES.into_iter().find(|(other, _)| *other == name)?;
+        let (_, switch) = Reductions::SWITCHES.into_iter().find(|&(known, _)| known == name)?;
         let mut only = Reductions { tables: true, ..Reductions::NONE };
         *switch(&mut only) = true;
         Some(only)
     }
 
     /// Returns the reductions that are switched on in `self` or in `other`.
+    // RENAME: union
     pub fn and(mut self, mut other: Reductions) -> Reductions {
         for (_, switch) in Reductions::SWITCHES {
-            *switch(&mut self) |= *switch(&mut other);
+            if *switch(&mut other) {
+                *switch(&mut self) = true;
+            }
         }
         Reductions { mutation: self.mutation.or(other.mutation), ..self }
     }
@@ -221,13 +176,14 @@ impl Default for Reductions {
 
 impl fmt::Display for Reductions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut on = *self;
-        let names: Vec<&str> = Reductions::SWITCHES
-            .into_iter()
-            .filter(|(_, switch)| *switch(&mut on))
-            .map(|(name, _)| name)
-            .collect();
-        f.write_str(if names.is_empty() { "none" } else { "" })?;
-        f.write_str(&names.join(","))
+        // The accessors need a mutable value, even to read it.
+        let mut reductions = *self;
+        let mut names = Vec::new();
+        for (name, switch) in Reductions::SWITCHES {
+            if *switch(&mut reductions) {
+                names.push(name);
+            }
+        }
+        if names.is_empty() { f.write_str("none") } else { f.write_str(&names.join(",")) }
     }
 }

@@ -1,33 +1,48 @@
-//! The search for violations of `never`, on tables of local steps.
+//! The safety search, which explores all finite runs for violations of invariants (`never`).
 //!
-//! Such a property needs no fair run, and no message has to be delivered. Nodes have few local
-//! states, so each local step is evaluated once, and all reductions come from the results.
+//! An invariant needs no fairness, so no message ever has to be delivered, and having more messages
+//! in flight can only help to violate it. That makes the question one of coverability, as in a
+//! Petri net, and [`search::cover`] has the algorithm. The *goals* that a state can violate are the
+//! properties, identified by their indices, and the absence of runtime errors.
 //!
-//! | File | What it leaves out |
+//! | Module | What it does |
 //! |---|---|
-//! | [`crate::reduction::dead`] | messages that can no longer have an effect |
-//! | `node_states` | the orders of steps that no other node notices |
-//! | `system`, with [`search::cover`] | states that have fewer messages or faults left than another one |
-//! | [`symmetry`] and `renaming` | states that differ only in names |
+//! | [`node_states`] | memoizes the steps of single nodes |
+//! | [`moves`] | merges *silent* steps, which no other node notices, into larger *moves* |
+//! | [`system`] | applies moves to global states, and tests the properties |
+//! | [`coverability`] | skips states that have fewer messages or faults left than another one |
+//! | [`crate::reduction::dead`] | drops messages that can no longer have an effect |
+//! | [`crate::reduction::renaming`] | merges states that differ only in names |
+//! | [`counterexample`] | turns a path of the search back into a run of the program |
 //!
-//! Each file has its own argument. Together, they show this by induction over the moves of a run:
-//! an image of the state of the program, without its dead messages, is covered by what silent paths
-//! lead to from some expanded state. The local steps of the run are images of steps in the tables,
-//! and its snapshots are images of those that the search tests.
+//! # Why the reductions are sound together
+//!
+//! Each reduction has its own argument. By induction over the moves of a run, they combine to the
+//! following. Take the state that the run has reached, and remove its dead messages. Then some
+//! symmetric image of it is covered by a state that silent steps lead to from an expanded state.
+//! Hence the local steps of the run are images of steps in the tables, and its snapshots are images
+//! of those that the search tests.
+//!
+//! # Starting over
+//!
+//! The search has to guess which messages are dead. If it cannot confirm a guess, it discards its
+//! states and starts over, and `WATERSHED_LOG=info` shows why.
 
+mod counterexample;
+mod coverability;
+mod moves;
 mod node_states;
-mod runs;
 mod system;
 
 use crate::driver::{End, Search};
-use crate::reduction::dead::DeadMessages;
+use crate::reduction::dead::{DeadMessages, PendingMessage};
 use crate::reduction::renaming::Renaming;
-use crate::reduction::{Reductions, Savings};
+use crate::reduction::{Reductions, Savings, symmetry};
 use crate::system::asynchronous::profile::{self, StateProfile};
 use crate::system::asynchronous::{Asynchronous, Counting};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
-use node_states::{FAILURE, NodeStates};
+use node_states::{NodeStates, RUNTIME_ERROR};
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Cover, Store};
 use search::explore::Progress;
@@ -36,9 +51,9 @@ use search::system::{Stop, System as _};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::io;
-use system::Tables;
+use system::MoveSystem;
 
-/// Returns whether the arguments cover programs with a feature.
+/// Returns whether the safety search is sound for programs with a feature.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
@@ -53,27 +68,42 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Dead messages are first confirmed at this many states, and then whenever they have doubled.
+/// Dead messages are first confirmed at this many states, and then whenever the number has doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
 
+/// The words of some states, by their numbers in the search.
+type FetchedStates = BTreeMap<u32, Vec<u32>>;
+
+/// Why the search has to discard its states.
+#[derive(Debug, Clone, Copy)]
+enum RestartReason {
+    /// This message was dropped as dead, but steps that were found later let it have an effect.
+    MessageRevived(PendingMessage),
+    /// Messages were dropped as dead, and confirming that would be too expensive.
+    TooManySteps,
+}
+
 /// A search of all runs of a program for violations of its `never` properties.
+///
+/// A [`Driver`](crate::driver::Driver) runs it, as in the example of the [crate].
 #[derive(Debug)]
+// RENAME: SafetySearch
 pub struct TableSearch<'p> {
-    tables: Tables<'p>,
+    move_system: MoveSystem<'p>,
     cover: Cover,
-    /// After the search, the words of the states on the paths to violations, and of those that show
-    /// its profile.
-    words: BTreeMap<u32, Vec<u32>>,
+    /// The states that outlive the store: those on the paths to violations, and the samples for
+    /// [`Self::profile`]. This is empty until the search ends.
+    fetched_states: FetchedStates,
     /// The number of states at which dead messages are confirmed next.
-    confirm_at: usize,
-    /// The work of the searches that had to start over.
-    earlier: usize,
-    /// The number of searches. Each wrong guess of dead messages starts another one.
+    next_confirmation: usize,
+    /// The work before the search last started over, in transitions.
+    discarded_work: usize,
+    /// How often the search has started, including the first time.
     pub searches: usize,
 }
 
 impl<'p> TableSearch<'p> {
-    /// Prepares a search. The program must have a node, and be within [`supports`].
+    /// Prepares a search. The program must have a node, and only features that [`supports`] allows.
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
         let counting = Counting { cap: 1, ..Counting::default() };
         let system = Asynchronous::new(program, budget, &counting);
@@ -82,115 +112,161 @@ impl<'p> TableSearch<'p> {
             node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
         if reductions.symmetry {
-            node_states.renaming = Renaming::new(
-                &node_states.system,
-                &crate::reduction::symmetry::classes(program, reductions.mutation),
-            );
+            let classes = symmetry::classes(program, reductions.mutation);
+            node_states.renaming = Renaming::new(&node_states.system, &classes);
         }
-        let mut tables = Tables::new(node_states);
-        let cover = tables.start();
-        let words = BTreeMap::new();
+
+        let mut move_system = MoveSystem::new(node_states);
+        let cover = move_system.start_search();
         TableSearch {
+            move_system,
             cover,
-            words,
-            tables,
-            confirm_at: FIRST_CONFIRMATION,
-            earlier: 0,
+            fetched_states: FetchedStates::new(),
+            next_confirmation: FIRST_CONFIRMATION,
+            discarded_work: 0,
             searches: 1,
         }
     }
 
-    /// Returns the end of a search whose violations leave nothing to find.
-    fn early_end(&self) -> Option<End> {
-        let violations = &self.cover.violations;
-        let are_all_violated = violations.len() == self.system().program.properties.len();
-        if violations.contains_key(&FAILURE) {
-            Some(End::Failure)
-        } else {
-            are_all_violated.then_some(End::Complete)
-        }
-    }
-
-    /// Returns whether all dropped messages are dead.
-    fn confirm(&mut self) -> Result<bool, Bound> {
-        let max_steps = self.tables.node_states.max_steps();
-        let NodeStates { dead, system, .. } = &mut self.tables.node_states;
-        match dead {
-            Some(known) if known.known_steps() > max_steps => {
-                Ok(dead.take().is_some_and(|dead| !dead.has_dropped()))
-            }
-            Some(dead) => dead.confirm(system.tables_mut().0),
-            None => Ok(true),
-        }
-    }
-
-    fn start_over(&mut self) {
-        self.earlier = self.progress().transitions;
-        self.searches += 1;
-        self.tables.clear();
-        self.cover = self.tables.start();
-    }
-
-    /// Returns what varies most in the states of a search that has reached a limit. `None` if they
-    /// are lost.
-    pub fn profile(&mut self) -> Option<StateProfile> {
-        let count = self.cover.states();
-        let words = &self.words;
-        let is_kept = profile::samples(count).all(|state| words.contains_key(&(state as u32)));
-        is_kept.then(|| {
-            self.tables.node_states.system.profile(count, &|state| &words[&(state as u32)])
-        })
-    }
-
-    /// The transition system whose steps are in the tables.
+    /// The unreduced transition system, whose local steps the search takes.
     pub fn system(&self) -> &Asynchronous<'p> {
-        &self.tables.node_states.system
+        &self.move_system.node_states.system
     }
 
-    /// The number of moves that the last search has taken.
+    /// The number of transitions between global states since the search last started over.
     pub fn moves(&self) -> usize {
         self.cover.transitions
     }
 
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
-        let NodeStates { dead, renaming, .. } = &self.tables.node_states;
+        let NodeStates { dead, renaming, .. } = &self.move_system.node_states;
+        let dequeued_states = self.cover.states() - self.cover.frontier();
         Savings {
-            covered: (self.cover.states() - self.cover.frontier())
-                .saturating_sub(self.cover.expanded),
-            dead: dead.as_ref().map_or(0, DeadMessages::dropped),
+            covered: dequeued_states.saturating_sub(self.cover.expanded),
+            dead: dead.as_ref().map_or(0, DeadMessages::dropped_count),
             symmetric: renaming.as_ref().map_or(0, |renaming| renaming.values().len()),
             ..Savings::default()
         }
     }
 
-    /// Returns a run that violates the property with this index, if the search has found one. With
-    /// `None`, returns a run that ends with a runtime error. The run has not been replayed. On
-    /// ordered channels, it lacks the steps that deliver dead messages, and may be no run of the
-    /// program even with them.
+    /// Returns what varies most in the states of a search that has reached a limit, or `None` if
+    /// the sampled states were not fetched from the store.
+    pub fn profile(&mut self) -> Option<StateProfile> {
+        let count = self.cover.states();
+        let fetched = &self.fetched_states;
+        if !profile::samples(count).all(|state| fetched.contains_key(&(state as u32))) {
+            return None;
+        }
+        Some(self.move_system.node_states.system.profile(count, &|state| &fetched[&(state as u32)]))
+    }
+
+    /// Returns a run that violates the property with this index, if the search has found one. If
+    /// `property` is `None`, the run ends with a runtime error instead. The search must have ended.
+    ///
+    /// The caller has to replay the run. On ordered channels, it lacks the steps that deliver dead
+    /// messages, and it may be spurious even after they are added.
     ///
     /// # Errors
     /// Returns an error if a limit is reached, or if the run needs too many copies of a message.
+    // RENAME: counterexample
     pub fn run_to(
         &mut self,
         property: Option<usize>,
         budget: &Budget,
     ) -> Result<Option<Schedule>, Stop> {
-        let goal = property.map_or(FAILURE, |index| index as u32);
-        self.tables.node_states.set_budget(budget);
-        let state = self.cover.violations.get(&goal);
-        state
-            .map(|&state| runs::run_to(&mut self.tables, (&self.cover, &self.words), state, goal))
-            .transpose()
+        self.move_system.node_states.set_budget(budget);
+        let goal = property.map_or(RUNTIME_ERROR, |index| index as u32);
+        let Some(&state) = self.cover.violations.get(&goal) else { return Ok(None) };
+        counterexample::build(&mut self.move_system, &self.cover, &self.fetched_states, state, goal)
+            .map(Some)
+    }
+
+    /// Returns how the search ends if the violations so far make the remaining states irrelevant.
+    fn early_end(&self) -> Option<End> {
+        let violations = &self.cover.violations;
+        if violations.contains_key(&RUNTIME_ERROR) {
+            Some(End::Failure)
+        } else if violations.len() == self.system().program.properties.len() {
+            Some(End::Complete)
+        } else {
+            None
+        }
+    }
+
+    /// Whether to confirm the dead messages now, although the search is not complete.
+    fn is_confirmation_due(&self) -> bool {
+        // A violation is real even if a guess is wrong, and starting over would lose it.
+        self.cover.violations.is_empty()
+            && self.cover.states() >= self.next_confirmation
+            && self.cover.is_between_rounds()
+    }
+
+    /// Checks that all dropped messages are dead. Otherwise, returns why the search must start
+    /// over.
+    fn confirm_dead_messages(&mut self) -> Result<Option<RestartReason>, Bound> {
+        let node_states = &mut self.move_system.node_states;
+        let max_steps = node_states.max_noted_steps();
+        let Some(dead) = &mut node_states.dead else { return Ok(None) };
+
+        if dead.known_steps() > max_steps {
+            tracing::info!(max_steps, "no longer dropping dead messages: too many local steps");
+            let has_dropped = dead.has_dropped();
+            node_states.dead = None;
+            return Ok(if has_dropped { Some(RestartReason::TooManySteps) } else { None });
+        }
+
+        let Some(revived) = dead.find_revived(&mut node_states.system.steps)? else {
+            return Ok(None);
+        };
+        dead.forget_guesses();
+        Ok(Some(RestartReason::MessageRevived(revived)))
+    }
+
+    fn start_over(&mut self, store: &mut dyn Store, reason: RestartReason) {
+        self.log_restart(reason);
+        self.discarded_work = self.progress().transitions;
+        self.searches += 1;
+        self.move_system.clear();
+        self.cover = self.move_system.start_search();
+        store.clear();
+    }
+
+    fn log_restart(&self, reason: RestartReason) {
+        let discarded_states = self.cover.states();
+        let program = self.system().program;
+        match reason {
+            RestartReason::MessageRevived(PendingMessage { node, fact, .. }) => tracing::info!(
+                discarded_states,
+                relation = %program.relation(self.system().steps.fact(fact).relation).name,
+                addressee = %program.symbols.show(program.node_value(node)),
+                "the safety search starts over: a message that it dropped can still have an effect"
+            ),
+            RestartReason::TooManySteps => tracing::info!(
+                discarded_states,
+                "the safety search starts over: there are too many local steps to confirm that \
+                 the dropped messages are dead"
+            ),
+        }
+    }
+
+    fn fetch_states(&self, store: &mut dyn Store, states: &[u32]) -> Result<FetchedStates, Bound> {
+        if states.is_empty() {
+            return Ok(FetchedStates::new());
+        }
+        let fetched = self.cover.fetch(store, states)?;
+        let words_by_state = fetched.words.chunks_exact(self.system().width()).map(<[u32]>::to_vec);
+        Ok(states.iter().copied().zip(words_by_state).insert_all())
     }
 }
 
 impl Search for TableSearch<'_> {
     fn progress(&self) -> Progress {
+        let table_work = self.move_system.node_states.work;
         Progress {
             states: self.cover.states(),
             expanded: self.cover.states() - self.cover.frontier(),
-            transitions: self.earlier + self.cover.transitions + self.tables.node_states.work,
+            transitions: self.discarded_work + self.cover.transitions + table_work,
             violates_invariant: !self.cover.violations.is_empty(),
         }
     }
@@ -204,52 +280,48 @@ impl Search for TableSearch<'_> {
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
-        if let end @ Some(_) = self.early_end() {
-            return Ok(end);
+        if let Some(end) = self.early_end() {
+            return Ok(Some(end));
         }
+
         let is_complete = self.cover.is_complete();
-        // A violation is real even if the guess is wrong, and starting over would lose it.
-        let is_due = self.cover.states() >= self.confirm_at && self.cover.is_between_rounds();
-        if is_complete || is_due && self.cover.violations.is_empty() {
-            let is_confirmed = self.confirm()?;
-            self.confirm_at = 2 * self.cover.states();
-            if !is_confirmed {
-                self.start_over();
-                store.clear();
+        if is_complete || self.is_confirmation_due() {
+            let restart = self.confirm_dead_messages()?;
+            self.next_confirmation = 2 * self.cover.states();
+            if let Some(reason) = restart {
+                self.start_over(store, reason);
             } else if is_complete {
                 return Ok(Some(End::Complete));
             }
         }
-        let budget = &self.tables.node_states.budget.clone();
-        match self.cover.advance(&mut self.tables, store, budget) {
+
+        let budget = self.move_system.node_states.budget.clone();
+        match self.cover.advance(&mut self.move_system, store, &budget) {
+            Ok(()) => Ok(None),
             Err(Stop::Bound(bound)) => Err(bound),
+            // The tables turn each runtime error into a violation of `RUNTIME_ERROR`.
             Err(Stop::RuntimeError { .. }) => {
                 unreachable!("internal error: a runtime error without its step")
             }
-            Ok(()) => Ok(None),
         }
     }
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
-        let paths = self.cover.violations.values().flat_map(|&state| self.cover.path(state));
-        let samples =
-            profile::samples(self.cover.states()).filter(|_| matches!(end, End::Bound(_)));
-        let states: Vec<u32> = paths.chain(samples.map(|state| state as u32)).collect();
-        let fetched = if states.is_empty() {
-            Ok(Vec::new())
-        } else {
-            self.cover.fetch(store, &states).map(|all| all.words)
-        };
-        match fetched {
-            Ok(words) => {
-                let width = self.system().width();
-                self.words = states
-                    .into_iter()
-                    .zip(words.chunks_exact(width).map(<[u32]>::to_vec))
-                    .insert_all();
+        let mut needed_states = Vec::new();
+        for &state in self.cover.violations.values() {
+            needed_states.extend(self.cover.path(state));
+        }
+        if matches!(end, End::Bound(_)) {
+            needed_states.extend(profile::samples(self.cover.states()).map(|state| state as u32));
+        }
+
+        match self.fetch_states(store, &needed_states) {
+            Ok(states) => {
+                self.fetched_states = states;
                 end
             }
             Err(bound) => {
+                // Without their paths, the violations cannot become counterexamples.
                 self.cover.violations.clear();
                 End::Bound(bound)
             }
@@ -257,18 +329,18 @@ impl Search for TableSearch<'_> {
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.tables.save(to)?;
+        self.move_system.save(to)?;
         to.put(&self.cover)?;
-        to.put(&self.confirm_at)?;
-        to.put(&self.earlier)?;
+        to.put(&self.next_confirmation)?;
+        to.put(&self.discarded_work)?;
         to.put(&self.searches)
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.tables.restore(from)?;
+        self.move_system.restore(from)?;
         self.cover = from.get()?;
-        self.confirm_at = from.get()?;
-        self.earlier = from.get()?;
+        self.next_confirmation = from.get()?;
+        self.discarded_work = from.get()?;
         self.searches = from.get()?;
         Ok(())
     }

@@ -1,259 +1,343 @@
-//! Dead messages: messages that can no longer have an effect, such as those of an earlier term.
+//! Dead messages: lets the safety search drop messages that can no longer have an effect.
+//!
+//! The reduction is our own. It is closest to dead-variable reduction (Bozga, Fernandez and Ghirvu,
+//! *State space reduction based on live variables analysis*, SAS 1999), but learns what is dead
+//! from the explored steps instead of the text of the program.
 //!
 //! A message is *quiet* in a local state if the step that delivers it has the same result as the
-//! idle step: the same next local state, messages, snapshot and violations. It is *dead* there if
-//! it is quiet in this local state and in all that follow it. A search drops dead messages.
+//! *idle step*, which delivers nothing: the same next local state, messages, snapshot and
+//! violations. It is *dead* there if it is quiet in this local state and in all that follow it. A
+//! message that is quiet by itself may matter in a batch, so only `serial` nodes drop messages.
+//!
+//! # Example
+//!
+//! Node `a` sends `ping` and `stop` to the `serial` node `b`, which has these rules:
+//!
+//! ```text
+//! pong(#a)@async :- ping(), notin stopped();
+//! stopped()@next :- stop();
+//! keep stopped;
+//! ```
+//!
+//! Once `b` has stopped, `ping` is dead, so states that differ only in the pings in flight become
+//! one. But if `b` can restart and forget `stopped`, a ping is merely quiet, and has to stay.
+//!
+//! # Soundness
 //!
 //! **Guess and check.** Which local states follow is known only after the search. So the search
 //! guesses from the steps that it has seen so far, and notes each message that it drops. Then
-//! [`DeadMessages::confirm`] tests them again with all steps of the search. If one is not dead
-//! after all, the search starts over, and knows more steps.
+//! [`DeadMessages::find_revived`] tests them again with all steps of the search. If one is not dead
+//! after all, the search starts over, and now guesses from more steps. Otherwise it is *confirmed*.
 //!
-//! **Why a confirmed search misses nothing.** By induction, each run of the program has a run of
-//! the search with the same local steps, whose buffers lack only dead messages. If the program
-//! delivers a message that the search still has, the search takes the same step. Otherwise, the
-//! search takes the idle step, which has the same result, and can have the same faults. In both
-//! cases, it has seen the step. So the messages that were dead before the step are dead after it.
+//! **A confirmed search misses nothing.** By induction, each run of the program has a run of the
+//! search with the same local steps, whose buffers lack only dead messages. If the program delivers
+//! a message that the search still has, the search takes the same step. Otherwise, the search takes
+//! the idle step, which has the same result, and can have the same faults. In both cases, it has
+//! seen the step. So the messages that were dead before the step are dead after it.
 //!
-//! **Why it adds no finite run**, confirmed or not: the dropped messages stay in flight in the run
-//! of the program.
+//! **No search adds a finite run**, confirmed or not, because the program can take the same steps
+//! and leave the dropped messages in flight.
 //!
-//! A message that is quiet by itself may matter together with another one. So only `serial` nodes
-//! drop messages.
-//!
-//! **Ordered channels.** There, a dead message holds up others, so the program must deliver it. The
-//! first argument still applies. But a run of the search is one of the program only if the steps
-//! that deliver the dropped messages can be added to it. So a search must test its runs.
+//! **Ordered channels** are the exception, because a dead message holds up those behind it, so the
+//! program must deliver it. A confirmed search still misses nothing. But one of its runs is real
+//! only if steps that deliver the dropped messages can be inserted, which the caller must test.
 
 use super::Mutation;
 use crate::eval::store::FactId;
 use crate::system::local::{LocalId, LocalSteps};
 use crate::system::network::EMPTY;
 use crate::system::network::traffic::Traffic;
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{NodeId, Program};
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::BufferId;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 
-/// A node, one of its local states, and a fact that is sent to it.
-type Pair = (NodeId, LocalId, FactId);
+/// The number of deliveries that are evaluated between two checks of the budget.
+const EVALUATIONS_BETWEEN_CHECKS: usize = 256;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-enum Status {
-    /// Some known steps lead to a local state in which the message is not quiet. More steps do not
-    /// change that.
-    Alive,
-    /// The message is quiet here. It was last visited by the test with this number.
-    Quiet(u32),
-    /// The message was dead with the steps that were known in the epoch with this number.
-    Dead(u32),
+/// A message in flight, together with its addressee and the local state of that node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct PendingMessage {
+    pub node: NodeId,
+    pub local: LocalId,
+    pub fact: FactId,
 }
 
-/// The steps that searches have seen, and the messages that they have dropped.
+/// Says that some step of a node, including its faults, leads from one local state to another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct LocalEdge {
+    pub node: NodeId,
+    pub from: LocalId,
+    pub to: LocalId,
+}
+
+/// What is known about a [`PendingMessage`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+enum Status {
+    /// Known steps lead to a local state in which the message is not quiet. This is final.
+    Alive,
+    /// The message is quiet here. `traversal` is the last one that has visited it, or 0.
+    Quiet { traversal: u32 },
+    /// The message was found to be dead in this epoch. A later epoch has to test it again.
+    Dead { epoch: u32 },
+}
+
+/// A local state on the stack of the depth-first search in [`DeadMessages::is_dead`].
+#[derive(Clone, Copy)]
+struct Frame {
+    local: LocalId,
+    /// The index of the successor to try next.
+    next_successor: usize,
+    /// Whether it leads back into the stack, so that it stays undecided until the traversal ends.
+    reaches_cycle: bool,
+}
+
+/// The graph of the local steps that are known so far, and the messages that were dropped.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DeadMessages {
-    /// For each node, whether it drops messages.
-    drops: Vec<bool>,
+    /// For each node, whether its dead messages are dropped.
+    may_drop: Vec<bool>,
     /// For each node and local state, the other local states that follow it after one step.
-    next: Vec<Vec<Vec<LocalId>>>,
-    steps: FxHashSet<(NodeId, LocalId, LocalId)>,
-    statuses: FxHashMap<Pair, Status>,
-    dropped: Vec<Pair>,
-    is_dropped: FxHashSet<Pair>,
-    /// The results of [`Self::prune`], by node, local state and buffer.
+    successors: Vec<Vec<Vec<LocalId>>>,
+    /// The same graph as a set.
+    edges: FxHashSet<LocalEdge>,
+    statuses: FxHashMap<PendingMessage, Status>,
+    /// The guesses that have to be confirmed, in the order in which they were made.
+    dropped: Vec<PendingMessage>,
+    dropped_set: FxHashSet<PendingMessage>,
+    /// The memoized results of [`Self::prune`].
     pruned: FxHashMap<(NodeId, LocalId, BufferId), BufferId>,
+    /// The number of calls of [`Self::find_revived`].
     epoch: u32,
-    tests: u32,
+    /// The number of calls of [`Self::is_dead`].
+    traversal: u32,
+    /// The number of calls of [`Self::is_quiet`].
+    evaluations: usize,
     #[serde(skip)]
     pub(crate) budget: Budget,
     #[serde(skip)]
     mutation: Option<Mutation>,
-    /// The number of steps that were evaluated to find quiet messages.
-    pub work: usize,
 }
 
 impl DeadMessages {
     /// Creates the tables for a program, or returns `None` if none of its nodes can drop messages.
     pub fn new(program: &Program, budget: &Budget, mutation: Option<Mutation>) -> Option<Self> {
-        let drops =
-            |node: NodeId| program.is_serial(node) || is_planted(mutation, Mutation::DeadInBatch);
-        let drops: Vec<bool> = program.node_ids().map(drops).collect();
-        drops.contains(&true).then(|| DeadMessages {
-            next: vec![Vec::new(); drops.len()],
-            drops,
-            steps: FxHashSet::default(),
+        let may_drop: Vec<bool> = program.node_ids().map(|node| program.is_serial(node)).collect();
+        plant_bug!(mutation, Mutation::DeadInBatch, may_drop = vec![true; may_drop.len()]);
+        if !may_drop.contains(&true) {
+            return None;
+        }
+
+        Some(DeadMessages {
+            successors: vec![Vec::new(); may_drop.len()],
+            may_drop,
+            edges: FxHashSet::default(),
             statuses: FxHashMap::default(),
             dropped: Vec::new(),
-            is_dropped: FxHashSet::default(),
+            dropped_set: FxHashSet::default(),
             pruned: FxHashMap::default(),
             epoch: 0,
-            tests: 0,
+            traversal: 0,
+            evaluations: 0,
             budget: budget.clone(),
             mutation,
-            work: 0,
         })
     }
 
-    /// Notes that a step of a node, with its faults, leads from one local state to another. Returns
-    /// whether that is new.
-    pub fn note_step(&mut self, node: NodeId, from: LocalId, to: LocalId) -> bool {
-        let is_new = from != to && self.drops[node] && self.steps.insert((node, from, to));
+    /// Adds a step to the graph, unless it cannot revive a message. Returns whether the graph grew.
+    pub fn note_step(&mut self, edge: LocalEdge) -> bool {
+        let LocalEdge { node, from, to } = edge;
+        if from == to || !self.may_drop[node] {
+            return false;
+        }
+
+        let is_new = self.edges.insert(edge);
         if is_new {
-            let next = &mut self.next[node];
-            next.resize(next.len().max(from.index() + 1), Vec::new());
-            next[from].push(to);
+            let successors = &mut self.successors[node];
+            if successors.len() <= from.index() {
+                successors.resize(from.index() + 1, Vec::new());
+            }
+            successors[from].push(to);
         }
         is_new
     }
 
-    /// The number of distinct steps that were noted.
+    /// The number of steps in the graph.
     pub fn known_steps(&self) -> usize {
-        self.steps.len()
+        self.edges.len()
     }
 
     /// Returns a buffer without the messages that seem dead in a local state. The result stays the
-    /// same until [`Self::confirm`] fails.
+    /// same until [`Self::forget_guesses`].
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
     pub fn prune(
         &mut self,
-        (steps, traffic): (&mut LocalSteps, &mut Traffic),
+        steps: &mut LocalSteps,
+        traffic: &mut Traffic,
         node: NodeId,
         local: LocalId,
         buffer: BufferId,
     ) -> Result<BufferId, Bound> {
-        if buffer == EMPTY || !self.drops[node] {
+        if buffer == EMPTY || !self.may_drop[node] {
             return Ok(buffer);
         }
         let key = (node, local, buffer);
         if let Some(&pruned) = self.pruned.get(&key) {
             return Ok(pruned);
         }
+
         let mut dead = Vec::new();
         for fact in traffic.facts(buffer) {
-            let pair = (node, local, fact);
-            if self.is_dead(steps, pair)? {
+            let message = PendingMessage { node, local, fact };
+            if self.is_dead(steps, message)? {
                 dead.push(fact);
-                self.dropped.extend(self.is_dropped.insert(pair).then_some(pair));
+                if self.dropped_set.insert(message) {
+                    self.dropped.push(message);
+                }
             }
         }
+
         let pruned = if dead.is_empty() { buffer } else { traffic.without(buffer, &dead) };
         self.pruned.insert(key, pruned);
         Ok(pruned)
     }
 
-    /// Returns whether all dropped messages are dead with the steps that are known now. If not,
-    /// they are forgotten, and the search must start over.
+    /// Returns a dropped message that is not dead with the steps that are known now. If there is
+    /// one, the search must call [`Self::forget_guesses`] and start over.
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
-    pub fn confirm(&mut self, steps: &mut LocalSteps) -> Result<bool, Bound> {
+    pub fn find_revived(
+        &mut self,
+        steps: &mut LocalSteps,
+    ) -> Result<Option<PendingMessage>, Bound> {
         self.epoch += 1;
-        for at in 0..self.dropped.len() {
-            if !self.is_dead(steps, self.dropped[at])?
-                && !is_planted(self.mutation, Mutation::Unconfirmed)
-            {
-                self.dropped.clear();
-                self.is_dropped.clear();
-                self.pruned.clear();
-                return Ok(false);
+        for index in 0..self.dropped.len() {
+            let message = self.dropped[index];
+            if !self.is_dead(steps, message)? {
+                plant_bug!(self.mutation, Mutation::Unconfirmed, continue);
+                return Ok(Some(message));
             }
         }
-        Ok(true)
+        Ok(None)
     }
 
-    /// Whether a message was dropped.
+    /// Forgets which messages were dropped, but keeps the steps, so the next guesses are better.
+    pub fn forget_guesses(&mut self) {
+        self.dropped.clear();
+        self.dropped_set.clear();
+        self.pruned.clear();
+    }
+
     pub fn has_dropped(&self) -> bool {
         !self.dropped.is_empty()
     }
 
-    /// The number of distinct messages that were dropped, each with its addressee.
-    pub fn dropped(&self) -> usize {
-        self.dropped.iter().map(|&(node, _, fact)| (node, fact)).collect::<FxHashSet<_>>().len()
+    /// The number of distinct messages that were dropped in some local state.
+    pub fn dropped_count(&self) -> usize {
+        let messages = self.dropped.iter().map(|message| (message.node, message.fact));
+        messages.collect::<FxHashSet<_>>().len()
     }
 
-    /// Searches the known steps depth first for a local state in which the message is not quiet.
-    fn is_dead(
-        &mut self,
-        steps: &mut LocalSteps,
-        (node, local, fact): Pair,
-    ) -> Result<bool, Bound> {
-        self.tests += 1;
-        // Each entry has a local state, the number of its successors that were tried, and whether
-        // all of these are dead.
-        let mut path: Vec<(LocalId, usize, bool)> = Vec::new();
+    /// Returns whether the message is quiet in all local states that known steps lead to. The
+    /// search for them is depth first, and caches its result for the local states on the way.
+    fn is_dead(&mut self, steps: &mut LocalSteps, message: PendingMessage) -> Result<bool, Bound> {
+        self.traversal += 1;
+        let visited = Status::Quiet { traversal: self.traversal };
+        let dead = Status::Dead { epoch: self.epoch };
+        let message_in = |local| PendingMessage { local, ..message };
+
+        let mut stack: Vec<Frame> = Vec::new();
         let mut undecided = Vec::new();
-        let mut entered = Some(local);
+        let mut entering = Some(message.local);
         loop {
-            if let Some(local) = entered.take() {
-                match self.status(steps, (node, local, fact))? {
-                    Status::Alive => break,
-                    Status::Dead(epoch) if epoch == self.epoch => {}
-                    Status::Quiet(test) if test == self.tests => {
-                        if let Some(top) = path.last_mut() {
-                            top.2 = false;
-                        }
+            if let Some(local) = entering {
+                let status = self.status(steps, message_in(local))?;
+                if status == Status::Alive {
+                    // Every local state on the stack leads here.
+                    for frame in stack {
+                        self.statuses.insert(message_in(frame.local), Status::Alive);
                     }
-                    _ => {
-                        self.statuses.insert((node, local, fact), Status::Quiet(self.tests));
-                        path.push((local, 0, true));
-                    }
+                    return Ok(false);
+                }
+                if status == visited {
+                    note_cycle(&mut stack);
+                } else if status != dead {
+                    self.statuses.insert(message_in(local), visited);
+                    stack.push(Frame { local, next_successor: 0, reaches_cycle: false });
                 }
             }
-            let Some((local, tried, is_closed)) = path.pop() else {
-                self.statuses.extend(
-                    undecided
-                        .into_iter()
-                        .map(|local| ((node, local, fact), Status::Dead(self.epoch))),
-                );
-                return Ok(true);
-            };
-            entered = self.next[node].get(local.index()).and_then(|next| next.get(tried).copied());
-            if entered.is_some() {
-                path.push((local, tried + 1, is_closed));
-            } else if is_closed {
-                self.statuses.insert((node, local, fact), Status::Dead(self.epoch));
+
+            // Descend into the next successor, or backtrack if there is none.
+            let Some(frame) = stack.pop() else { break };
+            entering = self.successor(message.node, frame.local, frame.next_successor);
+            if entering.is_some() {
+                stack.push(Frame { next_successor: frame.next_successor + 1, ..frame });
+            } else if frame.reaches_cycle {
+                undecided.push(frame.local);
+                note_cycle(&mut stack);
             } else {
-                undecided.push(local);
-                if let Some(top) = path.last_mut() {
-                    top.2 = false;
-                }
+                self.statuses.insert(message_in(frame.local), dead);
             }
         }
-        self.statuses
-            .extend(path.into_iter().map(|(local, ..)| ((node, local, fact), Status::Alive)));
-        Ok(false)
+
+        for local in undecided {
+            self.statuses.insert(message_in(local), dead);
+        }
+        Ok(true)
     }
 
-    /// Returns what is known about a pair. The first time, this compares its step with the idle
-    /// step.
-    fn status(
-        &mut self,
-        steps: &mut LocalSteps,
-        pair @ (node, local, fact): Pair,
-    ) -> Result<Status, Bound> {
-        if let Some(&status) = self.statuses.get(&pair) {
+    fn successor(&self, node: NodeId, local: LocalId, index: usize) -> Option<LocalId> {
+        self.successors[node].get(local.index())?.get(index).copied()
+    }
+
+    /// Returns what is known about a message, which at least says whether it is quiet.
+    fn status(&mut self, steps: &mut LocalSteps, message: PendingMessage) -> Result<Status, Bound> {
+        if let Some(&status) = self.statuses.get(&message) {
             return Ok(status);
         }
-        self.work += 1;
-        if self.work.is_multiple_of(256) {
+
+        self.evaluations += 1;
+        if self.evaluations.is_multiple_of(EVALUATIONS_BETWEEN_CHECKS) {
             self.budget.check()?;
         }
-        // No run may have this step, so an error in it is no error of the program.
-        let is_quiet =
-            match (steps.moved(node, local, 0, &[]), steps.moved_anew(node, local, &[fact])) {
-                (Ok(idle), Ok(moved)) if is_planted(self.mutation, Mutation::DeadUnseen) => {
-                    (idle.next, idle.sent) == (moved.next, moved.sent)
-                }
-                // Steps that violate properties may violate different ones.
-                (Ok(idle), Ok(moved)) => idle == moved && !moved.violates_invariant,
-                _ => false,
-            };
-        let status = if is_quiet { Status::Quiet(0) } else { Status::Alive };
-        self.statuses.insert(pair, status);
+        let status = if self.is_quiet(steps, message) {
+            Status::Quiet { traversal: 0 }
+        } else {
+            Status::Alive
+        };
+        self.statuses.insert(message, status);
         Ok(status)
+    }
+
+    /// Whether delivering the message has the same result as the idle step.
+    fn is_quiet(&self, steps: &mut LocalSteps, message: PendingMessage) -> bool {
+        const EMPTY_INBOX: u32 = 0;
+        let PendingMessage { node, local, fact } = message;
+        let idle = steps.moved(node, local, EMPTY_INBOX, &[]);
+        let delivery = steps.moved_anew(node, local, &[fact]);
+
+        // Perhaps no run takes these steps, so a runtime error in them must not be reported.
+        let (Ok(idle), Ok(delivery)) = (idle, delivery) else { return false };
+        plant_bug!(
+            self.mutation,
+            Mutation::DeadUnseen,
+            return idle.next == delivery.next && idle.sent == delivery.sent
+        );
+
+        // The results only say whether some invariant is violated, and it might not be the same
+        // one.
+        idle == delivery && !delivery.violates_invariant
+    }
+}
+
+/// Notes that the local state on top of the stack leads to a cycle.
+fn note_cycle(stack: &mut [Frame]) {
+    if let Some(frame) = stack.last_mut() {
+        frame.reaches_cycle = true;
     }
 }

@@ -1,87 +1,134 @@
-//! How `never` properties across nodes read the relations of nodes, which tells when one snapshot
-//! can stand for another.
+//! Snapshot subsumption: tells when testing one snapshot of a node makes testing another needless.
+//!
+//! The reduction is our own, and is closest to the antichain algorithms of De Wulf, Doyen,
+//! Henzinger and Raskin (*Antichains: a new algorithm for checking universality of finite
+//! automata*, CAV 2006).
+//!
+//! *Observer rules* derive the properties across nodes from a *snapshot* of each node (semantics
+//! §3). One snapshot *subsumes* another if it has all of the other's facts that these rules read
+//! positively, and no additional fact that they read negatively. By monotonicity, the rules then
+//! derive every violation with the first that they derive with the second.
+//!
+//! # Example
+//!
+//! ```text
+//! never lost;
+//! lost() :- acked(#a, X), notin stored(#b, X);
+//! ```
+//!
+//! At `a`, the snapshot `{acked(1), acked(2)}` subsumes `{acked(1)}`. At `b`, the empty snapshot
+//! subsumes `{stored(1)}`. So one of these four combinations is enough to find any violation.
 
 use crate::eval::store::FactId;
 use dedalus::program::{Program, RelationId, Rule};
 
 /// How observer rules read a relation.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Reading {
-    /// More facts of the relation can make more observer facts true.
-    pub needed: bool,
-    /// More facts of the relation can make fewer observer facts true.
-    pub forbidden: bool,
+#[derive(Debug, Clone, Copy, Default)]
+struct Polarity {
+    /// Adding a fact of the relation can cause a violation.
+    positive: bool,
+    /// Adding a fact of the relation can prevent a violation.
+    negative: bool,
 }
 
-/// Iterates over the relations that `never` properties look up in snapshots. A node
-/// can have given facts of such a relation, which decide the property although no rule reads them.
-fn looked_up(program: &Program) -> impl Iterator<Item = RelationId> + '_ {
-    let global = program.properties.iter().filter(|property| program.is_global(property));
-    global.filter(|property| !property.kind.is_eventual()).map(|property| property.relation)
+/// How the `never` properties across nodes depend on each relation.
+#[derive(Debug)]
+pub struct ObserverPolarities {
+    by_relation: Vec<Polarity>,
 }
 
-/// Returns the observer rules on which `never` relations depend. A
-/// runtime error counts like a violation of `never`, because a single snapshot can show it.
-fn deciding(program: &Program) -> Vec<&Rule> {
-    let mut open: Vec<RelationId> = looked_up(program).collect();
-    open.extend(
-        program.observers.iter().filter(|rule| rule.can_err).map(|rule| rule.head.relation),
-    );
-    let mut known = vec![false; program.relations.len()];
-    let mut rules = Vec::new();
-    while let Some(relation) = open.pop() {
-        if !std::mem::replace(&mut known[relation.0 as usize], true) {
-            for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
-                open.extend(rule.reads());
-                rules.push(rule);
+impl ObserverPolarities {
+    /// Analyzes the observer rules. Returns `None` if subsumption is not sound for them.
+    pub fn new(program: &Program) -> Option<Self> {
+        // A runtime error must not be missed. And a column that merges can be read with `exact`,
+        // which is not monotone.
+        let forbids_subsumption =
+            |rule: &Rule| rule.can_err || program.relation(rule.head.relation).lattice.is_some();
+        if program.observers.iter().any(forbids_subsumption) {
+            return None;
+        }
+
+        // A node can be given facts of an invariant's relation, which violate it without any rule.
+        let mut by_relation = vec![Polarity::default(); program.relations.len()];
+        for relation in invariant_relations(program) {
+            by_relation[relation.0 as usize].positive = true;
+        }
+
+        let rules = relevant_rules(program);
+        let are_signs_unreliable = rules.iter().any(|rule| obscures_polarity(program, rule));
+        let mut note_read = |relation: RelationId, read: Polarity| {
+            let polarity = &mut by_relation[relation.0 as usize];
+            polarity.positive |= read.positive;
+            polarity.negative |= read.negative;
+        };
+        for rule in rules {
+            for atom in &rule.positive {
+                note_read(
+                    atom.relation,
+                    Polarity { positive: true, negative: are_signs_unreliable },
+                );
             }
+            for atom in &rule.negative {
+                note_read(
+                    atom.relation,
+                    Polarity { positive: are_signs_unreliable, negative: true },
+                );
+            }
+        }
+        Some(ObserverPolarities { by_relation })
+    }
+
+    /// Whether the snapshot with the facts `stronger` subsumes the one with the facts `weaker`.
+    /// Both lists must be sorted.
+    pub fn subsumes(
+        &self,
+        stronger: &[FactId],
+        weaker: &[FactId],
+        relation_of: impl Fn(FactId) -> RelationId,
+    ) -> bool {
+        let polarity = |&fact: &FactId| {
+            self.by_relation.get(relation_of(fact).0 as usize).copied().unwrap_or_default()
+        };
+        let mut positive_facts = weaker.iter().filter(|fact| polarity(fact).positive);
+        let mut negative_facts = stronger.iter().filter(|fact| polarity(fact).negative);
+        positive_facts.all(|fact| stronger.binary_search(fact).is_ok())
+            && negative_facts.all(|fact| weaker.binary_search(fact).is_ok())
+    }
+}
+
+/// Iterates over the relations of the `never` properties that are tested on snapshots.
+fn invariant_relations(program: &Program) -> impl Iterator<Item = RelationId> + '_ {
+    program
+        .properties
+        .iter()
+        .filter(|property| program.is_global(property) && !property.kind.is_eventual())
+        .map(|property| property.relation)
+}
+
+/// Returns the observer rules on which these properties depend, directly or indirectly.
+fn relevant_rules(program: &Program) -> Vec<&Rule> {
+    let mut worklist: Vec<RelationId> = invariant_relations(program).collect();
+    let mut is_visited = vec![false; program.relations.len()];
+    let mut rules = Vec::new();
+    while let Some(relation) = worklist.pop() {
+        if is_visited[relation.0 as usize] {
+            continue;
+        }
+        is_visited[relation.0 as usize] = true;
+        for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
+            worklist.extend(rule.reads());
+            rules.push(rule);
         }
     }
     rules
 }
 
-/// Returns how `never` properties and their observer rules read each relation, by relation number.
-/// If one of these rules negates an observer relation, aggregates, or names a round, all that they
-/// read counts as both needed and forbidden.
-pub fn readings(program: &Program) -> Vec<Reading> {
-    let mut readings = vec![Reading::default(); program.relations.len()];
-    for relation in looked_up(program) {
-        readings[relation.0 as usize].needed = true;
-    }
-    let rules = deciding(program);
-    let twisted = rules.iter().any(|rule| {
-        rule.head.is_aggregated()
-            || rule.positive.iter().any(|atom| atom.time.is_some())
-            || rule
-                .negative
-                .iter()
-                .any(|atom| atom.time.is_some() || program.relation(atom.relation).observer)
-    });
-    for rule in rules {
-        for atom in &rule.positive {
-            let reading = &mut readings[atom.relation.0 as usize];
-            reading.needed = true;
-            reading.forbidden |= twisted;
-        }
-        for atom in &rule.negative {
-            let reading = &mut readings[atom.relation.0 as usize];
-            reading.forbidden = true;
-            reading.needed |= twisted;
-        }
-    }
-    readings
-}
-
-/// Whether observers may find less if a node shows the facts `after` instead of the facts `before`.
-/// `relation` returns the relation of a fact. Both lists must be sorted.
-pub fn is_seen_early(
-    readings: &[Reading],
-    before: &[FactId],
-    after: &[FactId],
-    relation: impl Fn(FactId) -> RelationId,
-) -> bool {
-    let reading =
-        |&fact: &FactId| readings.get(relation(fact).0 as usize).copied().unwrap_or_default();
-    let lost = before.iter().any(|fact| reading(fact).needed && after.binary_search(fact).is_err());
-    lost || after.iter().any(|fact| reading(fact).forbidden && before.binary_search(fact).is_err())
+/// Whether a rule keeps us from reading polarities off the signs of atoms. Everything that the
+/// relevant rules read then counts as both positive and negative.
+fn obscures_polarity(program: &Program, rule: &Rule) -> bool {
+    let names_round = rule.positive.iter().any(|atom| atom.time.is_some())
+        || rule.negative.iter().any(|atom| atom.time.is_some());
+    let negates_observer =
+        rule.negative.iter().any(|atom| program.relation(atom.relation).observer);
+    rule.head.is_aggregated() || names_round || negates_observer
 }

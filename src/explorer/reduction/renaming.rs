@@ -1,17 +1,26 @@
-//! Replaces a state by a renaming of it, so that the search meets few of the states that differ
-//! only in names.
+//! Symmetry reduction: replaces each state by a representative of those that differ only in names.
 //!
-//! Each permutation within the [`classes`](super::symmetry::classes) maps runs to runs, and keeps
-//! what they violate. So the search may continue from any image of a state. Which one it takes
-//! affects only how many states there are.
+//! See Ip and Dill, *Better verification through symmetry* (1996),
+//! <https://doi.org/10.1007/BF00625968>. [`super::symmetry`] finds the *classes* of interchangeable
+//! values, and the *image* of a state is what a permutation within these classes turns it into.
 //!
-//! The values of a class are sorted by their [`Colors`].
-//! Local states count first, so that a state and one that covers it mostly get the same
-//! renaming. If facts relate values of the same color, some renamings of a state remain apart.
+//! # Example
+//!
+//! The interchangeable nodes `a` and `b` each greet the other in their first step. The state in
+//! which only `a` has done so is an image of the state in which only `b` has. In both, the sender
+//! gets one [color](super::colors) and the addressee another. Sorting the nodes by color therefore
+//! swaps their names in exactly one of the two states, and the search stores one state for both.
+//!
+//! # Soundness
+//!
+//! Each permutation within the classes maps runs to runs, and preserves what they violate. So the
+//! search may continue from any image of a state, and its choice affects only the number of states.
+//! The representative is in fact not canonical: if facts relate values of the same color, several
+//! images of a state may be stored.
 
+use super::colors::{ColorShare, Palette};
 use super::symmetry::renamed;
 use crate::Inline;
-use crate::reduction::names::{Colors, Palette};
 use crate::system::asynchronous::parts::{Part, Parts};
 use crate::system::local::LocalId;
 use dedalus::program::{Fact, NodeId, Program, Value};
@@ -23,137 +32,139 @@ use std::ops::Range;
 /// The maximum number of values that are renamed.
 const MAX_VALUES: usize = 1 << 8;
 
-/// A result that [`Renaming::compute`] must add first.
-#[derive(Debug, Clone)]
-pub enum Missing {
-    /// What the word at this index of a state says about values.
-    Colors(usize, u32),
-    Permutation(Box<[u32]>),
-    /// The image of the word at this index under the permutation with this number.
-    Image([u32; 3]),
+/// The number of the permutation that changes nothing.
+pub const IDENTITY: u32 = 0;
+
+/// A word at some position of a state, and the number of a permutation to apply to it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct ImageKey {
+    permutation: u32,
+    position: u32,
+    word: u32,
 }
 
-/// A permutation of the values of the classes.
+/// An entry of the tables that [`Renaming::compute`] has to add before a state can be renamed.
+#[derive(Debug, Clone)]
+pub enum RenamingMiss {
+    /// What the word at this position of a state adds to the colors.
+    Colors { position: usize, word: u32 },
+    /// The permutation that maps each index of a value to the index given here.
+    Permutation(Box<[u32]>),
+    /// The image of a word.
+    Image(ImageKey),
+}
+
+/// A permutation within the classes.
 #[derive(Debug)]
 struct Permutation {
     /// The image of each value, as indices into [`Renaming::values`].
     values: Box<[u32]>,
+    /// The image of each node.
     nodes: Box<[NodeId]>,
-    /// For each word of a state, its index in the image.
-    words: Box<[u32]>,
+    /// For each word of a state, its position in the image.
+    positions: Box<[u32]>,
 }
 
-/// Buffers for reuse.
+/// The key by which the values of a class are sorted.
+///
+/// Buffers and snapshots only break ties, because a state differs in them from one that covers it,
+/// and the two should get the same renaming if possible.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SortKey {
+    /// The color from the local states, the history and the adversary.
+    primary: u64,
+    /// The color from the buffers and the snapshots.
+    secondary: u64,
+    /// The index of the value in [`Renaming::values`].
+    index: u32,
+}
+
+/// Working memory that calls of [`Renaming::represent`] can reuse.
 #[derive(Debug, Default)]
+// RENAME: RenamingScratch
 pub struct Scratch {
-    colors: Inline<([u64; 2], u32)>,
-    images: Inline<u32>,
-    state: Inline<u32>,
+    keys: Inline<SortKey>,
+    ranks: Inline<u32>,
+    image: Inline<u32>,
 }
 
-/// The symmetries of a program, and their effects on the parts of states.
+/// The symmetries of a program, with caches of their effects on the words of states.
+///
+/// Permutations are identified by numbers, which they get when they are first needed.
 #[derive(Debug)]
 pub struct Renaming {
-    /// The values of all classes, and the range of each class.
+    /// The values of all classes, one class after another.
     values: Vec<Value>,
+    /// The range of each class in `values`.
     classes: Vec<Range<usize>>,
-    indices: Palette,
+    palette: Palette,
+    /// What each position of a state stands for.
     parts: Vec<Part>,
-    /// Number 0 is the identity. The swaps of neighbors follow, which generate all others.
+    /// The [`IDENTITY`], then the [swaps](Self::swaps), and then all others that were needed.
     permutations: Vec<Permutation>,
-    numbers: FxHashMap<Box<[u32]>, u32>,
-    /// By index in a state and word.
-    colors: Vec<Vec<Option<Colors>>>,
-    images: FxHashMap<[u32; 3], u32>,
+    /// Finds a permutation by its [`Permutation::values`].
+    permutation_numbers: FxHashMap<Box<[u32]>, u32>,
+    /// Indexed by the position in a state, and then by the word there.
+    color_shares: Vec<Vec<Option<Box<[ColorShare]>>>>,
+    images: FxHashMap<ImageKey, u32>,
 }
 
 impl Renaming {
-    /// Returns `None` if there is no class.
+    /// Prepares to rename the states of a system. Returns `None` if there is no class.
     pub fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
-        // Some members of a class are symmetric too. Nodes come first, because they have the most
-        // variants.
-        let mut classes = classes.to_vec();
-        let mut left = MAX_VALUES;
-        classes.shared_sort_by_key(|class| system.program().node_of(class[0]).is_none());
-        classes.retain_mut(|class| {
-            class.truncate(left);
-            left -= class.len();
-            class.len() > 1
-        });
+        let program = system.program();
+        let classes = limit_classes(program, classes);
+        if classes.is_empty() {
+            return None;
+        }
+
         let parts = system.parts();
         let mut renaming = Renaming {
             values: classes.concat(),
             classes: Vec::new(),
-            indices: Palette::default(),
-            colors: vec![Vec::new(); parts.len()],
+            palette: Palette::new(&classes),
+            color_shares: vec![Vec::new(); parts.len()],
             parts,
             permutations: Vec::new(),
-            numbers: FxHashMap::default(),
+            permutation_numbers: FxHashMap::default(),
             images: FxHashMap::default(),
         };
+
         let identity: Box<[u32]> = (0..number(renaming.values.len())).collect();
-        renaming.add_permutation(system.program(), identity.clone());
-        for (class, values) in (0..).zip(&classes) {
-            let start = renaming.indices.0.len();
-            renaming.indices.0.extend(
-                (start as u32..).zip(values).map(|(index, &value)| (value, (index, class))),
-            );
-            renaming.classes.push(start..start + values.len());
-            for index in start + 1..start + values.len() {
+        renaming.add_permutation(program, identity.clone());
+
+        let mut start = 0;
+        for class in &classes {
+            let end = start + class.len();
+            renaming.classes.push(start..end);
+            for index in start + 1..end {
                 let mut swap = identity.clone();
                 swap.swap(index - 1, index);
-                renaming.add_permutation(system.program(), swap);
+                renaming.add_permutation(program, swap);
             }
+            start = end;
         }
-        (!classes.is_empty()).then_some(renaming)
+        Some(renaming)
     }
 
     fn add_permutation(&mut self, program: &Program, values: Box<[u32]>) {
-        let image = |&node: &Value| {
-            let index = self.indices.0.get(&node).map(|&(index, _)| values[index as usize]);
-            let image = program.node_of(index.map_or(node, |index| self.values[index as usize]));
+        let node_image = |&node: &Value| {
+            let image = program.node_of(self.permute_symbol(&values, node));
             image.expect("internal error: a symmetry takes a node to none")
         };
-        let nodes: Box<[NodeId]> = program.nodes.iter().map(image).collect();
-        let words =
-            self.parts.iter().enumerate().map(|(at, part)| part.moved(at, &nodes) as u32).collect();
-        self.numbers.insert(values.clone(), number(self.permutations.len()));
-        self.permutations.push(Permutation { values, nodes, words });
+        let nodes: Box<[NodeId]> = program.nodes.iter().map(node_image).collect();
+        let parts = self.parts.iter().enumerate();
+        let positions = parts.map(|(position, part)| part.moved(position, &nodes) as u32).collect();
+
+        self.permutation_numbers.insert(values.clone(), number(self.permutations.len()));
+        self.permutations.push(Permutation { values, nodes, positions });
     }
 
-    /// Returns the image of a value under the permutation with this number.
-    pub fn value(&self, permutation: u32, value: Value) -> Value {
-        let images = &self.permutations[permutation as usize].values;
-        let image = |value| {
-            self.indices
-                .0
-                .get(&value)
-                .map_or(value, |&(at, _)| self.values[images[at as usize] as usize])
-        };
-        renamed(value, &image)
-    }
-
-    /// Returns the image of a fact under the permutation with this number.
-    pub fn fact(&self, permutation: u32, fact: &Fact) -> Fact {
-        Fact {
-            relation: fact.relation,
-            values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
-        }
-    }
-
-    /// The image of each node under the permutation with this number.
-    pub fn nodes(&self, permutation: u32) -> &[NodeId] {
-        &self.permutations[permutation as usize].nodes
-    }
-
-    /// The numbers of the swaps that generate all permutations.
-    pub fn swaps(&self) -> Range<u32> {
-        1..1 + number(self.values.len() - self.classes.len())
-    }
-
-    /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
-        map_growth(&self.images) + self.colors.iter().map(growth_of).sum::<usize>()
+    /// Returns the image of a symbol, given the [`Permutation::values`] of a permutation.
+    fn permute_symbol(&self, image_indices: &[u32], symbol: Value) -> Value {
+        let Some(index) = self.palette.index_of(symbol) else { return symbol };
+        let image_index = image_indices[index as usize];
+        self.values[image_index as usize]
     }
 
     /// The values of all classes.
@@ -161,98 +172,163 @@ impl Renaming {
         &self.values
     }
 
-    /// Returns the images of a node and two of its local states under the swaps that generate all
-    /// permutations.
-    pub fn swapped_steps(
-        &mut self,
-        system: &mut dyn Parts,
-        node: NodeId,
-        from: LocalId,
-        to: LocalId,
-    ) -> Vec<(NodeId, LocalId, LocalId)> {
-        let swaps = self.swaps();
-        let swapped = |swap: u32| {
-            let [from, to] =
-                [from, to].map(|local| LocalId(self.image(system, [swap, 2 * node.0, local.0])));
-            (self.nodes(swap)[node], from, to)
-        };
-        swaps.map(swapped).collect()
+    /// The numbers of the permutations that swap two neighbors in a class. They generate all
+    /// others.
+    pub fn swaps(&self) -> Range<u32> {
+        let first = IDENTITY + 1;
+        let count = number(self.values.len() - self.classes.len());
+        first..first + count
     }
 
-    /// Returns the image under a permutation of the word at an index of a state.
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn growth(&self) -> usize {
+        map_growth(&self.images) + self.color_shares.iter().map(growth_of).sum::<usize>()
+    }
+
+    /// Returns the image of a value under a permutation.
+    pub fn value(&self, permutation: u32, value: Value) -> Value {
+        let image_indices = &self.permutations[permutation as usize].values;
+        renamed(value, &|symbol| self.permute_symbol(image_indices, symbol))
+    }
+
+    /// Returns the image of a fact under a permutation.
+    pub fn fact(&self, permutation: u32, fact: &Fact) -> Fact {
+        Fact {
+            relation: fact.relation,
+            values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
+        }
+    }
+
+    /// Returns the image of each node under a permutation.
+    pub fn nodes(&self, permutation: u32) -> &[NodeId] {
+        &self.permutations[permutation as usize].nodes
+    }
+
+    /// Returns the image of a local state of `node`, which is a local state of that node's image.
+    pub fn local_state(
+        &mut self,
+        system: &mut dyn Parts,
+        permutation: u32,
+        node: NodeId,
+        local: LocalId,
+    ) -> LocalId {
+        // A state begins with a local state and a buffer for each node.
+        let position = 2 * node.0;
+        LocalId(self.image(system, [permutation, position, local.0]))
+    }
+
+    /// Returns the image under a permutation of the word at a position of a state, and caches it.
     pub fn image(
         &mut self,
         system: &mut dyn Parts,
-        key @ [permutation, at, word]: [u32; 3],
+        [permutation, position, word]: [u32; 3],
     ) -> u32 {
+        let key = ImageKey { permutation, position, word };
         if let Some(&image) = self.images.get(&key) {
             return image;
         }
-        let image =
-            system.renamed(self.parts[at as usize], word, self.nodes(permutation), &|fact| {
-                self.fact(permutation, fact)
-            });
+
+        let part = self.parts[position as usize];
+        let rename_fact = |fact: &Fact| self.fact(permutation, fact);
+        let image = system.renamed(part, word, self.nodes(permutation), &rename_fact);
         self.images.insert(key, image);
         image
     }
 
-    /// Replaces a state by its image, and returns the number of the permutation.
+    /// Replaces a state by the image in which each class is sorted by color, and returns the number
+    /// of the permutation. This only reads the tables, so several threads can call it at once.
     ///
     /// # Errors
-    /// Returns a result that is not known yet. Then the state stays as it is.
-    pub fn represent(&self, state: &mut [u32], scratch: &mut Scratch) -> Result<u32, Missing> {
-        let Scratch { colors, images, state: next } = scratch;
-        colors.clear();
-        colors.extend((0..self.values.len() as u32).map(|index| ([0; 2], index)));
-        for (at, (&word, known)) in state.iter().zip(&self.colors).enumerate() {
-            let rank = usize::from(matches!(self.parts[at], Part::Buffer(_) | Part::Snapshot(_)));
-            for &(index, color) in known
-                .get(word as usize)
-                .and_then(Option::as_ref)
-                .ok_or(Missing::Colors(at, word))?
-            {
-                let sum = &mut colors[index as usize].0[rank];
-                *sum = sum.wrapping_add(color);
-            }
+    /// If the tables lack an entry, the state stays as it is. Pass the error to [`Self::compute`],
+    /// and try again.
+    // RENAME: normalize
+    pub fn represent(&self, state: &mut [u32], scratch: &mut Scratch) -> Result<u32, RenamingMiss> {
+        let Scratch { keys, ranks, image } = scratch;
+        self.write_sort_keys(state, keys)?;
+        if self.classes.iter().all(|class| keys[class.clone()].is_sorted()) {
+            return Ok(IDENTITY);
         }
-        if self.classes.iter().all(|class| colors[class.clone()].is_sorted()) {
-            return Ok(0);
-        }
+
+        // The permutation maps each value to its rank in the sorted order.
         for class in &self.classes {
-            colors[class.clone()].sort_unstable();
+            keys[class.clone()].sort_unstable();
         }
-        images.resize(colors.len(), 0);
-        for (image, &(_, index)) in (0..).zip(&*colors) {
-            images[index as usize] = image;
+        ranks.resize(keys.len(), 0);
+        for (rank, key) in (0..).zip(keys.iter()) {
+            ranks[key.index as usize] = rank;
         }
-        let permutation = *self
-            .numbers
-            .get(&images[..])
-            .ok_or_else(|| Missing::Permutation(images[..].into()))?;
-        next.resize(state.len(), 0);
-        for ((at, &word), &to) in
-            (0..).zip(&*state).zip(&self.permutations[permutation as usize].words)
-        {
-            next[to as usize] = *self
-                .images
-                .get(&[permutation, at, word])
-                .ok_or(Missing::Image([permutation, at, word]))?;
+        let Some(&permutation) = self.permutation_numbers.get(&ranks[..]) else {
+            return Err(RenamingMiss::Permutation(ranks[..].into()));
+        };
+
+        // Rename each word, and move it to the position of its renamed node.
+        let new_positions = &self.permutations[permutation as usize].positions;
+        image.resize(state.len(), 0);
+        for (position, &word, &new_position) in itertools::izip!(0.., state.iter(), new_positions) {
+            let key = ImageKey { permutation, position, word };
+            image[new_position as usize] =
+                *self.images.get(&key).ok_or(RenamingMiss::Image(key))?;
         }
-        state.copy_from_slice(next);
+        state.copy_from_slice(image);
         Ok(permutation)
     }
 
-    /// Adds a result that was missing.
-    pub fn compute(&mut self, system: &mut dyn Parts, missing: Missing) {
-        match missing {
-            Missing::Colors(at, word) => {
-                let colors = self.indices.colors(system, self.parts[at], word);
-                let known = &mut self.colors[at];
-                known.resize(known.len().max(word as usize + 1), None);
-                known[word as usize] = Some(colors);
+    /// Fills `keys` with the key that each value has in a state.
+    #[inline]
+    fn write_sort_keys(
+        &self,
+        state: &[u32],
+        keys: &mut Inline<SortKey>,
+    ) -> Result<(), RenamingMiss> {
+        let indices = 0..self.values.len() as u32;
+        keys.clear();
+        keys.extend(indices.map(|index| SortKey { primary: 0, secondary: 0, index }));
+
+        for (position, (&word, cache)) in state.iter().zip(&self.color_shares).enumerate() {
+            let Some(Some(shares)) = cache.get(word as usize) else {
+                return Err(RenamingMiss::Colors { position, word });
+            };
+            let is_secondary = matches!(self.parts[position], Part::Buffer(_) | Part::Snapshot(_));
+            for share in shares {
+                let key = &mut keys[share.index as usize];
+                let color = if is_secondary { &mut key.secondary } else { &mut key.primary };
+                *color = color.wrapping_add(share.color);
             }
-            Missing::Permutation(values) => self.add_permutation(system.program(), values),
-            Missing::Image(key) => drop(self.image(system, key)),
+        }
+        Ok(())
+    }
+
+    /// Adds an entry that [`Self::represent`] has missed.
+    pub fn compute(&mut self, system: &mut dyn Parts, miss: RenamingMiss) {
+        match miss {
+            RenamingMiss::Colors { position, word } => {
+                let shares = self.palette.color_shares(system, self.parts[position], word);
+                let cache = &mut self.color_shares[position];
+                let word = word as usize;
+                if cache.len() <= word {
+                    cache.resize(word + 1, None);
+                }
+                cache[word] = Some(shares);
+            }
+            RenamingMiss::Permutation(values) => self.add_permutation(system.program(), values),
+            RenamingMiss::Image(ImageKey { permutation, position, word }) => {
+                self.image(system, [permutation, position, word]);
+            }
         }
     }
+}
+
+/// Cuts the classes down to [`MAX_VALUES`] in all, which is sound because any part of a class is
+/// symmetric too. Classes of nodes come first, because their symmetry saves the most.
+fn limit_classes(program: &Program, classes: &[Vec<Value>]) -> Vec<Vec<Value>> {
+    let mut classes = classes.to_vec();
+    classes.shared_sort_by_key(|class| program.node_of(class[0]).is_none());
+
+    let mut remaining = MAX_VALUES;
+    for class in &mut classes {
+        class.truncate(remaining);
+        remaining -= class.len();
+    }
+    classes.retain(|class| class.len() > 1);
+    classes
 }

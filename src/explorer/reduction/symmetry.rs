@@ -1,4 +1,8 @@
-//! Finds symbols that no rule and no fact distinguishes.
+//! Symmetry detection: finds the symbols that no rule and no fact distinguishes.
+//!
+//! These are the *scalarsets* of Ip and Dill, *Better verification through symmetry* (1996),
+//! <https://doi.org/10.1007/BF00625968>. Users of Murphi and TLC declare such sets, whereas we
+//! infer them. [`super::renaming`] then uses them to merge states.
 //!
 //! A *renaming* permutes symbols everywhere: as locations, in columns, and inside tuples, sets and
 //! maps. The symbols of a *class* meet three conditions:
@@ -9,22 +13,40 @@
 //! 3. No value that contains one of them is ever ordered, or passed to a declared join or function
 //!    ([`flow`]).
 //!
-//! **Why a renaming within classes is a symmetry.** Take a binding of a rule, and rename its
-//! values. By 2, the constants of the rule stay the same. A renaming is a bijection on values, so
-//! atoms, negated atoms, patterns, `==` and `!=` match the renamed facts exactly if they matched
-//! before. It keeps integers and the kind of each value, so arithmetic gives the same result or
-//! fails in both cases. Building and reading tuples, sets and maps, unions, `size` and `count`
-//! commute with it. All other operations get values that it does not change, by 3. So each rule
-//! derives the renamed facts from the renamed facts, and fails on both or on neither. By induction
-//! over the strata, the same is true of a local step, of the history rules, and of the observer
-//! rules. Like all evaluators, this assumes that declared joins obey their laws, so that the order
-//! of evaluation does not matter.
+//! # Example
 //!
-//! All else that defines runs speaks of relations, which are not renamed, or is covered by 1. So a
-//! renaming maps the initial state to itself, runs to runs, and fair runs to fair runs. A property
-//! asks only whether a relation has a fact, so it says the same about a run and its image. The
-//! ultimate model of the image is the renamed ultimate model.
+//! ```text
+//! nodes a, b;
+//! start()@1;
+//! hello(#M, N)@async :- start(#N), node(M), M != N;
+//! ```
+//!
+//! The nodes `a` and `b` form a class. Giving `start` only to `a` would break condition 1, writing
+//! `M != a` would break condition 2, and writing `M < N` would break condition 3.
+//!
+//! # Why a renaming within classes is a symmetry
+//!
+//! Take a binding of a rule, and rename its values.
+//!
+//! - The constants of the rule stay the same, by condition 2.
+//! - A renaming is a bijection on values, so atoms, negated atoms, patterns, `==` and `!=` match
+//!   the renamed facts exactly if they matched before.
+//! - It preserves integers and the kind of each value, so arithmetic gives the same result or fails
+//!   in both cases.
+//! - Building and reading tuples, sets and maps, unions, `size` and `count` commute with it.
+//! - All other operations get values that it does not change, by condition 3.
+//!
+//! So each rule derives the renamed facts from the renamed facts, and fails on both or on neither.
+//! By induction over the strata, the same is true of a local step, of the history rules, and of the
+//! observer rules. Like all evaluators, this assumes that declared joins obey their laws, so that
+//! the order of evaluation does not matter.
+//!
+//! The rest of the definition of a run either refers to relations, which are not renamed, or is
+//! covered by condition 1. So a renaming maps the initial state to itself, runs to runs, and fair
+//! runs to fair runs. A property asks only whether a relation has a fact, so it says the same about
+//! a run and its image. The ultimate model of the image is the renamed ultimate model.
 
+mod abstract_value;
 mod facts;
 mod flow;
 mod names;
@@ -33,14 +55,15 @@ mod pairs;
 mod tests;
 
 use crate::reduction::Mutation;
-use dedalus::mutation::is_planted;
-use dedalus::program::{Feature, Program, Value};
+use dedalus::plant_bug;
+use dedalus::program::{Feature, InitialFact, Program, Value};
 use dedalus::source::Span;
 use dedalus::value::Shape;
+use flow::AsymmetricUse;
 use search::sorting::SharedSort;
 use std::cmp::Reverse;
 
-/// Returns whether the argument above covers programs with a feature.
+/// Returns whether symmetry detection is sound for programs with a feature.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
@@ -54,6 +77,7 @@ pub fn supports(feature: Feature) -> bool {
 
 /// A way in which a program can distinguish symbols.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+// RENAME: SymbolDifference
 pub enum Difference {
     /// They occur in different facts.
     Facts,
@@ -75,8 +99,10 @@ pub enum Difference {
     Merged,
 }
 
-/// A place that prevents the symmetry of nodes whose facts are symmetric.
+/// A place in the source that distinguishes nodes although their facts are symmetric. A user may be
+/// able to shrink the state space by rewriting it.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: SymmetryObstacle
 pub struct Obstacle {
     /// The nodes with symmetric facts, sorted.
     pub nodes: Vec<Value>,
@@ -108,13 +134,13 @@ impl Obstacle {
 /// nodes or none. The time is about linear in the size of the program, so some symmetries of very
 /// large programs are not found.
 pub fn classes(program: &Program, mutation: Option<Mutation>) -> Vec<Vec<Value>> {
-    analyze(program, mutation).0
+    analyze(program, mutation).classes
 }
 
 /// Returns why nodes with symmetric facts are not in one class: one place for each set of such
 /// nodes.
 pub fn obstacles(program: &Program) -> Vec<Obstacle> {
-    analyze(program, None).1
+    analyze(program, None).obstacles
 }
 
 /// Replaces each symbol in a value by its image. `image` must be a permutation of symbols.
@@ -127,10 +153,12 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
         Value::Symbol(_) => return image(value),
         Value::Compound(compound) => compound,
     };
+
     let parts: Vec<Value> = compound.parts().iter().map(|&part| renamed(part, image)).collect();
     if parts == compound.parts() {
         return value;
     }
+
     let result = match compound.shape() {
         Shape::Tuple => Value::tuple(parts),
         Shape::Set => Value::set(parts),
@@ -144,66 +172,84 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
     result.expect("internal error: a renamed value is too large")
 }
 
-fn analyze(program: &Program, mutation: Option<Mutation>) -> (Vec<Vec<Value>>, Vec<Obstacle>) {
-    if !program.is_within(supports) || !program.synchronous.is_empty() {
-        return (Vec::new(), Vec::new());
-    }
-    let overlooked =
-        if let Some(Mutation::Overlooked(difference)) = mutation { Some(difference) } else { None };
-    let is_node = |class: &[Value]| program.node_of(class[0]).is_some();
-    let named = if is_planted(overlooked, Difference::Named) {
-        Default::default()
+/// Returns the image of `value` under the permutation that exchanges two values.
+pub fn exchange((first, second): (Value, Value), value: Value) -> Value {
+    if value == first {
+        second
+    } else if value == second {
+        first
     } else {
-        names::named(program)
+        value
+    }
+}
+
+#[derive(Default)]
+struct Symmetries {
+    classes: Vec<Vec<Value>>,
+    obstacles: Vec<Obstacle>,
+}
+
+fn analyze(program: &Program, mutation: Option<Mutation>) -> Symmetries {
+    if !program.is_within(supports) || !program.synchronous.is_empty() {
+        return Symmetries::default();
+    }
+    let overlooked = match mutation {
+        Some(Mutation::Overlooked(difference)) => Some(difference),
+        _ => None,
     };
+    let has_nodes = |class: &[Value]| program.node_of(class[0]).is_some();
     let mut obstacles = Vec::new();
-    let mut classes = facts::classes(program, overlooked);
-    for class in &mut classes {
-        if let Some(&span) =
-            class.iter().find_map(|member| named.get(member)).filter(|_| is_node(class))
+
+    // Condition 1 yields the candidates.
+    let mut candidates = facts::classes(program, overlooked);
+
+    // Condition 2 removes single symbols from them.
+    let named = names::named_symbols(program);
+    plant_bug!(overlooked, Difference::Named, named = Default::default());
+    for class in &mut candidates {
+        if has_nodes(class)
+            && let Some(&span) = class.iter().find_map(|member| named.get(member))
         {
             obstacles.push(Obstacle { nodes: class.clone(), difference: Difference::Named, span });
         }
         class.retain(|member| !named.contains_key(member));
     }
-    classes.retain(|class| class.len() > 1);
-    classes.shared_sort_by_key(|class| (!is_node(class), Reverse(class.len())));
-    classes.truncate(flow::MAX_CLASSES);
-    let uses = flow::first_uses(program, &classes, overlooked);
-    let mut symmetric = Vec::new();
-    for (class, first_use) in classes.into_iter().zip(uses) {
-        match first_use {
-            None => symmetric.push(class),
-            Some((difference, span)) if is_node(&class) => {
-                obstacles.push(Obstacle { nodes: class, difference, span })
+    candidates.retain(|class| class.len() > 1);
+
+    // If there are too many classes, prefer those of nodes, and then the large ones.
+    candidates.shared_sort_by_key(|class| (!has_nodes(class), Reverse(class.len())));
+    candidates.truncate(abstract_value::MAX_CLASSES);
+
+    // Condition 3 removes whole classes.
+    let uses = flow::asymmetric_uses(program, &candidates, overlooked);
+    let mut classes = Vec::new();
+    for (class, asymmetric_use) in candidates.into_iter().zip(uses) {
+        match asymmetric_use {
+            None => classes.push(class),
+            Some(AsymmetricUse { difference, span }) if has_nodes(&class) => {
+                obstacles.push(Obstacle { nodes: class, difference, span });
             }
             Some(_) => {}
         }
     }
-    symmetric.shared_sort();
-    (symmetric, obstacles)
+    classes.shared_sort();
+    Symmetries { classes, obstacles }
 }
 
-/// Calls `visit` for each symbol in a value.
-pub(crate) fn each_symbol(value: Value, visit: &mut impl FnMut(Value)) {
+/// Calls `visit` for each symbol in a value, including those inside tuples, sets and maps.
+fn for_each_symbol(value: Value, visit: &mut impl FnMut(Value)) {
     match value {
         Value::Int(_) => {}
         Value::Symbol(_) => visit(value),
         Value::Compound(compound) => {
-            for &part in compound.parts().iter() {
-                each_symbol(part, visit);
+            for &part in compound.parts() {
+                for_each_symbol(part, visit);
             }
         }
     }
 }
 
-/// Returns the image of `value` under the exchange of two values.
-pub fn exchange((one, other): (Value, Value), value: Value) -> Value {
-    if value == one {
-        other
-    } else if value == other {
-        one
-    } else {
-        value
-    }
+/// Iterates over the location of a given fact, and then over its columns.
+fn located_values(program: &Program, given: &InitialFact) -> impl Iterator<Item = Value> {
+    std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied())
 }

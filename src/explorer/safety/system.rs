@@ -1,140 +1,142 @@
-//! A program as a monotone system, whose transitions are the moves of its nodes.
+//! The reduced transition system, whose transitions are the [moves](super::moves) of the nodes.
 //!
-//! States have the words of [`Asynchronous`](crate::system::asynchronous::Asynchronous). A snapshot
-//! is 0 if the node needs none beside those of its silent paths.
+//! A state is a slice of words, as in [`Asynchronous`](crate::system::asynchronous::Asynchronous):
+//! a local state and a buffer for each node, and then, if the program needs them, a snapshot for
+//! each node, the history and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the
+//! snapshots along its silent paths.
 //!
-//! **Covering.** A state covers another if both have the same local states, history, crashes and
-//! ordered channels, and if it has at least their snapshots, messages, timers, and faults and
-//! inputs that are left. No step needs a message or a timer to be absent, and no message has to be
-//! delivered. So it can take the same local steps, and covers their results.
-//!
-//! **Acceleration.** A loop that adds copies of a message adds them each time. If it also renames
-//! the state, a multiple of it does not, and adds these copies and their images. A timer has one
-//! copy at most, and is never accelerated.
+//! Several threads expand states at once, so the methods for this only read the tables, and return
+//! a [`TableMiss`] if an entry is absent. A single thread then fills it in and tries again
+//! ([`MoveSystem::retry`]), which keeps the search deterministic.
 
-use super::node_states::{FAILURE, NodeState, NodeStates, Sent, Step, Summary};
-use crate::eval::store::FactId;
-use crate::reduction::Mutation;
-use crate::reduction::renaming::{Missing, Scratch};
-use crate::system::asynchronous::parts::{Part, Parts as _};
+use super::moves::MoveSummary;
+use super::node_states::{
+    NO_SNAPSHOT, NodeState, NodeStates, NodeStep, OutgoingMessages, RUNTIME_ERROR,
+    WORK_BETWEEN_CHECKS,
+};
+use crate::reduction::renaming::{IDENTITY, RenamingMiss, Scratch};
 use crate::system::asynchronous::{buffer, local, set_buffer};
 use crate::system::local::LocalId;
-use crate::system::network::traffic::Traffic;
-use dedalus::mutation::is_planted;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
-use search::cover::{Cover, Expansion, Monotone, Word};
-use search::system::{BufferId, OMEGA, Stop, System as _};
+use search::cover::Cover;
+use search::system::{BufferId, Stop, System as _};
 use search::words::map_growth;
 use semantics::budget::Bound;
 use std::io;
+use std::ops::Range;
 
-/// If the snapshots of one state have more combinations, the program needs another search.
+/// If the snapshots of one state have more combinations, the program needs another algorithm.
 const MAX_COMBINATIONS: usize = 1 << 18;
 
-/// The kinds of multisets in a state.
-const BUFFER: u32 = 0;
-const SNAPSHOT: u32 = 1;
-const ADVERSARY: u32 = 2;
-
-/// A node in a local state, whose buffer gets the messages of another buffer.
+/// Adding newly sent messages to the buffer of a node. Its local state decides which are dead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Reception {
+pub struct BufferAppend {
     node: NodeId,
     local: LocalId,
     buffer: BufferId,
-    sent: BufferId,
+    messages: BufferId,
 }
 
-/// A result that [`Tables::compute`] must add first.
+/// An entry of the tables that has not been computed yet.
 #[derive(Debug)]
-pub enum Need {
+pub enum TableMiss {
+    /// The moves of this node state.
     Summary(NodeState),
-    /// What observers find in these snapshots ([`Tables::view`]).
-    Verdict(Box<[u32]>),
-    /// The buffer after a reception.
-    Reception(Reception),
-    Renaming(Missing),
+    /// The goals that are violated in this [view](MoveSystem::view).
+    ViewViolations(Box<[u32]>),
+    /// The resulting buffer.
+    Append(BufferAppend),
+    /// An entry for symmetry reduction.
+    Renaming(RenamingMiss),
 }
 
-/// The moves of a program, and what they do to states.
+/// The moves of a program, and what they do to global states.
 #[derive(Debug)]
-pub struct Tables<'p> {
+pub struct MoveSystem<'p> {
     pub node_states: NodeStates<'p>,
-    nodes: usize,
-    receptions: FxHashMap<Reception, BufferId>,
-    /// For each view, the number of the set of goals that it violates.
-    verdicts: FxHashMap<Box<[u32]>, u32>,
-    scratch: Scratch,
+    pub node_count: usize,
+    appended_buffers: FxHashMap<BufferAppend, BufferId>,
+    /// For each [view](Self::view), the set of goals that it violates, in [`NodeStates::lists`].
+    view_violations: FxHashMap<Box<[u32]>, u32>,
+    pub scratch: Scratch,
 }
 
-impl<'p> Tables<'p> {
+impl<'p> MoveSystem<'p> {
     pub fn new(node_states: NodeStates<'p>) -> Self {
-        Tables {
-            nodes: node_states.system.nodes(),
+        MoveSystem {
+            node_count: node_states.system.nodes(),
             node_states,
-            receptions: FxHashMap::default(),
-            verdicts: FxHashMap::default(),
+            appended_buffers: FxHashMap::default(),
+            view_violations: FxHashMap::default(),
             scratch: Scratch::default(),
         }
     }
 
     /// Returns a search that starts in the initial state.
-    pub fn start(&mut self) -> Cover {
+    pub fn start_search(&mut self) -> Cover {
         let mut state = Vec::new();
         self.node_states.system.initial(&mut state);
         Cover::new(self, state)
     }
 
-    /// Forgets what depends on which messages are dead.
+    /// Forgets everything that depends on which messages were taken to be dead.
     pub fn clear(&mut self) {
         self.node_states.clear();
-        self.receptions.clear();
+        self.appended_buffers.clear();
+    }
+
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn table_growth(&self) -> usize {
+        self.node_states.growth()
+            + map_growth(&self.appended_buffers)
+            + map_growth(&self.view_violations)
     }
 
     pub fn save(&self, to: &mut Writer) -> io::Result<()> {
         self.node_states.save(to)?;
-        to.put(&self.verdicts)
+        to.put(&self.view_violations)
     }
 
     pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
         self.node_states.restore(from)?;
-        self.verdicts = from.get()?;
+        self.view_violations = from.get()?;
         Ok(())
     }
 
-    /// Calls `attempt` until it has all that it needs.
+    /// Calls `attempt` until it succeeds, and fills in each entry of the tables that it misses.
     pub fn retry<T>(
         &mut self,
-        mut attempt: impl FnMut(&Self) -> Result<T, Need>,
+        mut attempt: impl FnMut(&Self) -> Result<T, TableMiss>,
     ) -> Result<T, Stop> {
         loop {
             match attempt(self) {
                 Ok(result) => return Ok(result),
-                Err(need) => self.compute(need)?,
+                Err(miss) => self.fill_in(miss)?,
             }
         }
     }
 
     #[inline(never)]
-    fn compute(&mut self, need: Need) -> Result<(), Stop> {
-        let node_states = &mut self.node_states;
-        match need {
-            Need::Summary(node_state) => node_states.summarize(node_state)?,
-            Need::Verdict(view) => {
+    fn fill_in(&mut self, miss: TableMiss) -> Result<(), Stop> {
+        match miss {
+            TableMiss::Summary(node_state) => self.node_states.summarize(node_state)?,
+            TableMiss::ViewViolations(view) => {
                 let mut violated = Vec::new();
-                let count = self.observe(&view, |_, goals| violated.extend(goals))?;
-                self.node_states.work += count;
-                self.verdicts.insert(view, self.node_states.set_of(violated));
+                let tested = self.test_snapshots(&view, |_, goals| violated.extend(goals))?;
+                self.node_states.work += tested;
+                self.view_violations.insert(view, self.node_states.intern_set(violated));
             }
-            Need::Reception(key @ Reception { node, local, buffer, sent }) => {
-                let all = node_states.system.tables_mut().1.append(buffer, sent);
-                self.receptions.insert(key, node_states.prune(node, local, all)?);
+            TableMiss::Append(append) => {
+                let (_, traffic) = self.node_states.system.tables_mut();
+                let buffer = traffic.append(append.buffer, append.messages);
+                let pruned = self.node_states.prune(append.node, append.local, buffer)?;
+                self.appended_buffers.insert(append, pruned);
             }
-            Need::Renaming(missing) => {
-                if let Some(renaming) = &mut node_states.renaming {
-                    renaming.compute(&mut node_states.system, missing);
+            TableMiss::Renaming(miss) => {
+                if let Some(renaming) = &mut self.node_states.renaming {
+                    renaming.compute(&mut self.node_states.system, miss);
                 }
             }
         }
@@ -142,221 +144,184 @@ impl<'p> Tables<'p> {
     }
 
     #[inline]
-    pub fn summary(&self, state: &[u32], node: NodeId) -> Result<&Summary, Need> {
-        let node_state = self.node_states.of(state, node);
-        self.node_states.summary(&node_state).ok_or(Need::Summary(node_state))
+    fn summary(&self, state: &[u32], node: NodeId) -> Result<&MoveSummary, TableMiss> {
+        let node_state = self.node_states.read(state, node);
+        self.node_states.summary(&node_state).ok_or(TableMiss::Summary(node_state))
     }
 
-    /// Returns all that observers can see in a state: for each node its set of silent snapshots,
-    /// and then the words of the state from its snapshots on.
-    pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, Need> {
-        let mut view = Vec::with_capacity(state.len());
-        for node in NodeId::range(self.nodes) {
-            view.push(self.summary(state, node)?.snapshots);
-        }
-        view.extend_from_slice(&state[2 * self.nodes..]);
-        Ok(view)
-    }
-
-    /// Calls `found` with each combination of snapshots in a view that violates goals. Returns the
-    /// number of all combinations.
-    pub fn observe(
-        &mut self,
-        view: &[u32],
-        mut found: impl FnMut(&[u32], Vec<u32>),
-    ) -> Result<usize, Stop> {
-        let node_states = &mut self.node_states;
-        let nodes = self.nodes;
-        let shown = |node: usize| {
-            let silent = node_states.lists.get(view[node]);
-            let is_needed =
-                |&own: &u32| !silent.iter().any(|&other| node_states.stands_for(other, own));
-            let own = Some(view[nodes + node]).filter(is_needed);
-            own.into_iter()
-                .chain(silent.iter().copied())
-                .filter(|&snapshot| snapshot != 0)
-                .collect()
-        };
-        let options: Vec<Vec<u32>> = (0..nodes).map(shown).collect();
-        if options.iter().any(Vec::is_empty) {
-            return Ok(0);
-        }
-        if options.iter().fold(1usize, |all, shown| all.saturating_mul(shown.len()))
-            > MAX_COMBINATIONS
-        {
-            return Err(Bound::Copies.into());
-        }
-        let mut state = [&vec![0; 2 * nodes], &view[nodes..]].concat();
-        let mut digits = vec![0; nodes];
-        let mut count = 0usize;
-        loop {
-            for node in 0..nodes {
-                state[2 * nodes + node] = options[node][digits[node]];
-            }
-            match node_states.system.observed_violations(&state) {
-                Ok(goals) if goals.is_empty() => {}
-                Ok(goals) => found(&state[2 * nodes..3 * nodes], goals),
-                Err(Stop::RuntimeError { .. }) => {
-                    found(&state[2 * nodes..3 * nodes], vec![FAILURE])
-                }
-                Err(bound) => return Err(bound),
-            }
-            count += 1;
-            if count.is_multiple_of(256) {
-                node_states.check_limits(count)?;
-            }
-            let Some(node) = (0..nodes).find(|&node| digits[node] + 1 < options[node].len()) else {
-                return Ok(count);
-            };
-            digits[node] += 1;
-            digits[..node].fill(0);
-        }
-    }
-
-    /// Writes the goals that a state violates.
-    fn judge(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), Need> {
-        violated.clear();
-        for node in NodeId::range(self.nodes) {
-            violated.extend(self.node_states.lists.get(self.summary(state, node)?.violated));
-        }
-        if self.node_states.snapshots.is_some() {
-            let view = self.view(state)?;
-            let goals =
-                self.verdicts.get(&view[..]).ok_or_else(|| Need::Verdict(view[..].into()))?;
-            violated.extend(self.node_states.lists.get(*goals));
-        }
-        Ok(())
-    }
-
-    /// Writes the state after a move into `next`. Returns the number of the permutation that has
-    /// renamed it.
+    /// Returns the last steps of the moves that a node can take in a state.
     #[inline]
-    pub fn follow(
-        &self,
-        state: &[u32],
-        (node, last): (NodeId, &Step),
-        next: &mut [u32],
-        scratch: &mut Scratch,
-    ) -> Result<u32, Need> {
-        next.copy_from_slice(state);
-        self.node_states.write(last.to, next);
-        if let Some(first) = self.node_states.snapshots {
-            next[first + node.index()] = last.snapshot;
-        }
-        for &Sent { to, messages } in self.node_states.sent(last) {
-            let key = Reception {
-                node: to,
-                local: local(next, to),
-                buffer: buffer(next, to),
-                sent: messages,
-            };
-            set_buffer(next, to, *self.receptions.get(&key).ok_or(Need::Reception(key))?);
-        }
-        self.node_states
-            .renaming
-            .as_ref()
-            .map_or(Ok(0), |renaming| renaming.represent(next, scratch).map_err(Need::Renaming))
+    pub fn moves(&self, state: &[u32], node: NodeId) -> Result<&[NodeStep], TableMiss> {
+        Ok(self.node_states.moves.get(self.summary(state, node)?))
     }
 
-    /// Appends the successors of a state that are not in `successors` yet.
-    fn add_successors(
+    /// Appends the words of the successors of a state to `successors`. After a miss, the next call
+    /// continues behind the successors that are already there.
+    pub fn add_successors(
         &self,
         state: &[u32],
         successors: &mut Vec<u32>,
         scratch: &mut Scratch,
-    ) -> Result<(), Need> {
-        let mut known = successors.len() / state.len();
-        for node in NodeId::range(self.nodes) {
-            let moves = self.node_states.moves(self.summary(state, node)?);
-            for last in moves.iter().skip(known) {
+    ) -> Result<(), TableMiss> {
+        let mut moves_to_skip = successors.len() / state.len();
+        for node in NodeId::range(self.node_count) {
+            let moves = self.moves(state, node)?;
+            for last_step in moves.iter().skip(moves_to_skip) {
                 let start = successors.len();
                 successors.resize(start + state.len(), 0);
-                let followed = self.follow(state, (node, last), &mut successors[start..], scratch);
-                followed.inspect_err(|_| successors.truncate(start))?;
+                let next = &mut successors[start..];
+                if let Err(miss) = self.apply_move(state, node, last_step, next, scratch) {
+                    successors.truncate(start);
+                    return Err(miss);
+                }
             }
-            known = known.saturating_sub(moves.len());
+            moves_to_skip = moves_to_skip.saturating_sub(moves.len());
         }
         Ok(())
+    }
+
+    /// Writes the state after a move into `next`. Returns the number of the permutation with which
+    /// symmetry reduction has renamed it.
+    #[inline]
+    pub fn apply_move(
+        &self,
+        state: &[u32],
+        node: NodeId,
+        last_step: &NodeStep,
+        next: &mut [u32],
+        scratch: &mut Scratch,
+    ) -> Result<u32, TableMiss> {
+        next.copy_from_slice(state);
+        self.node_states.write(last_step.to, next);
+        if let Some(first) = self.node_states.layout.first_snapshot {
+            next[first + node.index()] = last_step.snapshot;
+        }
+
+        for &OutgoingMessages { to, messages } in self.node_states.sent(last_step) {
+            let append = BufferAppend {
+                node: to,
+                local: local(next, to),
+                buffer: buffer(next, to),
+                messages,
+            };
+            let &appended = self.appended_buffers.get(&append).ok_or(TableMiss::Append(append))?;
+            set_buffer(next, to, appended);
+        }
+
+        match &self.node_states.renaming {
+            Some(renaming) => renaming.represent(next, scratch).map_err(TableMiss::Renaming),
+            None => Ok(IDENTITY),
+        }
+    }
+
+    /// Fills `violated` with the goals that can be violated from a state, either along silent paths
+    /// or by the step that ends a move.
+    pub fn find_violations(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), TableMiss> {
+        let lists = &self.node_states.lists;
+        violated.clear();
+        for node in NodeId::range(self.node_count) {
+            violated.extend(lists.get(self.summary(state, node)?.violated));
+        }
+
+        if self.node_states.layout.first_snapshot.is_some() {
+            let view = self.view(state)?;
+            let Some(&goals) = self.view_violations.get(&view[..]) else {
+                return Err(TableMiss::ViewViolations(view[..].into()));
+            };
+            violated.extend(lists.get(goals));
+        }
+        Ok(())
+    }
+
+    /// The indices of the snapshots in a state that has them. They follow two words for each node.
+    fn snapshot_words(&self) -> Range<usize> {
+        2 * self.node_count..3 * self.node_count
+    }
+
+    /// Returns the *view* of a state, which is all that properties across nodes depend on.
+    ///
+    /// It begins with a word for each node, for the set of snapshots along its silent paths. The
+    /// rest is copied from the state: the stored snapshots, the history and the adversary.
+    pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, TableMiss> {
+        let mut view = Vec::with_capacity(state.len());
+        for node in NodeId::range(self.node_count) {
+            view.push(self.summary(state, node)?.snapshots);
+        }
+        view.extend_from_slice(&state[self.snapshot_words().start..]);
+        Ok(view)
+    }
+
+    /// Returns the snapshot that a node has in a view before it takes any silent step.
+    pub fn stored_snapshot(&self, view: &[u32], node: NodeId) -> u32 {
+        view[self.node_count + node.index()]
+    }
+
+    /// Returns the snapshots of a node that have to be tested in a view.
+    fn candidate_snapshots(&self, view: &[u32], node: NodeId) -> Vec<u32> {
+        let silent_snapshots = self.node_states.lists.get(view[node]);
+        let stored_snapshot = self.stored_snapshot(view, node);
+
+        let mut candidates = Vec::with_capacity(1 + silent_snapshots.len());
+        if !self.node_states.any_subsumes(silent_snapshots, stored_snapshot) {
+            candidates.push(stored_snapshot);
+        }
+        candidates.extend(silent_snapshots);
+        candidates.retain(|&snapshot| snapshot != NO_SNAPSHOT);
+        candidates
+    }
+
+    /// Tests each way to choose a snapshot for every node in a view, and returns how many there
+    /// are. If a combination violates goals, `on_violation` gets its snapshots and these goals.
+    pub fn test_snapshots(
+        &mut self,
+        view: &[u32],
+        mut on_violation: impl FnMut(&[u32], Vec<u32>),
+    ) -> Result<usize, Stop> {
+        let nodes = NodeId::range(self.node_count);
+        let candidates: Vec<Vec<u32>> =
+            nodes.map(|node| self.candidate_snapshots(view, node)).collect();
+        let combinations = candidates.iter().map(Vec::len).fold(1, usize::saturating_mul);
+        if combinations == 0 {
+            return Ok(0);
+        }
+        if combinations > MAX_COMBINATIONS {
+            return Err(Bound::Copies.into());
+        }
+
+        // Observers read neither local states nor buffers, so those words can be blank.
+        let first_snapshot = self.snapshot_words().start;
+        let mut state = vec![0; first_snapshot];
+        state.extend_from_slice(&view[self.node_count..]);
+
+        let mut selection = vec![0; self.node_count];
+        for tested in 1..=combinations {
+            for (node, &selected) in selection.iter().enumerate() {
+                state[first_snapshot + node] = candidates[node][selected];
+            }
+            let goals = match self.node_states.system.observed_violations(&state) {
+                Err(Stop::RuntimeError { .. }) => vec![RUNTIME_ERROR],
+                result => result?,
+            };
+            if !goals.is_empty() {
+                on_violation(&state[self.snapshot_words()], goals);
+            }
+
+            if tested.is_multiple_of(WORK_BETWEEN_CHECKS) {
+                self.node_states.check_limits(tested)?;
+            }
+            advance_selection(&mut selection, &candidates);
+        }
+        Ok(combinations)
     }
 }
 
-impl Monotone for Tables<'_> {
-    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), Stop> {
-        self.retry(|tables| tables.judge(state, &mut expansion.violated))?;
-        let mut scratch = std::mem::take(&mut self.scratch);
-        self.retry(|tables| tables.add_successors(state, &mut expansion.successors, &mut scratch))?;
-        self.scratch = scratch;
-        Ok(())
-    }
-
-    fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool {
-        self.add_successors(state, &mut expansion.successors, &mut Scratch::default()).is_ok()
-            && self.judge(state, &mut expansion.violated).is_ok()
-    }
-
-    fn words(&self) -> Vec<Word> {
-        let kind = |part: Part| match part {
-            Part::Buffer(_) if !self.node_states.system.is_ordered() => Word::More(BUFFER),
-            Part::Snapshot(_) => Word::More(SNAPSHOT),
-            Part::Adversary => Word::More(ADVERSARY),
-            Part::Local(_) | Part::Buffer(_) | Part::History => Word::Equal,
-        };
-        self.node_states.system.parts().into_iter().map(kind).collect()
-    }
-
-    fn multiset(&self, kind: u32, word: u32) -> Vec<[u32; 2]> {
-        let system = &self.node_states.system;
-        let is = |mistake| is_planted(self.node_states.mutation, mistake);
-        match (kind, system.traffic(), &system.adversary) {
-            (BUFFER, Traffic::Any(buffers), _) => {
-                let max_copies = if is(Mutation::CoverCopies) { 1 } else { OMEGA };
-                buffers
-                    .contents(BufferId(word))
-                    .map(|(fact, copies)| [fact.0, copies.min(max_copies)])
-                    .collect()
-            }
-            (SNAPSHOT, ..) if word != 0 && !is(Mutation::CoverUnseen) => vec![[word, 1]],
-            (ADVERSARY, _, Some(adversary)) => {
-                // A number and its complement are both at least those of another number only if the
-                // two are equal.
-                let status =
-                    |node| (0..2).map(move |half| (node, half, adversary.node_status(word, node)));
-                let statuses =
-                    NodeId::range(self.nodes).flat_map(status).map(|(node, half, status)| {
-                        [2 * node.0 + half, if half == 0 { status } else { !status }]
-                    });
-                let left = (2 * self.nodes as u32..)
-                    .zip(adversary.left(word))
-                    .filter(|_| !is(Mutation::CoverFaults));
-                statuses.chain(left.map(<[u32; 2]>::from)).filter(|&[_, count]| count > 0).collect()
-            }
-            _ => Vec::new(),
+/// Advances indices into the lists of `candidates` like an odometer whose first digit is fastest.
+fn advance_selection(selection: &mut [usize], candidates: &[Vec<u32>]) {
+    for (selected, list) in selection.iter_mut().zip(candidates) {
+        *selected += 1;
+        if *selected < list.len() {
+            return;
         }
-    }
-
-    fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
-        let program = self.node_states.system.program();
-        let is_careless = is_planted(self.node_states.mutation, Mutation::Accelerated);
-        let (steps, Traffic::Any(buffers)) = self.node_states.system.tables_mut() else {
-            return false;
-        };
-        let mut is_changed = false;
-        for node in program.node_ids() {
-            let exact = buffer(later, node);
-            let grown = buffers.covered(buffer(earlier, node), exact).unwrap_or_default();
-            let is_pumped = |fact: FactId| {
-                (grown.contains(&fact) || is_careless)
-                    && !program.is_timer(steps.fact(fact).relation)
-            };
-            let limit = |(fact, copies)| (fact, if is_pumped(fact) { OMEGA } else { copies });
-            let accelerated = buffers.number_of(buffers.contents(exact).map(limit).collect());
-            set_buffer(later, node, accelerated);
-            is_changed |= accelerated != exact;
-        }
-        is_changed
-    }
-
-    fn growth(&self) -> usize {
-        self.node_states.growth() + map_growth(&self.receptions) + map_growth(&self.verdicts)
+        *selected = 0;
     }
 }

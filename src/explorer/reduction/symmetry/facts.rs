@@ -1,12 +1,17 @@
-//! Finds the symbols that can be exchanged without changing the instance.
+//! Finds the symbols that can be exchanged without changing the instance, which consists of the
+//! network and the given facts. This is condition 1 of [symmetry detection](super).
 //!
-//! If the exchanges (a b) and (b c) keep the instance, so does (a c) = (a b)(b c)(a b). So the
+//! For example, exchanging `a` and `b` maps the facts `peer(#a, b)` and `peer(#b, a)` to each
+//! other, whereas an additional `leader(#a)` would have no counterpart.
+//!
+//! If the exchanges (a b) and (b c) preserve the instance, so does (a c) = (a b)(b c)(a b). So the
 //! symbols form classes, and it is enough to compare a symbol with one member of a class. These
 //! exchanges generate all permutations of the class. A hash that is the same for all members of a
-//! class rules out most comparisons. Each comparison is exact.
+//! class rules out most comparisons. Each comparison is exact, so the limits below can only lose a
+//! symmetry, and never invent one.
 
-use super::{Difference, each_symbol, exchange, renamed};
-use dedalus::mutation::is_planted;
+use super::{Difference, exchange, for_each_symbol, located_values, renamed};
+use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Value, When};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use search::sorting::InsertAll;
@@ -16,122 +21,175 @@ use std::hash::BuildHasher;
 /// The maximum number of classes with the same hash that a symbol is compared with.
 const MAX_TRIES: usize = 32;
 
-/// The maximum number of classes for which [`MAX_TRIES`] applies. With more, a symbol is compared
-/// with one class.
+/// With more classes than this, a symbol is compared with only one of them.
 const MAX_THOROUGH_CLASSES: usize = 4096;
 
-/// The maximum number of times that comparisons read each symbol of the facts, on average.
-const MAX_READINGS: usize = 64;
+/// All comparisons together may do as much work as this many passes over the facts.
+const MAX_PASSES: usize = 64;
 
-/// Where a symbol occurs.
-#[derive(Default)]
-struct Occurrences {
-    /// The indexes of the facts that contain it, or that hold at it.
-    facts: Vec<usize>,
-    /// A hash of these facts that does not depend on names.
-    hash: u64,
-}
-
-struct Instance<'p> {
-    program: &'p Program,
-    overlooked: Option<Difference>,
-    facts: FxHashSet<(Value, When, RelationId, &'p [Value])>,
-    /// The number of symbols in each fact, with its location.
-    sizes: Vec<usize>,
-    /// The number of symbols that comparisons may still read.
-    work: usize,
-}
-
-/// Returns sorted classes of at least two symbols. Each is a node or occurs in a fact.
+/// Returns sorted classes of at least two symbols. Each symbol is a node or occurs in a fact.
 pub fn classes(program: &Program, overlooked: Option<Difference>) -> Vec<Vec<Value>> {
-    let (symbols, sizes) = occurrences(program);
-    let facts = program.facts.iter();
-    let facts = facts.map(|given| {
-        (program.node_value(given.node), given.when, given.fact.relation, &*given.fact.values)
-    });
-    let work = MAX_READINGS * sizes.iter().sum::<usize>();
-    let mut instance = Instance { program, overlooked, facts: facts.collect(), sizes, work };
+    let mut instance = Instance::new(program, overlooked);
+
+    // Nodes come first, because the work is limited and their symmetry saves the most.
+    let (nodes, other_symbols): (Vec<Value>, Vec<Value>) =
+        instance.occurrences.keys().partition(|&&symbol| program.node_of(symbol).is_some());
+
     let mut classes: Vec<Vec<Value>> = Vec::new();
-    let mut by_hash: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
-    // Nodes come first, because the work is limited and their symmetry saves most.
-    let (nodes, others): (Vec<_>, Vec<_>) =
-        symbols.iter().partition(|(symbol, _)| program.node_of(**symbol).is_some());
-    for (&symbol, own) in nodes.into_iter().chain(others) {
-        let alike = by_hash
-            .entry(if is_planted(overlooked, Difference::Facts) { 0 } else { own.hash })
-            .or_default();
+    let mut classes_by_hash: FxHashMap<u64, Vec<usize>> = FxHashMap::default();
+    for symbol in nodes.into_iter().chain(other_symbols) {
+        let hash = instance.occurrences[&symbol].hash;
+        plant_bug!(overlooked, Difference::Facts, hash = 0);
+        let candidates = classes_by_hash.entry(hash).or_default();
+
         let tries = if classes.len() <= MAX_THOROUGH_CLASSES { MAX_TRIES } else { 1 };
-        let found = alike.iter().rev().take(tries).find(|&&class| {
-            let pair = (classes[class][0], symbol);
-            instance.keeps_network(pair) && instance.keeps_facts(pair, [&symbols[&pair.0], own])
-        });
-        if let Some(&class) = found {
-            classes[class].push(symbol);
-        } else {
-            alike.push(classes.len());
-            classes.push(vec![symbol]);
+        let mut latest_candidates = candidates.iter().copied().rev().take(tries);
+        match latest_candidates.find(|&class| instance.can_exchange(classes[class][0], symbol)) {
+            Some(class) => classes[class].push(symbol),
+            None => {
+                candidates.push(classes.len());
+                classes.push(vec![symbol]);
+            }
         }
     }
+
     classes.retain(|class| class.len() > 1);
     classes
 }
 
-/// Returns where each symbol occurs, and the number of symbols in each fact.
-fn occurrences(program: &Program) -> (BTreeMap<Value, Occurrences>, Vec<usize>) {
-    let nodes = program.nodes.iter().filter(|node| node.symbol().is_some());
-    let mut symbols: BTreeMap<Value, Occurrences> =
-        nodes.map(|&node| (node, Occurrences::default())).insert_all();
-    let mut sizes = vec![0; program.facts.len()];
-    for (index, given) in program.facts.iter().enumerate() {
-        let values = || {
-            std::iter::once(program.node_value(given.node)).chain(given.fact.values.iter().copied())
+/// Where a symbol occurs.
+#[derive(Default)]
+struct Occurrences {
+    /// The indices of the facts that have it in a column or as their location.
+    facts: Vec<usize>,
+    /// A hash of its positions in these facts, which does not depend on the names of symbols.
+    hash: u64,
+}
+
+/// A given fact whose location is a value, so that it can be renamed like a column.
+#[derive(PartialEq, Eq, Hash)]
+struct FactKey<'v> {
+    location: Value,
+    when: When,
+    relation: RelationId,
+    columns: &'v [Value],
+}
+
+/// The given facts of a program, indexed for testing exchanges.
+struct Instance<'p> {
+    program: &'p Program,
+    overlooked: Option<Difference>,
+    facts: FxHashSet<FactKey<'p>>,
+    occurrences: BTreeMap<Value, Occurrences>,
+    /// The number of symbols in each fact, including its location.
+    fact_sizes: Vec<usize>,
+    /// The number of symbols that comparisons may still read.
+    remaining_work: usize,
+}
+
+impl<'p> Instance<'p> {
+    fn new(program: &'p Program, overlooked: Option<Difference>) -> Self {
+        let facts = program.facts.iter().map(|given| FactKey {
+            location: program.node_value(given.node),
+            when: given.when,
+            relation: given.fact.relation,
+            columns: &given.fact.values,
+        });
+        let symbolic_nodes = program.nodes.iter().filter(|node| node.symbol().is_some());
+        let mut instance = Instance {
+            program,
+            overlooked,
+            facts: facts.collect(),
+            occurrences: symbolic_nodes.map(|&node| (node, Occurrences::default())).insert_all(),
+            fact_sizes: vec![0; program.facts.len()],
+            remaining_work: 0,
         };
-        let start = FxBuildHasher.hash_one((given.when, given.fact.relation));
-        let shape =
-            values().fold(start, |hash, value| FxBuildHasher.hash_one((hash, value.integer())));
-        for (column, value) in values().enumerate() {
-            let hash = FxBuildHasher.hash_one((shape, column));
-            each_symbol(value, &mut |symbol| {
-                let own = symbols.entry(symbol).or_default();
-                // A sum of linear hashes would not tell which column belongs to which fact.
-                own.hash = own.hash.wrapping_add(hash.wrapping_mul(hash >> 32 | 1));
-                if own.facts.last() != Some(&index) {
-                    own.facts.push(index);
+
+        for index in 0..program.facts.len() {
+            instance.note_occurrences(index);
+        }
+        instance.remaining_work = MAX_PASSES * instance.fact_sizes.iter().sum::<usize>();
+        instance
+    }
+
+    /// Records the symbols of the given fact with this index.
+    fn note_occurrences(&mut self, index: usize) {
+        let program = self.program;
+        let given = &program.facts[index];
+
+        // Of the values, only integers count, because no exchange changes them.
+        let mut fact_hash = FxBuildHasher.hash_one((given.when, given.fact.relation));
+        for value in located_values(program, given) {
+            fact_hash = FxBuildHasher.hash_one((fact_hash, value.integer()));
+        }
+
+        for (column, value) in located_values(program, given).enumerate() {
+            // A sum of linear hashes would not tell which column belongs to which fact.
+            let linear_hash = FxBuildHasher.hash_one((fact_hash, column));
+            let scrambled_hash = linear_hash.wrapping_mul((linear_hash >> 32) | 1);
+            for_each_symbol(value, &mut |symbol| {
+                let occurrences = self.occurrences.entry(symbol).or_default();
+                occurrences.hash = occurrences.hash.wrapping_add(scrambled_hash);
+                if occurrences.facts.last() != Some(&index) {
+                    occurrences.facts.push(index);
                 }
-                sizes[index] += 1;
+                self.fact_sizes[index] += 1;
             });
         }
     }
-    (symbols, sizes)
-}
 
-impl Instance<'_> {
-    /// Returns whether an exchange maps nodes to nodes with the same restrictions and faults.
-    fn keeps_network(&self, pair: (Value, Value)) -> bool {
-        let program = self.program;
-        let same = |difference, is_same: bool| is_same || is_planted(self.overlooked, difference);
-        let (a, b) = match (program.node_of(pair.0), program.node_of(pair.1)) {
-            (Some(a), Some(b)) => (a, b),
-            (a, b) => return same(Difference::Network, a == b),
-        };
-        same(Difference::Serial, program.is_serial(a) == program.is_serial(b))
-            && same(Difference::Faulty, program.faults.allow(a) == program.faults.allow(b))
+    /// Whether exchanging two symbols preserves the instance. Returns `false` if the work runs out.
+    fn can_exchange(&mut self, first: Value, second: Value) -> bool {
+        if !self.preserves_network(first, second) {
+            return false;
+        }
+        plant_bug!(self.overlooked, Difference::Facts, return true);
+        self.preserves_facts(first, second)
     }
 
-    /// Returns whether an exchange maps each fact with one of its symbols to a fact. Returns
-    /// `false` if no work is left.
-    fn keeps_facts(&mut self, pair: (Value, Value), occurrences: [&Occurrences; 2]) -> bool {
-        let image = |symbol| exchange(pair, symbol);
-        let mut facts = occurrences.into_iter().flat_map(|own| &own.facts);
-        is_planted(self.overlooked, Difference::Facts)
-            || facts.all(|&index| {
-                let Some(work) = self.work.checked_sub(self.sizes[index]) else { return false };
-                self.work = work;
-                let given = &self.program.facts[index];
-                let values: Vec<Value> =
-                    given.fact.values.iter().map(|&value| renamed(value, &image)).collect();
-                let node = image(self.program.node_value(given.node));
-                self.facts.contains(&(node, given.when, given.fact.relation, &values))
-            })
+    /// Whether an exchange maps nodes to nodes with the same restrictions and faults.
+    fn preserves_network(&self, first: Value, second: Value) -> bool {
+        let program = self.program;
+        match (program.node_of(first), program.node_of(second)) {
+            (None, None) => true,
+            (Some(_), None) | (None, Some(_)) => {
+                plant_bug!(self.overlooked, Difference::Network, return true);
+                false
+            }
+            (Some(first), Some(second)) => {
+                let same_delivery = program.is_serial(first) == program.is_serial(second);
+                let same_faults = program.faults.allow(first) == program.faults.allow(second);
+                plant_bug!(self.overlooked, Difference::Serial, same_delivery = true);
+                plant_bug!(self.overlooked, Difference::Faulty, same_faults = true);
+                same_delivery && same_faults
+            }
+        }
+    }
+
+    /// Whether an exchange maps each given fact with one of its symbols to a given fact.
+    fn preserves_facts(&mut self, first: Value, second: Value) -> bool {
+        let swap = |symbol| exchange((first, second), symbol);
+        let affected =
+            self.occurrences[&first].facts.iter().chain(&self.occurrences[&second].facts);
+        for &index in affected {
+            if self.remaining_work < self.fact_sizes[index] {
+                return false;
+            }
+            self.remaining_work -= self.fact_sizes[index];
+
+            let given = &self.program.facts[index];
+            let columns: Vec<Value> =
+                given.fact.values.iter().map(|&value| renamed(value, &swap)).collect();
+            let image = FactKey {
+                location: swap(self.program.node_value(given.node)),
+                when: given.when,
+                relation: given.fact.relation,
+                columns: &columns,
+            };
+            if !self.facts.contains(&image) {
+                return false;
+            }
+        }
+        true
     }
 }

@@ -1,20 +1,139 @@
-//! Recognizes rules in which `A < B` only says that A and B differ, such as
-//! `two() :- value(A), value(B), A < B;`.
+//! Recognizes rules in which `A < B` only says that A and B differ, and so does not break symmetry.
 //!
-//! Let R be the rule with `A != B` instead. Suppose that a permutation of the variables exchanges A
-//! and B, and keeps the head, the location and the set of literals of R. Then for each binding that
-//! satisfies R, the permuted binding does too, and derives the same fact. One of the two has A < B,
-//! because the order of values is total. So the rule derives the same facts as R, which orders
-//! nothing.
+//! This exception to condition 3 of [symmetry detection](super) is our own. Consider
+//!
+//! ```text
+//! two() :- leader(#A), leader(#B), A < B;
+//! ```
+//!
+//! If the nodes `a` and `b` both lead, the rule derives `two()` whichever of them is the lesser.
+//! With the head `first(A)`, on the other hand, the result would depend on their order.
+//!
+//! **Soundness.** Let R be the rule with `A != B` instead. Suppose that a permutation of the
+//! variables exchanges A and B, and preserves the head, the location and the set of literals of R.
+//! Then for each binding that satisfies R, the permuted binding does too, and derives the same
+//! fact. One of the two has A < B, because the order of values is total. So the rule derives the
+//! same facts as R, which orders nothing.
 
 use dedalus::program::{
-    Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, RelationId, Rule, Term, Value,
-    VariableId,
+    Atom, Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, RelationId, Rule, Term,
+    Value, VariableId,
 };
+use itertools::Itertools;
 use search::sorting::SharedSort;
 
-/// The maximum number of positive atoms in a rule that is recognized.
+/// The maximum number of positive atoms in a rule that is recognized, since all pairs are tried.
 const MAX_ATOMS: usize = 16;
+
+/// Returns whether a rule has exactly one comparison that orders values, and can be shown to derive
+/// the same facts with `!=` in its place.
+pub fn uses_order_as_inequality(rule: &Rule) -> bool {
+    if rule.positive.len() > MAX_ATOMS {
+        return false;
+    }
+    let Some((left, right)) = ordered_variables(rule) else { return false };
+    let identity = VariablePermutation::identity(rule);
+    let Some(original) = normal_form(rule, &identity) else { return false };
+
+    // We try only the permutations that exchange the variables of two atoms, and then the ordered
+    // variables if they are not among those.
+    rule.positive.iter().tuple_combinations().any(|(first_atom, second_atom)| {
+        let mut permutation = identity.clone();
+        permutation.swap_atoms(first_atom, second_atom);
+        permutation.swap_if_unmoved(left, right);
+        permutation.image(left) == right
+            && normal_form(rule, &permutation).as_ref() == Some(&original)
+    })
+}
+
+/// Returns A and B if the only condition of a rule besides `==` and `!=` is `A < B` or `A > B`, and
+/// this comparison cannot raise a runtime error.
+fn ordered_variables(rule: &Rule) -> Option<(VariableId, VariableId)> {
+    let other_conditions = rule.conditions.iter().filter(|condition| {
+        !matches!(condition, Condition::Compare { comparator: Comparator::Eq | Comparator::Ne, .. })
+    });
+    match other_conditions.exactly_one().ok()? {
+        Condition::Compare {
+            comparator: Comparator::Lt | Comparator::Gt,
+            left: Expr::Variable(left),
+            right: Expr::Variable(right),
+            checked: false,
+            ..
+        } => Some((*left, *right)),
+        _ => None,
+    }
+}
+
+/// A permutation of the variables of a rule that consists of disjoint swaps.
+#[derive(Clone)]
+struct VariablePermutation {
+    images: Vec<VariableId>,
+}
+
+impl VariablePermutation {
+    fn identity(rule: &Rule) -> Self {
+        VariablePermutation { images: (0..rule.variables.len() as u32).map(VariableId).collect() }
+    }
+
+    fn image(&self, variable: VariableId) -> VariableId {
+        self.images[variable.0 as usize]
+    }
+
+    fn swap_if_unmoved(&mut self, first: VariableId, second: VariableId) {
+        if self.image(first) == first && self.image(second) == second {
+            self.images.swap(first.0 as usize, second.0 as usize);
+        }
+    }
+
+    /// Swaps the variables that two atoms have in the same column, as far as possible.
+    fn swap_atoms(&mut self, first_atom: &Atom, second_atom: &Atom) {
+        for column in first_atom.terms.iter().zip(&second_atom.terms) {
+            if let (&Term::Variable(first), &Term::Variable(second)) = column {
+                self.swap_if_unmoved(first, second);
+            }
+        }
+    }
+
+    fn apply_to_term(&self, term: &Term) -> Argument {
+        match *term {
+            Term::Constant(value) => Argument::Constant(value),
+            Term::Variable(variable) => Argument::Variable(self.image(variable)),
+            Term::Anonymous => Argument::Anonymous,
+        }
+    }
+
+    /// Returns `None` if the expression computes a value.
+    fn apply_to_expr(&self, expr: &Expr) -> Option<Argument> {
+        match *expr {
+            Expr::Constant(value) => Some(Argument::Constant(value)),
+            Expr::Variable(variable) => Some(Argument::Variable(self.image(variable))),
+            Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(..) => None,
+        }
+    }
+}
+
+/// The head, the location or a literal of a rule, in a form that can be sorted and compared.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum RulePart {
+    /// The columns, followed by the addressee if the head names one.
+    Head(Vec<Argument>),
+    Location(Argument),
+    Positive {
+        relation: RelationId,
+        time: Option<u64>,
+        columns: Vec<Argument>,
+    },
+    Negative {
+        relation: RelationId,
+        time: Option<u64>,
+        columns: Vec<Argument>,
+    },
+    /// `==` or `!=`, with its sides in ascending order.
+    Comparison {
+        is_equality: bool,
+        sides: [Argument; 2],
+    },
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Argument {
@@ -24,102 +143,49 @@ enum Argument {
     Existential(u32),
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Part {
-    Head,
-    Location,
-    Positive(RelationId, Option<u64>),
-    Negative(RelationId, Option<u64>),
-    Equal,
-    Different,
-}
+/// Returns the sorted parts of a rule after permuting its variables, and with `!=` for each
+/// comparison other than `==`. Returns `None` if the rule computes values or aggregates.
+fn normal_form(rule: &Rule, permutation: &VariablePermutation) -> Option<Vec<RulePart>> {
+    let mut head = Vec::new();
+    for term in &rule.head.terms {
+        let HeadTerm::Expr(expr) = term else { return None };
+        head.push(permutation.apply_to_expr(expr)?);
+    }
+    if let Destination::At(addressee) = &rule.head.destination {
+        head.push(permutation.apply_to_expr(addressee)?);
+    }
 
-/// Returns whether a rule has exactly one comparison that orders values, and derives the same with
-/// `!=` in its place.
-pub fn orders_only_to_pair(rule: &Rule) -> bool {
-    let mut ordering = rule.conditions.iter().filter(|condition| {
-        !matches!(condition, Condition::Compare { comparator: Comparator::Eq | Comparator::Ne, .. })
-    });
-    let (Some(Condition::Compare { comparator, left, right, checked: false, .. }), None) =
-        (ordering.next(), ordering.next())
-    else {
-        return false;
-    };
-    let (Comparator::Lt | Comparator::Gt, Expr::Variable(a), Expr::Variable(b)) =
-        (comparator, left, right)
-    else {
-        return false;
-    };
-    let identity: Vec<VariableId> = (0..rule.variables.len() as u32).map(VariableId).collect();
-    let Some(own) = parts(rule, &identity).filter(|_| rule.positive.len() <= MAX_ATOMS) else {
-        return false;
-    };
-    let mut pairs = rule
-        .positive
-        .iter()
-        .enumerate()
-        .flat_map(|(at, one)| rule.positive[..at].iter().map(move |two| (one, two)));
-    // The permutations that are tried exchange the variables of two atoms, and then A and B if they
-    // are not among them.
-    pairs.any(|(one, two)| {
-        let mut image = identity.clone();
-        let columns = one.terms.iter().zip(&two.terms).filter_map(|terms| match terms {
-            (Term::Variable(x), Term::Variable(y)) => Some((x, y)),
-            _ => None,
-        });
-        for (x, y) in columns.chain([(a, b)]) {
-            if image[x.0 as usize] == *x && image[y.0 as usize] == *y {
-                image.swap(x.0 as usize, y.0 as usize);
-            }
-        }
-        image[a.0 as usize] == *b && parts(rule, &image).as_ref() == Some(&own)
-    })
-}
+    let mut parts = vec![RulePart::Head(head)];
+    if let Some(location) = &rule.location {
+        parts.push(RulePart::Location(permutation.apply_to_term(location)));
+    }
 
-/// Returns the sorted parts of a rule with other variables, and with `!=` for each comparison but
-/// `==`. Returns `None` if the rule computes values or aggregates.
-fn parts(rule: &Rule, image: &[VariableId]) -> Option<Vec<(Part, Vec<Argument>)>> {
-    let of_term = |term: &Term| match *term {
-        Term::Constant(value) => Argument::Constant(value),
-        Term::Variable(variable) => Argument::Variable(image[variable.0 as usize]),
-        Term::Anonymous => Argument::Anonymous,
-    };
-    let of_expr = |expr: &Expr| match *expr {
-        Expr::Constant(value) => Some(Argument::Constant(value)),
-        Expr::Variable(variable) => Some(of_term(&Term::Variable(variable))),
-        Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(..) => None,
-    };
-    let head = rule
-        .head
-        .terms
-        .iter()
-        .map(|term| if let HeadTerm::Expr(expr) = term { of_expr(expr) } else { None });
-    let addressee =
-        if let Destination::At(expr) = &rule.head.destination { Some(of_expr(expr)) } else { None };
-    let mut parts = vec![
-        (Part::Head, head.chain(addressee).collect::<Option<_>>()?),
-        (Part::Location, rule.location.iter().map(of_term).collect()),
-    ];
     for atom in &rule.positive {
-        parts.push((
-            Part::Positive(atom.relation, atom.time),
-            atom.terms.iter().map(of_term).collect(),
-        ));
+        let columns = atom.terms.iter().map(|term| permutation.apply_to_term(term)).collect();
+        parts.push(RulePart::Positive { relation: atom.relation, time: atom.time, columns });
     }
+
     for atom in &rule.negative {
-        let terms = atom.terms.iter().map(|term| match term {
-            NegatedTerm::Expr(expr) => of_expr(expr),
-            NegatedTerm::Existential(number) => Some(Argument::Existential(*number)),
-        });
-        parts.push((Part::Negative(atom.relation, atom.time), terms.collect::<Option<_>>()?));
+        let mut columns = Vec::new();
+        for term in &atom.terms {
+            columns.push(match term {
+                NegatedTerm::Expr(expr) => permutation.apply_to_expr(expr)?,
+                NegatedTerm::Existential(number) => Argument::Existential(*number),
+            });
+        }
+        parts.push(RulePart::Negative { relation: atom.relation, time: atom.time, columns });
     }
+
     for condition in &rule.conditions {
         let Condition::Compare { comparator, left, right, .. } = condition else { return None };
-        let left = of_expr(left)?;
-        let right = of_expr(right)?;
-        let part = if *comparator == Comparator::Eq { Part::Equal } else { Part::Different };
-        parts.push((part, vec![left.min(right), left.max(right)]));
+        let left = permutation.apply_to_expr(left)?;
+        let right = permutation.apply_to_expr(right)?;
+        parts.push(RulePart::Comparison {
+            is_equality: *comparator == Comparator::Eq,
+            sides: [left.min(right), left.max(right)],
+        });
     }
+
     parts.shared_sort();
     Some(parts)
 }

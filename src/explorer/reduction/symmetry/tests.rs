@@ -1,8 +1,10 @@
-//! Compares the steps of the reference evaluator before and after each exchange.
+//! Tests symmetry detection against the reference evaluator: exchanging two members of a class and
+//! then taking a step must give the same result as taking the step and then exchanging them.
 
-use super::{exchange, *};
+use super::*;
 use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
 use dedalus::syntax::load::{Input, load};
+use itertools::Itertools;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
 use semantics::snapshot::Snapshot;
@@ -12,7 +14,7 @@ use std::collections::BTreeSet;
 const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- worker(#N, N);
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
-fn program(text: &str) -> Program {
+fn parse(text: &str) -> Program {
     let loaded = load(&[Input::Text { name: "test.ded".into(), text: text.into() }]);
     let (program, diagnostics) =
         resolve::resolve(&loaded.sources, &loaded.trees, &resolve::Options::default());
@@ -20,76 +22,140 @@ fn program(text: &str) -> Program {
     program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
 }
 
-fn shown(program: &Program, mutation: Option<Mutation>) -> String {
-    let show = |class: &Vec<Value>| {
-        class.iter().map(|&one| program.symbols.show(one)).collect::<Vec<_>>().join(",")
+/// Returns the classes in the form `u,v worker1,worker2`.
+fn format_classes(program: &Program, mutation: Option<Mutation>) -> String {
+    let format_class =
+        |class: &Vec<Value>| class.iter().map(|&member| program.symbols.show(member)).join(",");
+    classes(program, mutation).iter().map(format_class).join(" ")
+}
+
+/// The exchange of two symbols.
+struct Swap {
+    pair: (Value, Value),
+    /// The image of each node.
+    nodes: Vec<NodeId>,
+}
+
+impl Swap {
+    /// Returns `None` if only one of the symbols is a node.
+    fn new(program: &Program, pair: (Value, Value)) -> Option<Self> {
+        let image = |node| program.node_of(exchange(pair, program.node_value(node)));
+        let nodes = program.node_ids().map(image).collect::<Option<_>>()?;
+        Some(Swap { pair, nodes })
+    }
+
+    fn fact(&self, fact: &Fact) -> Fact {
+        let image = |symbol| exchange(self.pair, symbol);
+        let values = fact.values.iter().map(|&value| renamed(value, &image)).collect();
+        Fact { relation: fact.relation, values }
+    }
+
+    fn facts(&self, facts: &BTreeSet<Fact>) -> BTreeSet<Fact> {
+        facts.iter().map(|fact| self.fact(fact)).collect()
+    }
+
+    fn step(&self, step: &StepResult) -> StepResult {
+        let message = |sent: &LocatedFact| LocatedFact {
+            node: self.nodes[sent.node],
+            fact: self.fact(&sent.fact),
+        };
+        StepResult {
+            derived: self.facts(&step.derived),
+            next: self.facts(&step.next),
+            sent: step.sent.iter().map(message).collect(),
+        }
+    }
+}
+
+/// What the observer rules and the history rules derive after a step.
+struct Observation {
+    facts: BTreeSet<Fact>,
+    history: BTreeSet<Fact>,
+}
+
+/// Evaluates these rules after a step of `node`, given the latest step of each node.
+fn observe(
+    evaluator: &mut Naive<'_>,
+    latest: &[StepResult],
+    history: &BTreeSet<Fact>,
+    node: NodeId,
+) -> Observation {
+    let snapshot = Snapshot {
+        latest: latest.iter().map(|step| Some(&step.derived)).collect(),
+        crashed: vec![false; latest.len()],
+        history,
     };
-    classes(program, mutation).iter().map(show).collect::<Vec<_>>().join(" ")
+    Observation {
+        facts: snapshot.facts(evaluator, false).expect("observers").expect("a snapshot"),
+        history: snapshot.history_after(evaluator, node).expect("history"),
+    }
+}
+
+fn given_facts(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
+    let times = [When::Always, When::Step(step)];
+    program
+        .facts
+        .iter()
+        .filter(|given| given.node == node && times.contains(&given.when))
+        .map(|given| given.fact.clone())
+        .collect()
+}
+
+/// Removes one of the messages in flight to a node, which `seed` selects.
+fn take_message(in_flight: &mut Vec<LocatedFact>, node: NodeId, seed: usize) -> Option<Fact> {
+    let indices: Vec<usize> = in_flight.iter().positions(|message| message.node == node).collect();
+    if indices.is_empty() {
+        return None;
+    }
+    Some(in_flight.remove(indices[seed % indices.len()]).fact)
 }
 
 /// Returns whether an exchange commutes with the facts, steps, history and observers of a run. Its
-/// nodes take turns, and each step receives one message, which `seed` selects.
+/// nodes take turns, and each step receives at most one message, which `seed` selects.
 fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
-    let image = |symbol| exchange(pair, symbol);
-    let node = |node| program.node_of(image(program.node_value(node)));
-    let fact = |fact: &Fact| Fact {
-        values: fact.values.iter().map(|&v| renamed(v, &image)).collect(),
-        ..*fact
-    };
-    let facts = |facts: &BTreeSet<Fact>| facts.iter().map(fact).collect::<BTreeSet<Fact>>();
-    let given = |node, step| {
-        let at = program
-            .facts
-            .iter()
-            .filter(|f| f.node == node && [When::Always, When::Step(step)].contains(&f.when));
-        at.map(|given| given.fact.clone()).collect::<BTreeSet<Fact>>()
-    };
-    let Some(nodes) = program.node_ids().map(node).collect::<Option<Vec<NodeId>>>() else {
-        return false;
-    };
-    let message = |sent: &LocatedFact| LocatedFact {
-        node: nodes[sent.node.0 as usize],
-        fact: fact(&sent.fact),
-    };
-    let mut naive = Naive::new(program, 10_000);
-    let mut latest = vec![StepResult::default(); nodes.len()];
-    let mut flying = Vec::<LocatedFact>::new();
+    let Some(swap) = Swap::new(program, pair) else { return false };
+    let mut evaluator = Naive::new(program, 10_000);
+    let mut latest = vec![StepResult::default(); program.nodes.len()];
+    let mut in_flight = Vec::new();
     let mut history = BTreeSet::new();
-    for (step, at) in (1..12).flat_map(|step| program.node_ids().map(move |at| (step, at))) {
-        let index = at.0 as usize;
-        let other = nodes[at.0 as usize];
-        let mut input = given(at, step);
-        let same_facts = facts(&input) == given(other, step);
-        input.extend(latest[index].next.iter().cloned());
-        let waiting: Vec<usize> =
-            (0..flying.len()).filter(|&number| flying[number].node == at).collect();
-        input.extend(
-            waiting.get(seed % waiting.len().max(1)).map(|&number| flying.remove(number).fact),
-        );
-        let own = naive.step(at, &input).expect("a step");
-        let sent = own.sent.iter().map(message).collect();
-        let expected = StepResult { derived: facts(&own.derived), next: facts(&own.next), sent };
-        if !same_facts || naive.step(other, &facts(&input)) != Ok(expected) {
-            return false;
+
+    for step in 1..12 {
+        for node in program.node_ids() {
+            // The given facts.
+            let swapped_node = swap.nodes[node];
+            let mut input = given_facts(program, node, step);
+            if swap.facts(&input) != given_facts(program, swapped_node, step) {
+                return false;
+            }
+
+            // The local step.
+            input.extend(latest[node].next.iter().cloned());
+            input.extend(take_message(&mut in_flight, node, seed));
+            let result = evaluator.step(node, &input).expect("a step");
+            if evaluator.step(swapped_node, &swap.facts(&input)) != Ok(swap.step(&result)) {
+                return false;
+            }
+            in_flight.extend(result.sent.iter().cloned());
+            latest[node] = result;
+
+            // The observers and the history.
+            let original = observe(&mut evaluator, &latest, &history, node);
+            let swapped_latest: Vec<StepResult> =
+                swap.nodes.iter().map(|&source| swap.step(&latest[source])).collect();
+            let swapped =
+                observe(&mut evaluator, &swapped_latest, &swap.facts(&history), swapped_node);
+            if swapped.facts != swap.facts(&original.facts)
+                || swapped.history != swap.facts(&original.history)
+            {
+                return false;
+            }
+            history = original.history;
         }
-        flying.extend(own.sent.iter().cloned());
-        latest[index] = own;
-        let mut observe = |steps: Vec<BTreeSet<Fact>>, history: &BTreeSet<Fact>, at| {
-            let latest = steps.iter().map(Some).collect();
-            let snapshot = Snapshot { latest, crashed: vec![false; steps.len()], history };
-            let seen = snapshot.facts(&mut naive, false).expect("observers").expect("a snapshot");
-            (seen, snapshot.history_after(&mut naive, at).expect("history"))
-        };
-        let own = observe(latest.iter().map(|step| step.derived.clone()).collect(), &history, at);
-        let steps = nodes.iter().map(|from| facts(&latest[from.0 as usize].derived)).collect();
-        if observe(steps, &facts(&history), other) != (facts(&own.0), facts(&own.1)) {
-            return false;
-        }
-        history = own.1;
     }
     true
 }
 
+/// Whether exchanging any two neighbors in a detected class commutes with a few runs.
 fn is_sound(program: &Program, mutation: Option<Mutation>) -> bool {
     let is_symmetry =
         |pair: &[Value]| (0..3).all(|seed| commutes(program, (pair[0], pair[1]), seed));
@@ -101,7 +167,8 @@ fn equality_counting_and_unions_keep_symmetry() {
     for rules in [
         "many(X, count<N>) :- got(N, X); most(max<K>) :- many(_, K);",
         "lattice all(S: set); all({(N, X)}) :- got(N, X); big() :- all(S), size(S) >= 2;",
-        "lattice by(M: map<max>); by({N: 1}) :- got(N, _); one(N) :- by(M), got(N, _), at(M, N) >= 1;",
+        "lattice by(M: map<max>); by({N: 1}) :- got(N, _); \
+         one(N) :- by(M), got(N, _), at(M, N) >= 1;",
         "lattice both = (A: set, B: max); lattice r(V: both); r(({N}, 1)) :- got(N, _);",
         "p({X: (1, N)}) :- got(N, X); q(max<T>) :- p(M), item(K), (T, N) == at(M, K), N != K;",
         "p((N, (2, X))) :- got(N, X); q(N) :- p((N, (T, _))), T > 1;",
@@ -110,11 +177,12 @@ fn equality_counting_and_unions_keep_symmetry() {
         "history h; never bad; h(N, X) :- got(N, X); bad(N) :- h(N, X), notin me(#N, X);",
         "timer t; t(#H, N)@async :- got(#H, N, _); delete t(N)@next :- t(N);",
         "low(min<H>) :- got(#H, _, _);",
-        "include \"watershed/linearizable\"; begins_write(N, X) :- got(N, X); ends_write(N, X) :- got(N, X);
+        "include \"watershed/linearizable\"; \
+            begins_write(N, X) :- got(N, X); ends_write(N, X) :- got(N, X);
             begins_read(N, X) :- got(N, X); ends_read(N, N, X) :- got(N, X);",
     ] {
-        let program = program(&format!("{BASE} {rules}"));
-        assert_eq!(shown(&program, None), "u,v worker1,worker2", "{rules}");
+        let program = parse(&format!("{BASE} {rules}"));
+        assert_eq!(format_classes(&program, None), "u,v worker1,worker2", "{rules}");
         assert!(is_sound(&program, None), "{rules}");
     }
 }
@@ -124,7 +192,9 @@ fn each_difference_in_rules_or_facts_is_needed() {
     use Difference::*;
     let values = "u,v";
     let workers = "worker1,worker2";
-    for (rules, difference, left) in [
+
+    // Each row has further rules or facts, how they break a symmetry, and the classes that remain.
+    for (rules, difference, remaining) in [
         ("likes(#hub, u);", Facts, workers),
         ("wake(#worker1)@1; wake(#worker2)@2;", Facts, values),
         ("likes(#worker1, u); likes(#worker2, v);", Facts, ""),
@@ -167,8 +237,8 @@ fn each_difference_in_rules_or_facts_is_needed() {
             values,
         ),
     ] {
-        let program = program(&format!("{BASE} {rules}"));
-        assert_eq!(shown(&program, None), left, "{rules}");
+        let program = parse(&format!("{BASE} {rules}"));
+        assert_eq!(format_classes(&program, None), remaining, "{rules}");
         assert!(is_sound(&program, None), "{rules}");
         assert!(!is_sound(&program, Some(Mutation::Overlooked(difference))), "{rules}");
     }
@@ -176,36 +246,39 @@ fn each_difference_in_rules_or_facts_is_needed() {
 
 #[test]
 fn nodes_must_have_the_same_restrictions_and_faults() {
-    let with = |change: fn(&mut Program)| {
-        let mut program = program(BASE);
-        change(&mut program);
-        program
-    };
-    for (program, difference) in [
-        (with(|program| program.delivery.serial = vec![false, true, false]), Difference::Serial),
-        (with(|program| program.faults.nodes = Some(vec![NodeId(2)])), Difference::Faulty),
-    ] {
-        assert_eq!(shown(&program, None), "u,v");
-        assert_eq!(shown(&program, Some(Mutation::Overlooked(difference))), "u,v worker1,worker2");
+    let mut one_is_serial = parse(BASE);
+    one_is_serial.delivery.serial = vec![false, true, false];
+    let mut one_is_faulty = parse(BASE);
+    one_is_faulty.faults.nodes = Some(vec![NodeId(2)]);
+
+    for (program, difference) in
+        [(one_is_serial, Difference::Serial), (one_is_faulty, Difference::Faulty)]
+    {
+        assert_eq!(format_classes(&program, None), "u,v");
+        assert_eq!(
+            format_classes(&program, Some(Mutation::Overlooked(difference))),
+            "u,v worker1,worker2"
+        );
     }
 }
 
 #[test]
 fn a_node_is_not_exchanged_with_another_value() {
-    let program = program("nodes a, b; peer(#a, b); peer(#a, c); ping(#P)@async :- peer(P);");
-    assert_eq!(shown(&program, None), "");
+    let program = parse("nodes a, b; peer(#a, b); peer(#a, c); ping(#P)@async :- peer(P);");
+    assert_eq!(format_classes(&program, None), "");
     assert!(!is_sound(&program, Some(Mutation::Overlooked(Difference::Network))));
 }
 
 #[test]
 fn an_obstacle_is_the_place_that_distinguishes_nodes() {
     let text = format!("{BASE} p(N) :- got(N, _), got(M, _), N < M;");
-    let found = obstacles(&program(&text));
-    let [Obstacle { nodes, difference: Difference::Compared, span }] = &found[..] else {
-        panic!("{found:?}")
+    let reported = obstacles(&parse(&text));
+    let [Obstacle { nodes, difference: Difference::Compared, span }] = &reported[..] else {
+        panic!("{reported:?}")
     };
-    assert_eq!((nodes.len(), &text[span.start as usize..span.end as usize]), (2, "N < M"));
-    assert_eq!(obstacles(&program(BASE)), []);
+    assert_eq!(nodes.len(), 2);
+    assert_eq!(&text[span.start as usize..span.end as usize], "N < M");
+    assert_eq!(obstacles(&parse(BASE)), []);
 }
 
 #[test]
@@ -221,8 +294,8 @@ fn protocols_have_the_expected_classes() {
     ] {
         let path = format!("{}/../../benchmarks/protocols/{name}.ded", env!("CARGO_MANIFEST_DIR"));
         let file = dedalus::files::File::open(path.as_ref()).expect("a protocol");
-        let program = program(&std::io::read_to_string(file).expect("text"));
-        assert_eq!(shown(&program, None), expected, "{name}");
+        let program = parse(&std::io::read_to_string(file).expect("text"));
+        assert_eq!(format_classes(&program, None), expected, "{name}");
         assert!(is_sound(&program, None), "{name}");
     }
 }

@@ -1,0 +1,151 @@
+//! Colors, by which [symmetry reduction](super::renaming) sorts interchangeable values.
+//!
+//! The *color* of a value is a hash of everything that a state says about it, in which the names of
+//! all interchangeable values are hidden. This is one round of color refinement, as in algorithms
+//! for graph isomorphism. For example, if `a` and `b` are interchangeable, `voted(#a, b)` adds "I
+//! have voted for another one" to the color of `a`, and "another one has voted for me" to that of
+//! `b`. Renaming a state therefore permutes the colors along with the values.
+//!
+//! A color is a sum with a term for each occurrence of the value, so the share of each word of a
+//! state can be cached. A collision of hashes can only make the reduction less effective.
+
+use crate::system::asynchronous::parts::{Item, Part, Parts};
+use dedalus::program::Value;
+use dedalus::value::Shape;
+use rustc_hash::FxHashMap;
+
+/// Each occurrence adds this to a color, along with a much smaller hash. Values are thus sorted by
+/// how often they occur, for example in messages, before their other differences count.
+const OCCURRENCE_WEIGHT: u64 = 1 << 48;
+
+/// The size of that hash.
+const OCCURRENCE_HASH_BITS: u32 = 40;
+
+// Seeds that keep the hashes of different kinds of values apart.
+const SUBJECT_SEED: u64 = 1;
+const CLASS_SEED: u64 = 2;
+const CONSTANT_SEED: u64 = 3;
+const GROUP_SEED: u64 = 4;
+const COMPOUND_SEED: u64 = 5;
+
+/// What one word of a state adds to the color of one value.
+#[derive(Debug, Clone, Copy)]
+pub struct ColorShare {
+    /// The value, as [`Palette::index_of`] numbers it.
+    pub index: u32,
+    pub color: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Member {
+    index: u32,
+    class: u32,
+}
+
+/// Numbers the interchangeable values, and computes their colors.
+#[derive(Debug)]
+pub struct Palette {
+    members: FxHashMap<Value, Member>,
+}
+
+impl Palette {
+    /// Creates a palette for disjoint classes of interchangeable values.
+    pub fn new(classes: &[Vec<Value>]) -> Self {
+        let mut members = FxHashMap::default();
+        for (class, values) in (0..).zip(classes) {
+            for &value in values {
+                let index = members.len() as u32;
+                members.insert(value, Member { index, class });
+            }
+        }
+        Palette { members }
+    }
+
+    /// Returns the index of a value in the concatenation of the classes, if it is in one.
+    pub fn index_of(&self, value: Value) -> Option<u32> {
+        self.members.get(&value).map(|member| member.index)
+    }
+
+    /// Returns what a word of a state adds to the colors of the values that occur in it.
+    pub fn color_shares(&self, system: &dyn Parts, part: Part, word: u32) -> Box<[ColorShare]> {
+        let mut shares = Vec::new();
+        let mut row = Vec::new();
+        let mut worklist = Vec::new();
+        system.visit(part, word, &mut |item: Item<'_>| {
+            // The location and the sender count like further columns of the fact.
+            row.clear();
+            for node in item.node.into_iter().chain(item.sender) {
+                row.push(system.program().nodes[node]);
+            }
+            if let Some(fact) = item.fact {
+                row.extend_from_slice(&fact.values);
+            }
+
+            let seed = hash_without_values(part, &item);
+            worklist.clone_from(&row);
+            while let Some(subject) = worklist.pop() {
+                if let Some(compound) = subject.compound() {
+                    worklist.extend_from_slice(compound.parts());
+                } else if let Some(index) = self.index_of(subject) {
+                    add_occurrence(&mut shares, index, self.hash_sequence(seed, &row, subject));
+                }
+            }
+        });
+        shares.into()
+    }
+
+    fn hash_sequence(&self, seed: u64, values: &[Value], subject: Value) -> u64 {
+        values.iter().fold(seed, |hash, &value| mix(hash, self.hash_value(value, subject)))
+    }
+
+    /// Hashes a value from the viewpoint of `subject`, which recognizes itself, but knows other
+    /// interchangeable values only by their classes.
+    fn hash_value(&self, value: Value, subject: Value) -> u64 {
+        let Some(compound) = value.compound() else {
+            return match self.members.get(&value) {
+                Some(_) if value == subject => SUBJECT_SEED,
+                Some(member) => mix(CLASS_SEED, member.class.into()),
+                None => mix(CONSTANT_SEED, value.hash_word()),
+            };
+        };
+
+        // The order of the elements of a set or the entries of a map depends on names, so their
+        // hashes are added up. Order counts only within a tuple, or within a key and its value.
+        let group_size = match compound.shape() {
+            Shape::Tuple => compound.parts().len().max(1),
+            Shape::Set => 1,
+            Shape::Map => 2,
+        };
+        compound
+            .parts()
+            .chunks(group_size)
+            .map(|group| self.hash_sequence(GROUP_SEED, group, subject))
+            .fold(COMPOUND_SEED, u64::wrapping_add)
+    }
+}
+
+/// Hashes the parts of an item that no renaming changes.
+fn hash_without_values(part: Part, item: &Item<'_>) -> u64 {
+    let part_tag = match part {
+        Part::Snapshot(_) => 1,
+        _ => 0,
+    };
+    let relation_tag = item.fact.map_or(0, |fact| fact.relation.0 + 1);
+    mix(mix(part_tag, relation_tag.into()), item.amount.into())
+}
+
+fn add_occurrence(shares: &mut Vec<ColorShare>, index: u32, hash: u64) {
+    let color = OCCURRENCE_WEIGHT + (hash >> (u64::BITS - OCCURRENCE_HASH_BITS));
+    match shares.iter_mut().find(|share| share.index == index) {
+        Some(share) => share.color = share.color.wrapping_add(color),
+        None => shares.push(ColorShare { index, color }),
+    }
+}
+
+/// Mixes a word into a hash, by multiplying and folding the two halves of the product.
+fn mix(hash: u64, word: u64) -> u64 {
+    const PI_DIGITS: u64 = 0x243f_6a88_85a3_08d3;
+    const GOLDEN_RATIO_DIGITS: u128 = 0x9e37_79b9_7f4a_7c15;
+    let product = u128::from(hash ^ word ^ PI_DIGITS) * GOLDEN_RATIO_DIGITS;
+    (product >> 64) as u64 ^ product as u64
+}

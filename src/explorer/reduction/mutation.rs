@@ -1,0 +1,98 @@
+//! The deliberate bugs of the reductions.
+//!
+//! Tests compare the answers with and without reductions. To show that they would notice an unsound
+//! reduction, they also switch on each of these bugs and expect a difference. Search for the name
+//! of a variant to find its [`plant_bug!`](dedalus::plant_bug) statement, next to the condition
+//! that it breaks. The [index of reductions](super) leads to the definitions of the terms.
+
+use super::symmetry::Difference;
+
+/// A deliberate bug in a reduction, which tests must detect. No command switches one on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+// RENAME: ReductionBug
+pub enum Mutation {
+    /// Persistent sets ignore what other nodes may send.
+    Senders,
+    /// Messages that seemed dead are not tested again after the search.
+    Unconfirmed,
+    /// A message counts as dead although observers or properties notice it.
+    DeadUnseen,
+    /// A message counts as dead although outputs show it.
+    DeadOutputs,
+    /// Nodes that receive batches drop dead messages too.
+    DeadInBatch,
+    /// A restart does not count among the steps that can revive a message.
+    DeadAfterRestart,
+    /// Symmetric images of known steps do not count among the steps that can revive a message.
+    DeadImages,
+    /// Properties are not tested on all snapshots along silent paths.
+    SilentUnseen,
+    /// A step counts as silent although history rules may notice when it is taken.
+    SilentHistory,
+    /// A snapshot subsumes those with fewer facts, even if observers negate them.
+    ShowsMore,
+    /// A move is left out although no other move leads to its snapshot.
+    MoveUnseen,
+    /// A state covers another one whatever their snapshots are.
+    CoverUnseen,
+    /// A state covers another one although it has fewer faults or inputs left.
+    CoverFaults,
+    /// A state covers another one although it has fewer copies of a message.
+    CoverCopies,
+    /// Accelerating a loop gives ω copies to all messages in flight, not only to those it adds.
+    Accelerated,
+    /// Symmetry detection ignores one way in which symbols can differ.
+    Overlooked(Difference),
+    /// What a free step sends does not become lasting.
+    NeverLasting,
+    /// A loop has to receive a lasting message even if it does not send it.
+    LastingMustArrive,
+    /// A state covers another one although more messages are due in it.
+    CoverDue,
+    /// A move stands in for a later one although they send different messages.
+    MovesAlike,
+    /// A message is staged as a fact of the relation that copies it, although it has other readers.
+    StagedCopy,
+    /// A message is staged although a restart can undo that.
+    StagedVolatile,
+    /// A fact is early although it can keep a message from being sent.
+    EarlySends,
+    /// A fact is early although a rule remembers when it came.
+    EarlyLatches,
+    /// An early message arrives although a run need not take the free step that sends it.
+    EarlyUnsent,
+    /// Steps that take an input are assumed not to lie on a cycle.
+    CyclicInputs,
+    /// A timer has to fire in a loop although the loop can cancel it.
+    NeverCancelled,
+    /// With `timely`, timers wait for a quiet state although the system can stay busy forever.
+    AlwaysQuiet,
+    /// A set counts as persistent although none of its nodes has to move.
+    PersistentAtRest,
+    /// The look-ahead ignores what nodes send in response to each other.
+    ShortLookAhead,
+    /// Reduced states are not tested again with the steps that were found later.
+    StaleReductions,
+    /// Steps commute although the two orders lead to different local states.
+    EagerStates,
+    /// Steps commute although the two orders send different messages.
+    EagerSends,
+    /// Steps commute although one sets or cancels a timer of the other.
+    EagerTimers,
+    /// Steps commute although they send on the same ordered channel.
+    EagerChannels,
+    /// A step is eager although it withdraws an offer.
+    EagerOffers,
+    /// A step is eager although its message has another effect in a batch.
+    EagerBatches,
+    /// A step is eager whatever faults its node can have.
+    EagerFaults,
+    /// A step is eager although it can repeat forever.
+    EagerForever,
+    /// Only the outcomes of maximal fair components count, although outputs flicker.
+    Steady,
+    /// Under symmetry reduction, the renamed images of the outcomes are not added.
+    OutcomeImages,
+    /// Outcomes count as real without a replay although messages are lasting.
+    Unreplayed,
+}
