@@ -1,5 +1,7 @@
-//! Advances a search on tables step by step, and keeps its states in memory, in a checkpoint or on
-//! other machines.
+//! Runs an exhaustive search in slices, so that the scheduler can let other jobs work in between.
+//!
+//! The safety search and the liveness search both implement [`Search`]. A [`Driver`] advances one
+//! of them, gives it a store for its states on this or other machines, and writes its checkpoints.
 
 use search::checkpoint::{Checkpoints, Reader, Writer};
 use search::cover::{Shards, Store};
@@ -10,27 +12,29 @@ use std::io;
 
 /// Why a search has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: SearchEnd
 pub enum End {
     /// It has covered all runs, or all properties are violated.
     Complete,
-    /// The caller does not need the rest.
+    /// The caller has stopped it, for example because another job has decided its goals.
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. [`Bound::Copies`] means that the program needs another search, for
-    /// example because an ordered channel grows, or because a node can receive too many batches.
+    /// A limit was reached. [`Bound::Copies`] means that the caller should try another algorithm,
+    /// for example because an ordered channel grows, or because a node can receive too many
+    /// batches.
     Bound(Bound),
 }
 
-/// A search whose states are in a [`Store`]. Threads, checkpoints and other machines work the same
-/// way for all of them.
+/// A search that can pause and resume, and that keeps its states in a [`Store`].
+// RENAME: ResumableSearch
 pub trait Search {
-    /// The size of the search. The transitions include those before it last started over, and the
-    /// steps in its tables.
+    /// Returns the size of the search. Its count of transitions measures all work so far, so it
+    /// includes the local steps in the tables and the work before the search last started over.
     fn progress(&self) -> Progress;
 
     /// Whether its states usually need more memory than its tables, which decides how two processes
-    /// divide them.
+    /// divide the states between them.
     fn has_wide_states(&self) -> bool;
 
     /// Whether there is more to do, and this is a good time to let other jobs work.
@@ -39,10 +43,11 @@ pub trait Search {
     /// Does some work, and returns why the search has ended, if it has.
     ///
     /// # Errors
-    /// Returns a limit that was reached. With a greater one, the search can go on.
+    /// Returns a limit that was reached. The search can be resumed with a higher limit.
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound>;
 
-    /// Reads what is needed later from the store. Returns `end`, or the limit that prevented this.
+    /// Copies the states that are still needed, such as those of counterexamples, before the store
+    /// is cleared. Returns `end`, or the limit that was reached while copying.
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End;
 
     /// Saves everything but the store.
@@ -51,7 +56,8 @@ pub trait Search {
     /// Returns an error if writing fails.
     fn save(&self, to: &mut Writer) -> io::Result<()>;
 
-    /// Restores what [`Self::save`] wrote. This search must be new, and have the same arguments.
+    /// Restores what [`Self::save`] wrote. This search must have just been created, with the same
+    /// arguments as the saved one.
     ///
     /// # Errors
     /// Returns an error if reading fails.
@@ -82,7 +88,7 @@ pub enum Storage<'c> {
 
 impl Storage<'_> {
     /// Returns the slot for the next search in the checkpoint file, if there is one. `identity`
-    /// says what is searched, and how.
+    /// describes the search, as in [`Driver::new`].
     pub fn slot(&self, identity: &dyn Debug) -> Option<Slot> {
         if let Storage::File(checkpoints) = self {
             Some(Slot::next(checkpoints, identity))
@@ -92,90 +98,123 @@ impl Storage<'_> {
     }
 }
 
-/// A search with its states.
+/// Advances a search, and manages its states and checkpoints. The [crate] has an example.
 #[derive(Debug)]
 pub struct Driver<S> {
-    /// The search.
+    /// The search, from which the caller reads the results once it has ended.
     pub search: S,
-    /// Its size when it could last pause, or at its end. This is saved too, so a resumed search
-    /// reports the same sizes.
+    /// The size of the search at its latest pause, or at its end. Checkpoints include it, so that a
+    /// resumed search reports the same sizes as an uninterrupted one.
     pub progress: Progress,
+    /// The states, unless they are in a cluster.
     shards: Shards,
+    /// Where checkpoints are written.
     slot: Option<Slot>,
+    /// Whether reading the checkpoint has failed, which leaves the search half restored.
     is_damaged: bool,
 }
 
 impl<S: Search> Driver<S> {
-    /// Prepares a new search, or resumes it if the storage has a checkpoint with this identity.
+    /// Prepares a new search, or resumes it from a checkpoint.
+    ///
+    /// `identity` describes the search, usually by its program and options. A checkpoint that was
+    /// written with another identity is ignored.
     pub fn new(mut search: S, identity: &dyn Debug, storage: &mut Storage<'_>) -> Self {
         if let Storage::Cluster(store) = storage {
             store.open(search.has_wide_states());
         }
+
         let slot = storage.slot(identity);
         let mut shards = Shards::default();
         let mut progress = Progress::default();
-        let restore = |from: &mut Reader| {
-            search.restore(from)?;
-            shards = from.get()?;
-            progress = from.get()?;
-            Ok(())
-        };
-        let is_damaged = slot.as_ref().is_some_and(|slot| !slot.resume(restore));
-        // Counterexamples are not saved, so a search may have to find them again before it is
-        // dismissed.
-        progress.violates_invariant &= search.progress().violates_invariant;
+        let mut is_damaged = false;
+        if let Some(slot) = &slot {
+            let is_intact = slot.resume(|from| {
+                search.restore(from)?;
+                shards = from.get()?;
+                progress = from.get()?;
+                tracing::info!(states = progress.states, "resuming a search from its checkpoint");
+                Ok(())
+            });
+            is_damaged = !is_intact;
+        }
+
+        // A checkpoint may lack the counterexamples. Until the search has found them again, the
+        // caller must not dismiss it in the belief that it has one.
+        if !search.progress().violates_invariant {
+            progress.violates_invariant = false;
+        }
         Driver { search, progress, shards, slot, is_damaged }
     }
 
     /// Works until the search can pause, and returns why it has ended, if it has. With `dismiss`,
-    /// it ends at once. The storage must be the one that [`Self::new`] got.
+    /// it ends at once. The storage must be the one that was passed to [`Self::new`].
     pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<End> {
         if self.is_damaged {
             return Some(End::Bound(Bound::Interrupt));
         }
-        let end = if dismiss { End::Dismissed } else { self.advance(storage)? };
-        let bound = if let End::Bound(bound) = end {
-            Some(bound).filter(|&bound| bound != Bound::Copies)
-        } else {
-            None
-        };
-        self.save_if(|slot| slot.keeps_ended(bound));
-        let store = store(&mut self.shards, storage);
-        let end = self.search.finish(store, end);
-        store.clear();
-        self.progress = self.search.progress();
-        Some(end)
+        let end = if dismiss { End::Dismissed } else { self.advance_to_pause(storage)? };
+        Some(self.finish(storage, end))
     }
 
-    fn advance(&mut self, storage: &mut Storage<'_>) -> Option<End> {
+    /// Returns `None` at the next pause, unless the search ends before it.
+    fn advance_to_pause(&mut self, storage: &mut Storage<'_>) -> Option<End> {
         loop {
-            match self.search.advance(store(&mut self.shards, storage)) {
+            match self.search.advance(select_store(&mut self.shards, storage)) {
                 Err(bound) => return Some(End::Bound(bound)),
                 Ok(Some(end)) => return Some(end),
                 Ok(None) => {}
             }
+
             let may_pause = self.search.may_pause();
             if may_pause {
                 self.progress = self.search.progress();
             }
-            self.save_if(Slot::is_due);
+            if let Some(slot) = &self.slot
+                && slot.is_due()
+            {
+                self.save(slot);
+            }
             if may_pause {
                 return None;
             }
         }
     }
 
-    fn save_if(&self, is_wanted: impl Fn(&Slot) -> bool) {
-        if let Some(slot) = self.slot.as_ref().filter(|slot| is_wanted(slot)) {
-            slot.save(|to| {
-                self.search.save(to)?;
-                to.put(&self.shards)?;
-                to.put(&self.progress)
-            });
+    /// Writes a last checkpoint if that is worthwhile, and frees the states.
+    fn finish(&mut self, storage: &mut Storage<'_>, end: End) -> End {
+        let raisable_limit = match end {
+            End::Bound(bound) if bound != Bound::Copies => Some(bound),
+            _ => None,
+        };
+        if let Some(slot) = &self.slot
+            && slot.keeps_ended(raisable_limit)
+        {
+            self.save(slot);
         }
+
+        let store = select_store(&mut self.shards, storage);
+        let end = self.search.finish(store, end);
+        store.clear();
+
+        self.progress = self.search.progress();
+        let Progress { states, transitions, .. } = self.progress;
+        tracing::debug!(?end, states, transitions, "the search has ended");
+        end
+    }
+
+    fn save(&self, slot: &Slot) {
+        slot.save(|to| {
+            self.search.save(to)?;
+            to.put(&self.shards)?;
+            to.put(&self.progress)
+        });
     }
 }
 
-fn store<'s>(own: &'s mut Shards, storage: &'s mut Storage<'_>) -> &'s mut dyn Store {
-    if let Storage::Cluster(shared) = storage { *shared } else { own }
+fn select_store<'s>(shards: &'s mut Shards, storage: &'s mut Storage<'_>) -> &'s mut dyn Store {
+    match storage {
+        Storage::Cluster(shared) => *shared,
+        Storage::Memory | Storage::File(_) => shards,
+    }
 }

@@ -1,5 +1,55 @@
-//! A Dedalus program as a transition system: fast evaluators of local steps, messages in flight,
-//! and reductions.
+//! The explicit-state model checker, which explores the runs of one Dedalus program on one network
+//! with fixed inputs.
+//!
+//! Nodes share nothing but messages, so a *local step* depends only on the state of its node and on
+//! what is delivered to it. There are far fewer local steps than global transitions. Both
+//! exhaustive searches therefore work *on tables*: they memoize the local steps, and derive most of
+//! their reductions from the results rather than from the rules.
+//!
+//! | Module | What it does |
+//! |---|---|
+//! | [`eval`] | evaluates the rules for one local step |
+//! | [`system`] | connects the nodes by a network with faults, which yields a transition system |
+//! | [`safety`] | searches all finite runs for violations of invariants (`never`) |
+//! | [`liveness`] | searches all fair runs, which also decides confluence and `finally` |
+//! | [`reduction`] | lists all reductions, such as partial-order and symmetry reduction |
+//! | [`driver`] | advances a search, with pauses and checkpoints |
+//! | [`simulation`] | takes random runs, to find bugs that are too deep for a search |
+//!
+//! The graph algorithms, which know nothing about Dedalus, are in the crate [`search`]. The crate
+//! `verify` chooses among the searches, replays their counterexamples and decides the verdict.
+//!
+//! # Example
+//!
+//! Node `a` sends a ping to `b`, which violates an invariant after two steps:
+//!
+//! ```
+//! use dedalus::program::resolve::resolve;
+//! use dedalus::syntax::load::{Input, load};
+//! use explorer::driver::{Driver, Storage};
+//! use explorer::reduction::Reductions;
+//! use explorer::safety::TableSearch;
+//! use semantics::budget::Budget;
+//!
+//! let text = "
+//!     nodes a, b;
+//!     start(#a)@1;
+//!     ping(#b)@async :- start(#a);
+//!     pinged() :- ping();
+//!     never pinged;";
+//! let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+//! let (program, _diagnostics) = resolve(&loaded.sources, &loaded.trees, &Default::default());
+//! let program = program.expect("the program is valid");
+//!
+//! let budget = Budget::default();
+//! let search = TableSearch::new(&program, &budget, Reductions::ALL);
+//! let mut storage = Storage::Memory;
+//! let mut driver = Driver::new(search, &"ping", &mut storage);
+//! while driver.step(&mut storage, false).is_none() {}
+//!
+//! let counterexample = driver.search.run_to(Some(0), &budget).expect("no limit is reached");
+//! assert_eq!(counterexample.map(|run| run.stem.len()), Some(2));
+//! ```
 
 pub mod driver;
 pub mod eval;
@@ -9,6 +59,6 @@ pub mod safety;
 pub mod simulation;
 pub mod system;
 
-/// A short list that needs no allocation. Threads that allocate compete for the counter behind
-/// `--max-memory`.
+/// A list that does not allocate while it is short. Hot loops use it because threads that allocate
+/// contend for the shared counter behind `--max-memory`.
 pub(crate) type Inline<T> = smallvec::SmallVec<[T; 24]>;
