@@ -1,21 +1,24 @@
-//! Fast evaluators of local steps. For every input, they give the same result as
+//! Fast evaluation of local steps. For every input, the result is that of the reference evaluator
 //! [`semantics::eval::naive`], including errors.
 //!
-//! [`seminaive`] uses join plans and indexes.
-//! [`incremental`] evaluates only what has changed since the step before.
-//! These modules know nothing about networks, buffers or schedules.
+//! A *local step* applies the rules at one node to a set of input facts (semantics §2). It yields
+//! the facts that hold in the step, those that the node keeps, and those that it sends. These
+//! modules know nothing about networks, buffers or schedules:
+//!
+//! - [`store`] interns facts, and indexes those of the current step.
+//! - [`plan`] compiles rules to join plans.
+//! - [`seminaive`] executes the plans up to a fixpoint.
 
 mod plan;
 pub mod seminaive;
 pub mod store;
 
 use semantics::simulate::{Simulation, Simulator};
+use seminaive::SemiNaive;
 
 /// The simulator with the semi-naive evaluator, for single runs on large inputs.
+// RENAME: FAST_SIMULATOR
 pub const FAST: Simulator = |program, budget| {
-    Simulation::with_evaluator(
-        program,
-        budget,
-        Box::new(seminaive::SemiNaive::new(program, budget.clone())),
-    )
+    let evaluator = SemiNaive::new(program, budget.clone());
+    Simulation::with_evaluator(program, budget, Box::new(evaluator))
 };

@@ -1,20 +1,31 @@
-//! Identifies facts by numbers. [`FactTable`] contains all facts, and [`step`] contains the facts
-//! of one step, by relation.
+//! Interns facts. A [`FactTable`] has all facts ever seen, and [`step`] has those of one step.
 //!
-//! A search meets the same few facts millions of times. So a fact is hashed only when it is
-//! derived. Everywhere else, it is a number of 32 bits.
+//! A search meets the same few facts millions of times, so a fact is hashed only when it is
+//! derived. Everywhere else, it is a [`FactId`] of 32 bits.
 
-pub(crate) mod step;
+pub(super) mod step;
 
 use dedalus::program::{Fact, RelationId, Value};
 use hashbrown::HashTable;
 pub use search::system::FactId;
 
-/// A table of distinct facts. It grows as needed.
+/// Assigns consecutive identifiers to distinct facts.
+///
+/// ```
+/// use dedalus::program::{RelationId, Value};
+/// use explorer::eval::store::FactTable;
+///
+/// let mut table = FactTable::new();
+/// let id = table.intern_row(RelationId(0), &[Value::Int(7)]);
+///
+/// assert_eq!(table.intern_row(RelationId(0), &[Value::Int(7)]), id);
+/// assert_eq!(table.get(id).values[0], Value::Int(7));
+/// ```
 #[derive(Debug, Clone, Default)]
 pub struct FactTable {
     facts: Vec<Fact>,
-    ids: HashTable<u32>,
+    /// Hashed by the facts that they stand for, so that no fact is stored twice.
+    ids: HashTable<FactId>,
 }
 
 impl FactTable {
@@ -23,7 +34,7 @@ impl FactTable {
         Self::default()
     }
 
-    /// Returns the number of a fact. A new fact is added. The expected time is constant.
+    /// Returns the identifier of a fact, and adds the fact if it is new.
     ///
     /// # Panics
     /// Panics if there are more than 2³² facts. A search reaches its memory limit long before.
@@ -31,44 +42,40 @@ impl FactTable {
         self.intern_row(fact.relation, &fact.values)
     }
 
-    /// Returns the number of the fact `relation(values…)`. A new fact is added.
+    /// Returns the identifier of the fact `relation(values…)`, and adds the fact if it is new.
     ///
     /// # Panics
     /// Panics if there are more than 2³² facts. A search reaches its memory limit long before.
     pub fn intern_row(&mut self, relation: RelationId, values: &[Value]) -> FactId {
-        let facts = &self.facts;
         let hash = hash_row(relation, values);
-        let same = |&id: &u32| {
-            let fact = &facts[id as usize];
+        let is_same = |&id: &FactId| {
+            let fact = &self.facts[id];
             fact.relation == relation && *fact.values == *values
         };
-        if let Some(&id) = self.ids.find(hash, same) {
-            return FactId(id);
+        if let Some(&id) = self.ids.find(hash, is_same) {
+            return id;
         }
-        let id = u32::try_from(self.facts.len()).expect("internal error: more than 2^32 facts");
-        self.ids.insert_unique(hash, id, |&id| {
-            let fact = &facts[id as usize];
-            hash_row(fact.relation, &fact.values)
-        });
+
+        let id = FactId::new(self.facts.len());
+        self.ids.insert_unique(hash, id, |&id| hash_fact(&self.facts[id]));
         self.facts.push(Fact { relation, values: values.into() });
-        FactId(id)
+        id
     }
 
-    /// The fact with this number.
+    /// The fact with this identifier.
     ///
     /// # Panics
-    /// Panics if the number is not from this table.
+    /// Panics if the identifier is not from this table.
     pub fn get(&self, id: FactId) -> &Fact {
-        &self.facts[id.0 as usize]
+        &self.facts[id]
     }
 
-    /// Returns the number of a fact, if it is in the table.
+    /// Returns the identifier of a fact, if it is in the table.
     pub fn find(&self, fact: &Fact) -> Option<FactId> {
-        let same = |&id: &u32| self.facts[id as usize] == *fact;
-        self.ids.find(hash_row(fact.relation, &fact.values), same).map(|&id| FactId(id))
+        self.ids.find(hash_fact(fact), |&id| self.facts[id] == *fact).copied()
     }
 
-    /// The number of facts. All numbers in use are smaller.
+    /// The number of facts. All identifiers in use are smaller.
     pub fn len(&self) -> usize {
         self.facts.len()
     }
@@ -79,18 +86,26 @@ impl FactTable {
     }
 }
 
+/// An arbitrary constant: the fractional part of π.
+const HASH_SEED: u64 = 0x243f_6a88_85a3_08d3;
+
+/// 2⁶⁴ divided by the golden ratio, as in Fibonacci hashing.
+const HASH_MULTIPLIER: u128 = 0x9e37_79b9_7f4a_7c15;
+
+/// Returns a fast, non-cryptographic hash of the fact `relation(values…)`.
 pub fn hash_row(relation: RelationId, values: &[Value]) -> u64 {
-    values
-        .iter()
-        .fold(mix(SEED, u64::from(relation.0)), |hash, &value| mix(hash, value.hash_word()))
+    let relation_hash = mix(HASH_SEED, u64::from(relation.0));
+    values.iter().fold(relation_hash, |hash, &value| mix(hash, value.hash_word()))
 }
 
-const SEED: u64 = 0x243f_6a88_85a3_08d3;
+fn hash_fact(fact: &Fact) -> u64 {
+    hash_row(fact.relation, &fact.values)
+}
 
-/// One step of a hash function. It multiplies and folds, so that every bit of the word affects
-/// every bit of the hash.
+/// Adds a word to a hash with a folded multiplication: combining both halves of the product lets
+/// every bit of the word affect every bit of the hash.
 fn mix(hash: u64, word: u64) -> u64 {
-    let product = u128::from(hash ^ word) * 0x9e37_79b9_7f4a_7c15;
+    let product = u128::from(hash ^ word) * HASH_MULTIPLIER;
     (product >> 64) as u64 ^ product as u64
 }
 
@@ -100,22 +115,18 @@ mod tests {
     use dedalus::program::SymbolId;
 
     #[test]
-    fn a_fact_has_one_number_and_a_number_one_fact() {
+    fn facts_and_identifiers_correspond_one_to_one() {
         let mut table = FactTable::new();
         let mut facts = Vec::new();
-        for relation in 0..3 {
+        for relation in (0..3).map(RelationId) {
             for i in 0..200 {
-                facts.push(Fact { relation: RelationId(relation), values: [Value::Int(i)].into() });
-                facts.push(Fact {
-                    relation: RelationId(relation),
-                    values: [Value::Symbol(SymbolId(i as u32))].into(),
-                });
-                facts.push(Fact {
-                    relation: RelationId(relation),
-                    values: [Value::Int(i), Value::Int(-i)].into(),
-                });
+                let symbol = Value::Symbol(SymbolId(i as u32));
+                facts.push(Fact { relation, values: [Value::Int(i)].into() });
+                facts.push(Fact { relation, values: [symbol].into() });
+                facts.push(Fact { relation, values: [Value::Int(i), Value::Int(-i)].into() });
             }
         }
+
         let ids: Vec<FactId> = facts.iter().map(|fact| table.intern(fact)).collect();
         assert_eq!(table.len(), facts.len());
         for (id, fact) in ids.iter().zip(&facts) {

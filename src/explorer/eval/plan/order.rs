@@ -1,207 +1,295 @@
-//! Chooses the join order: always takes the atom with the most known columns next, and places each
-//! test as early as possible.
+//! Chooses the join order greedily: the atom with the most known columns comes next, and each
+//! [movable condition](super::conditions) follows as soon as its registers are bound.
 
-use super::{Items, Location, Op, Plan, Probe, Range, head_can_err, head_reads, positive};
+use super::conditions::BodyConditions;
+use super::{JoinInstruction, JoinOperation, JoinPlan, KeyOperand, Probe, ScanRange};
 use crate::eval::store::step::StepFacts;
-use dedalus::program::{Program, Rule, Term, VariableId};
+use dedalus::program::{Destination, Head, HeadTerm, Program, Rule, Term, VariableId};
 use search::sorting::InsertAll;
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
-/// If a rule has more atoms than this, they are joined in the order of the rule, because choosing
-/// an order takes quadratic time.
-const MAX_CHOSEN: usize = 64;
+/// A rule with at most this many atoms gets a full plan for each choice of the first atom.
+const MAX_FULL_PLANS: usize = 6;
+
+/// A rule with more recursive atoms than this is evaluated in full whenever one of them grows.
+const MAX_DELTA_PLANS: usize = 16;
+
+/// More atoms than this are joined as written, because choosing an order takes quadratic time.
+const MAX_REORDERED_ATOMS: usize = 64;
 
 /// Creates the join plans of one rule.
-pub struct Planner<'a> {
-    program: &'a Program,
-    rule: &'a Rule,
-    location: Location,
-    items: &'a Items,
-    facts: &'a mut StepFacts,
+pub(super) struct JoinPlanner<'a> {
+    pub program: &'a Program,
+    pub rule: &'a Rule,
+    pub conditions: &'a BodyConditions,
+    /// Gets the indexes that the plans need.
+    pub facts: &'a mut StepFacts,
 }
 
-impl<'a> Planner<'a> {
-    /// Creates a planner. It adds the indexes that the plans need to `facts`.
-    pub fn new(
-        program: &'a Program,
-        rule: &'a Rule,
-        location: Location,
-        items: &'a Items,
-        facts: &'a mut StepFacts,
-    ) -> Self {
-        Planner { program, rule, location, items, facts }
-    }
-
-    /// Creates a plan. It starts with the atom `start`, if that is given. `range` returns which
-    /// part of its extent each atom reads.
-    pub fn plan(&mut self, start: Option<usize>, range: impl Fn(usize) -> Range) -> Plan {
-        let mut line = Line::new(self.rule, self.items);
-        if let Location::Bound(location) = self.location {
-            line.bind(location);
-        }
-        self.push_ready(&mut line);
-        let mut left: VecDeque<usize> = (0..self.rule.positive.len()).collect();
-        let mut next = start;
-        while !left.is_empty() {
-            let position = next.take().unwrap_or_else(|| self.most_known(&left, &line.bound));
-            let Some(chosen) = left.remove(position) else { break };
-            let (mut probe, sets) = positive(&self.rule.positive[chosen], &line.bound);
-            self.add_index(&mut probe);
-            for &(_, variable) in sets.iter() {
-                line.bind(variable);
-            }
-            line.ops.push(Op::Loop {
-                atom: chosen,
-                range: range(chosen),
-                probe,
-                sets: sets.into(),
-            });
-            self.push_ready(&mut line);
-        }
-        for item in self.items.movable..self.items.ops.len() {
-            self.push(&mut line, item);
-        }
-        self.finish(line.ops)
-    }
-
-    /// Adds the movable operations whose registers are all bound, in order. An operation that sets
-    /// a register may make another one ready.
-    fn push_ready(&mut self, line: &mut Line) {
-        while let Some(item) = line.ready.pop_first() {
-            self.push(line, item);
+impl JoinPlanner<'_> {
+    /// Returns the plans for [`super::PlannedRule::full_plans`].
+    pub fn full_plans(&mut self) -> Vec<JoinPlan> {
+        let atom_count = self.rule.positive.len();
+        let read_all = |_| ScanRange::All;
+        if (1..=MAX_FULL_PLANS).contains(&atom_count) {
+            (0..atom_count).map(|first_atom| self.plan(Some(first_atom), read_all)).collect()
+        } else {
+            vec![self.plan(None, read_all)]
         }
     }
 
-    fn push(&mut self, line: &mut Line, item: usize) {
-        let mut op = self.items.ops[item].0.clone();
-        match &mut op {
-            Op::Set(register, _) => line.bind(*register),
-            Op::Match(pattern, ..) => {
-                for variable in pattern.binds() {
-                    line.bind(variable);
+    /// Returns the plans for [`super::PlannedRule::delta_plans`].
+    pub fn delta_plans(&mut self, recursive_atoms: &[usize]) -> Vec<JoinPlan> {
+        if recursive_atoms.len() > MAX_DELTA_PLANS {
+            return Vec::new();
+        }
+
+        let mut plans = Vec::new();
+        for &delta_atom in recursive_atoms {
+            let range_of = |atom: usize| {
+                if atom == delta_atom {
+                    ScanRange::New
+                } else if atom < delta_atom && recursive_atoms.contains(&atom) {
+                    ScanRange::Old
+                } else {
+                    ScanRange::All
                 }
-            }
-            Op::Absent(probe) => self.add_index(probe),
-            Op::Loop { .. } | Op::Compare(..) => {}
+            };
+            plans.push(self.plan(Some(delta_atom), range_of));
         }
-        line.ops.push(op);
+        plans
     }
 
-    fn add_index(&mut self, probe: &mut Probe) {
-        let columns: Vec<usize> = probe.key.iter().map(|&(column, _)| column).collect();
-        probe.index = (!columns.is_empty()).then(|| self.facts.index(probe.relation, &columns));
+    /// Creates a plan, which starts with `first_atom` if that is given.
+    fn plan(
+        &mut self,
+        mut first_atom: Option<usize>,
+        range_of: impl Fn(usize) -> ScanRange,
+    ) -> JoinPlan {
+        let mut draft = DraftPlan::new(self.conditions);
+        if let Some(Term::Variable(location)) = self.rule.location {
+            draft.bind(location);
+        }
+        self.push_ready_conditions(&mut draft);
+
+        let mut remaining: VecDeque<usize> = (0..self.rule.positive.len()).collect();
+        while !remaining.is_empty() {
+            let position = match first_atom.take() {
+                // Nothing has been removed yet, so each atom is still at its own position.
+                Some(atom) => atom,
+                None => self.best_position(&remaining, &draft),
+            };
+            let atom = remaining.remove(position).expect("internal error: no such atom");
+            let scan = self.compile_scan(atom, range_of(atom), &draft);
+            self.push(&mut draft, scan);
+            self.push_ready_conditions(&mut draft);
+        }
+
+        for condition in &self.conditions.pinned {
+            self.push(&mut draft, condition.clone());
+        }
+        JoinPlan { resume_at: self.loop_to_resume(&draft), instructions: draft.instructions }
     }
 
-    /// Returns the position in `left` of the atom to join next.
-    fn most_known(&self, left: &VecDeque<usize>, bound: &[bool]) -> usize {
-        if self.rule.positive.len() > MAX_CHOSEN {
+    /// Appends the movable conditions whose registers are all bound. An assignment among them may
+    /// make further ones ready.
+    fn push_ready_conditions(&mut self, draft: &mut DraftPlan) {
+        while let Some(condition) = draft.ready.pop_first() {
+            self.push(draft, self.conditions.movable[condition].clone());
+        }
+    }
+
+    /// Appends an operation, and gives it an index if it looks up facts by a key.
+    fn push(&mut self, draft: &mut DraftPlan, mut operation: JoinOperation) {
+        if let JoinOperation::Scan { probe, .. } | JoinOperation::Absent(probe) = &mut operation
+            && !probe.key.is_empty()
+        {
+            let columns: Vec<usize> = probe.key.iter().map(|&(column, _)| column).collect();
+            probe.index = Some(self.facts.declare_index(probe.relation, &columns));
+        }
+        draft.push(operation);
+    }
+
+    /// Returns the position in `remaining` of the atom to join next.
+    fn best_position(&self, remaining: &VecDeque<usize>, draft: &DraftPlan) -> usize {
+        if self.rule.positive.len() > MAX_REORDERED_ATOMS {
             return 0;
         }
-        // If all columns of an atom are known, it is a test and comes first. Otherwise, the atom
-        // with the most known columns comes first, and then the order of the rule decides.
-        let score = |position: usize| {
-            let terms = &self.rule.positive[left[position]].terms;
-            let known = terms.iter().filter(|term| is_known(term, bound)).count();
-            (known == terms.len(), known)
+
+        // An atom whose columns are all known is just a test, so it comes first. Next, the number
+        // of known columns decides, and then the order in the rule.
+        let priority = |&position: &usize| {
+            let terms = &self.rule.positive[remaining[position]].terms;
+            let known_columns = terms.iter().filter(|term| draft.is_known(term)).count();
+            let is_test = known_columns == terms.len();
+            (is_test, known_columns, Reverse(position))
         };
-        (0..left.len()).rev().max_by_key(|&position| score(position)).unwrap_or(0)
+        (0..remaining.len()).max_by_key(priority).unwrap_or(0)
     }
 
-    fn finish(&self, ops: Vec<Op>) -> Plan {
-        let mut plan = Plan::default();
-        let mut last_loop = None;
-        for op in ops {
-            let is_loop = op.is_loop();
-            plan.ops.push((op, last_loop));
-            if is_loop {
-                last_loop = Some(plan.ops.len() - 1);
+    /// Compiles a positive atom, given the registers that `draft` has bound so far.
+    fn compile_scan(&self, atom: usize, range: ScanRange, draft: &DraftPlan) -> JoinOperation {
+        let mut key = Vec::new();
+        let mut equal_columns = Vec::new();
+        let mut binds: Vec<(usize, VariableId)> = Vec::new();
+        for (column, term) in self.rule.positive[atom].terms.iter().enumerate() {
+            match *term {
+                Term::Anonymous => {}
+                Term::Constant(value) => key.push((column, KeyOperand::Constant(value))),
+                Term::Variable(variable) if draft.is_known(term) => {
+                    key.push((column, KeyOperand::Register(variable)));
+                }
+                Term::Variable(variable) => {
+                    match binds.iter().find(|(_, seen)| *seen == variable) {
+                        Some(&(first_column, _)) => equal_columns.push((first_column, column)),
+                        None => binds.push((column, variable)),
+                    }
+                }
             }
         }
-        let errs = self.items.movable < self.items.ops.len()
-            || head_can_err(self.program, &self.rule.head);
-        plan.resume = if errs { last_loop } else { self.last_needed(&plan) };
-        plan
+
+        let probe = Probe {
+            relation: self.rule.positive[atom].relation,
+            key: key.into(),
+            equal_columns: equal_columns.into(),
+            index: None,
+        };
+        JoinOperation::Scan { atom, range, probe, binds: binds.into() }
     }
 
-    /// Returns the last loop that binds a variable that the head needs, directly or through
-    /// assignments.
-    fn last_needed(&self, plan: &Plan) -> Option<usize> {
-        let mut needed = vec![false; self.rule.variables.len() + self.items.temporaries];
-        let need = |variables: &[VariableId], needed: &mut Vec<bool>| {
-            for variable in variables.iter() {
-                needed[variable.0 as usize] = true;
-            }
-        };
-        need(&head_reads(&self.rule.head), &mut needed);
-        for (op, reads) in self.items.ops.iter().rev() {
-            let sets = match op {
-                Op::Set(register, _) => vec![*register],
-                Op::Match(pattern, ..) => pattern.binds(),
-                _ => Vec::new(),
-            };
-            if sets.iter().any(|register| needed[register.0 as usize]) {
-                need(reads, &mut needed);
+    /// Computes [`JoinPlan::resume_at`] for a complete draft.
+    fn loop_to_resume(&self, draft: &DraftPlan) -> Option<usize> {
+        // If the rule can raise an error, no binding may be skipped.
+        if !self.conditions.pinned.is_empty() || head_can_fail(self.program, &self.rule.head) {
+            return draft.innermost_loop;
+        }
+
+        // Find the registers that the head needs, directly or through assignments.
+        let mut is_needed = vec![false; self.conditions.register_count];
+        for register in head_reads(&self.rule.head) {
+            is_needed[register.0 as usize] = true;
+        }
+        for condition in self.conditions.movable.iter().rev() {
+            if writes_needed_register(condition, &is_needed) {
+                for register in condition.reads() {
+                    is_needed[register.0 as usize] = true;
+                }
             }
         }
-        plan.ops.iter().rposition(|(op, _)| match op {
-            Op::Loop { sets, .. } => sets.iter().any(|(_, variable)| needed[variable.0 as usize]),
-            Op::Match(pattern, ..) => {
-                pattern.binds().iter().any(|variable| needed[variable.0 as usize])
-            }
-            _ => false,
+
+        draft.instructions.iter().rposition(|JoinInstruction { operation, .. }| {
+            operation.is_loop() && writes_needed_register(operation, &is_needed)
         })
     }
 }
 
-/// A plan under construction.
-struct Line {
-    ops: Vec<Op>,
-    bound: Vec<bool>,
-    /// For each register, the movable operations that read it. An operation appears once for each
-    /// time it reads the register.
+/// A plan under construction. It refers to conditions by their positions in
+/// [`BodyConditions::movable`].
+struct DraftPlan {
+    instructions: Vec<JoinInstruction>,
+    /// The position of the last loop in `instructions`.
+    innermost_loop: Option<usize>,
+    /// For each register, whether it has a value after `instructions`.
+    is_bound: Vec<bool>,
+    /// For each register, the conditions that read it, once for each read.
     readers: Vec<Vec<usize>>,
-    /// For each movable operation, the number of its reads that are not bound yet.
-    missing: Vec<usize>,
-    /// The movable operations that can be added now: all their reads are bound.
+    /// For each condition, how many of its reads are of registers without a value.
+    unbound_reads: Vec<usize>,
+    /// The conditions that have no unbound reads, but are not in the plan yet.
     ready: BTreeSet<usize>,
 }
 
-impl Line {
-    fn new(rule: &Rule, items: &Items) -> Self {
-        let registers = rule.variables.len() + items.temporaries;
-        let mut readers = vec![Vec::new(); registers];
-        let movable = &items.ops[..items.movable];
-        for (item, (_, reads)) in movable.iter().enumerate() {
-            for register in reads.iter() {
-                readers[register.0 as usize].push(item);
+impl DraftPlan {
+    fn new(conditions: &BodyConditions) -> Self {
+        let mut readers = vec![Vec::new(); conditions.register_count];
+        let mut unbound_reads = vec![0; conditions.movable.len()];
+        for (condition, operation) in conditions.movable.iter().enumerate() {
+            for register in operation.reads() {
+                readers[register.0 as usize].push(condition);
+                unbound_reads[condition] += 1;
             }
         }
-        Line {
-            ops: Vec::new(),
-            bound: vec![false; registers],
+        let ready = (0..unbound_reads.len())
+            .filter(|&condition| unbound_reads[condition] == 0)
+            .insert_all();
+
+        DraftPlan {
+            instructions: Vec::new(),
+            innermost_loop: None,
+            is_bound: vec![false; conditions.register_count],
             readers,
-            missing: movable.iter().map(|(_, reads)| reads.len()).collect(),
-            ready: (0..movable.len()).filter(|&item| movable[item].1.is_empty()).insert_all(),
+            unbound_reads,
+            ready,
         }
     }
 
+    fn push(&mut self, operation: JoinOperation) {
+        for register in operation.writes() {
+            self.bind(register);
+        }
+
+        let backtrack_to = self.innermost_loop;
+        if operation.is_loop() {
+            self.innermost_loop = Some(self.instructions.len());
+        }
+        self.instructions.push(JoinInstruction { operation, backtrack_to });
+    }
+
+    /// Notes that a register has a value from here on, which may make conditions ready.
     fn bind(&mut self, register: VariableId) {
-        let register = register.0 as usize;
-        if !std::mem::replace(&mut self.bound[register], true) {
-            for &item in &self.readers[register] {
-                self.missing[item] -= 1;
-                if self.missing[item] == 0 {
-                    self.ready.insert(item);
-                }
+        if self.is_bound[register.0 as usize] {
+            return;
+        }
+        self.is_bound[register.0 as usize] = true;
+
+        for &condition in &self.readers[register.0 as usize] {
+            self.unbound_reads[condition] -= 1;
+            if self.unbound_reads[condition] == 0 {
+                self.ready.insert(condition);
             }
+        }
+    }
+
+    fn is_known(&self, term: &Term) -> bool {
+        match *term {
+            Term::Constant(_) => true,
+            Term::Variable(variable) => self.is_bound[variable.0 as usize],
+            Term::Anonymous => false,
         }
     }
 }
 
-fn is_known(term: &Term, bound: &[bool]) -> bool {
-    match term {
-        Term::Constant(_) => true,
-        Term::Variable(variable) => bound[variable.0 as usize],
-        Term::Anonymous => false,
+fn writes_needed_register(operation: &JoinOperation, is_needed: &[bool]) -> bool {
+    operation.writes().into_iter().any(|register| is_needed[register.0 as usize])
+}
+
+/// Returns the registers that a head reads.
+fn head_reads(head: &Head) -> Vec<VariableId> {
+    let mut registers = Vec::new();
+    if let Destination::At(expr) = &head.destination {
+        registers.extend(expr.variables());
     }
+    for term in &head.terms {
+        match term {
+            HeadTerm::Expr(expr) => registers.extend(expr.variables()),
+            HeadTerm::Aggregate(aggregate) => {
+                registers.push(aggregate.variable);
+                registers.extend(&aggregate.keys);
+            }
+        }
+    }
+    registers
+}
+
+/// Whether evaluating a head for one binding might raise a runtime error. Aggregates do not count,
+/// because a sum can fail only after all bindings are known.
+fn head_can_fail(program: &Program, head: &Head) -> bool {
+    // A value can have another type than the lattice column into which it is merged.
+    let has_lattice = program.relation(head.relation).lattice.is_some();
+    let computes_destination =
+        matches!(&head.destination, Destination::At(expr) if expr.computes());
+    let computes_column =
+        head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(expr) if expr.computes()));
+    has_lattice || computes_destination || computes_column
 }

@@ -1,13 +1,15 @@
-//! The current values of columns that merge, while a step is evaluated.
+//! The current values of lattice columns while a step is evaluated (`docs/lattices.md`).
 //!
-//! If the last column of a relation merges, a *cell* consists of the relation and the values of its
-//! other columns. Each cell has one value in a step. The value can grow during the evaluation. Each
-//! new value becomes a new fact, and the earlier facts of the cell are then *outdated*.
+//! If the last column of a relation is a lattice, a *cell* consists of the relation and the values
+//! of its other columns. Each cell has one value, which can grow during the evaluation. Each new
+//! value becomes a new fact, and the earlier facts of the cell are then *outdated*. For example, if
+//! `seen(a, {1})` holds and a rule derives `seen(a, {2})`, then `seen(a, {1, 2})` is added and
+//! `seen(a, {1})` is outdated.
 //!
-//! Rules may still read outdated facts, but this does not change the result. A plain atom is read
-//! only in ways that stay true when the value grows. So everything that follows from an outdated
-//! fact is below what follows from the current one. All other literals read only final values.
-//! Outdated facts are removed as soon as the rules of a component derive nothing new.
+//! Outdated facts are removed only when their component has reached its fixpoint. Until then, rules
+//! still read them, but this does not change the result. The value of an ordinary positive atom may
+//! only be used monotonically, so everything that follows from an outdated fact is below what
+//! follows from the current one. All other literals read only final values.
 
 use crate::eval::store::{FactId, FactTable};
 use dedalus::lattice::Lattice;
@@ -17,39 +19,38 @@ use semantics::eval::RuntimeError;
 
 /// The current fact of each cell.
 #[derive(Debug, Clone, Default)]
-pub struct Cells {
-    /// For each relation, how its last column merges. Empty if none does.
+pub(super) struct LatticeCells {
+    /// For each relation, the lattice of its last column. Empty if the program has no lattices.
     lattices: Vec<Option<Lattice>>,
     current: FxHashMap<(RelationId, Box<[Value]>), FactId>,
     outdated: FxHashSet<FactId>,
 }
 
-impl Cells {
-    /// Creates an empty table for the relations of a program.
+impl LatticeCells {
     pub fn new(program: &Program) -> Self {
-        let lattices = program.relations.iter().map(|relation| relation.lattice.clone());
-        Cells {
-            lattices: if program.merges() { lattices.collect() } else { Vec::new() },
-            ..Cells::default()
+        if !program.merges() {
+            return Self::default();
         }
+        let lattices = program.relations.iter().map(|relation| relation.lattice.clone()).collect();
+        Self { lattices, ..Self::default() }
     }
 
-    /// Removes all facts.
+    /// Forgets all facts.
     pub fn clear(&mut self) {
         self.current.clear();
         self.outdated.clear();
     }
 
-    /// How the last column of a relation merges.
+    /// The lattice of a relation's last column, if it has one.
     pub fn lattice(&self, relation: RelationId) -> Option<&Lattice> {
         self.lattices.get(relation.0 as usize)?.as_ref()
     }
 
-    /// Merges a fact into its cell. Returns the fact that holds now, or `None` if the cell does not
-    /// change.
+    /// Merges a fact into its cell. Returns the cell's new fact, or `None` if the cell does not
+    /// change. A fact without a lattice column is returned as it is.
     ///
     /// # Errors
-    /// Fails if the joined value is too large.
+    /// Fails if the values cannot be joined, for example because the result is too large.
     pub fn merge(
         &mut self,
         table: &mut FactTable,
@@ -59,30 +60,52 @@ impl Cells {
             return Ok(Some(id));
         }
         let fact = table.get(id);
-        let relation = fact.relation;
-        let (Some(Some(lattice)), Some((value, cell))) =
-            (self.lattices.get(relation.0 as usize), fact.values.split_last())
-        else {
+        let Some(lattice) = self.lattice(fact.relation) else { return Ok(Some(id)) };
+        let Some((&value, key)) = fact.values.split_last() else { return Ok(Some(id)) };
+
+        let cell = (fact.relation, key.into());
+        let Some(&old_fact) = self.current.get(&cell) else {
+            self.current.insert(cell, id);
             return Ok(Some(id));
         };
-        let key = (relation, cell.into());
-        let Some(&before) = self.current.get(&key) else {
-            self.current.insert(key, id);
-            return Ok(Some(id));
-        };
-        let known = table.get(before).values[cell.len()];
-        let joined = lattice.join(known, *value)?;
-        if joined == known {
+
+        let old_value = table.get(old_fact).values[key.len()];
+        let joined = lattice.join(old_value, value)?;
+        if joined == old_value {
             return Ok(None);
         }
-        let values: Vec<Value> = cell.iter().copied().chain([joined]).collect();
-        let id = table.intern_row(relation, &values);
-        self.current.insert(key, id);
-        self.outdated.insert(before);
-        Ok(Some(id))
+
+        let row = [key, &[joined]].concat();
+        let new_fact = table.intern_row(fact.relation, &row);
+        self.current.insert(cell, new_fact);
+        self.outdated.insert(old_fact);
+        Ok(Some(new_fact))
     }
 
-    /// Returns the facts that no longer hold, and forgets them.
+    /// Starts afresh, and returns `facts` with those of each cell joined into one. A fact that
+    /// cannot be joined is left out, and sets `last_error`.
+    pub fn merge_all(
+        &mut self,
+        table: &mut FactTable,
+        facts: &[FactId],
+        last_error: &mut Option<RuntimeError>,
+    ) -> Vec<FactId> {
+        self.clear();
+        let mut merged = Vec::with_capacity(facts.len());
+        for &fact in facts {
+            match self.merge(table, fact) {
+                Ok(Some(new_fact)) => merged.push(new_fact),
+                Ok(None) => {}
+                Err(error) => *last_error = Some(error),
+            }
+        }
+
+        let outdated = self.take_outdated();
+        merged.retain(|fact| !outdated.contains(fact));
+        merged
+    }
+
+    /// Returns the facts that have become outdated since the last call.
     pub fn take_outdated(&mut self) -> FxHashSet<FactId> {
         std::mem::take(&mut self.outdated)
     }

@@ -1,105 +1,118 @@
-//! Evaluates heads with aggregates. The tuples of each aggregate are sorted by group, and then
-//! combined group by group.
+//! Sort-based aggregation.
 //!
-//! Sorting removes duplicates, forms the groups, and finds the smallest and the greatest member.
-//! The result does not depend on the order in which tuples arrive.
+//! Each binding of the body adds one *tuple* for each aggregate in the head: the key of the group,
+//! the aggregated value, and the variables after `;`. For `total(Account, sum<Amount; Id>)`, that
+//! is (`Account`, `Amount`, `Id`). Sorting the tuples reveals duplicates and makes each group
+//! contiguous, and the result does not depend on the order in which bindings were found.
 
-use dedalus::program::{Head, HeadTerm, Value};
+use dedalus::program::{Aggregate, Head, HeadTerm, Value};
 use semantics::eval::{RuntimeError, scalar};
 
-/// The bindings of one rule with aggregates. They are collected until the rule is complete.
+/// The initial value of [`AggregateGroups::compact_at`].
+const FIRST_COMPACTION: usize = 1 << 16;
+
+/// Collects the bindings of one rule, whose head must have at least one aggregate.
 #[derive(Debug, Clone, Default)]
-pub struct Groups {
-    /// For each aggregate, its tuples one after another: the key of the group, the aggregated
-    /// variable, and the other variables of the aggregate.
+pub(super) struct AggregateGroups {
+    /// For each aggregate, the values of its tuples, one tuple after another.
     tuples: Vec<Vec<Value>>,
-    /// When there are this many values, duplicates are removed early, so that repetitions need no
-    /// memory.
+    /// When the first aggregate has this many values, duplicates are removed to save memory.
     compact_at: usize,
+    /// Scratch space for sorting: a permutation of the tuples.
     order: Vec<usize>,
 }
 
-impl Groups {
+impl AggregateGroups {
     /// Removes all bindings, and prepares for those of `head`.
     pub fn begin(&mut self, head: &Head) {
-        let aggregates = aggregates(head).count();
         for tuples in &mut self.tuples {
             tuples.clear();
         }
-        self.tuples.resize_with(aggregates, Vec::new);
-        self.compact_at = 1 << 16;
+        self.tuples.resize_with(aggregates(head).count(), Vec::new);
+        self.compact_at = FIRST_COMPACTION;
     }
 
-    /// Adds a binding: the key of its group, and the registers.
+    /// Adds the binding in `registers` to the group with this key.
     pub fn add(&mut self, head: &Head, key: &[Value], registers: &[Value]) {
         for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
             tuples.extend_from_slice(key);
-            let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-            tuples.extend(variables.map(|variable| registers[variable.0 as usize]));
+            tuples.push(registers[aggregate.variable.0 as usize]);
+            tuples.extend(aggregate.keys.iter().map(|&variable| registers[variable.0 as usize]));
         }
+
         if self.tuples[0].len() >= self.compact_at {
-            self.sort(head, key.len());
+            self.sort_and_dedup(head, key.len());
             self.compact_at = self.compact_at.max(2 * self.tuples[0].len());
         }
     }
 
-    /// Calls `row` for each group, with its key and the values of the aggregates in the order of
-    /// the head. If aggregates fail, passes the smallest error instead of the values.
-    pub fn finish<E>(
+    /// Calls `visit` with the key of each group and the values of its aggregates, in the order of
+    /// the head. If some aggregates fail, `visit` gets the smallest error instead of the values.
+    pub fn for_each_group<E>(
         &mut self,
         head: &Head,
-        key: usize,
-        mut row: impl FnMut(&[Value], Result<&[Value], RuntimeError>) -> Result<(), E>,
+        key_len: usize,
+        mut visit: impl FnMut(&[Value], Result<&[Value], RuntimeError>) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.sort(head, key);
-        // All aggregates have the same groups, in the same order.
-        let mut starts = vec![0; self.tuples.len()];
-        let mut values = Vec::with_capacity(self.tuples.len());
-        while starts[0] < self.tuples[0].len() {
-            let mut least: Option<RuntimeError> = None;
+        self.sort_and_dedup(head, key_len);
+
+        // All aggregates have the same groups in the same order, so they advance together.
+        let mut unread: Vec<&[Value]> = self.tuples.iter().map(Vec::as_slice).collect();
+        let mut values = Vec::with_capacity(unread.len());
+        while !unread[0].is_empty() {
+            let key = &unread[0][..key_len];
+            let mut smallest_error: Option<RuntimeError> = None;
             values.clear();
-            for ((tuples, aggregate), start) in
-                self.tuples.iter().zip(aggregates(head)).zip(&mut starts)
-            {
-                let stride = key + 1 + aggregate.keys.len();
-                let group = &tuples[*start..*start + key];
-                let size = tuples[*start..]
-                    .chunks_exact(stride)
-                    .take_while(|tuple| tuple[..key] == *group)
-                    .count();
-                let members = tuples[*start..*start + size * stride]
-                    .chunks_exact(stride)
-                    .map(|tuple| tuple[key]);
-                match scalar::aggregate(aggregate.function, members) {
+
+            for (tuples, aggregate) in unread.iter_mut().zip(aggregates(head)) {
+                match consume_group(tuples, key, aggregate) {
                     Ok(value) => values.extend(value),
-                    Err(error) => least = Some(least.map_or(error, |other| other.min(error))),
+                    Err(error) => smallest_error = Some(smallest_error.unwrap_or(error).min(error)),
                 }
-                *start += size * stride;
             }
-            let stride =
-                key + 1 + aggregates(head).next().map_or(0, |aggregate| aggregate.keys.len());
-            let last = starts[0] - stride;
-            row(&self.tuples[0][last..last + key], least.map_or(Ok(&values), Err))?;
+
+            match smallest_error {
+                Some(error) => visit(key, Err(error))?,
+                None => visit(key, Ok(&values))?,
+            }
         }
         Ok(())
     }
 
-    /// Sorts the tuples of each aggregate, and removes duplicates.
-    fn sort(&mut self, head: &Head, key: usize) {
+    fn sort_and_dedup(&mut self, head: &Head, key_len: usize) {
         for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
-            let stride = key + 1 + aggregate.keys.len();
-            let tuple = |at: usize| &tuples[at * stride..(at + 1) * stride];
+            let width = tuple_width(key_len, aggregate);
+            let tuple = |index: usize| &tuples[index * width..(index + 1) * width];
+
             self.order.clear();
-            self.order.extend(0..tuples.len() / stride);
+            self.order.extend(0..tuples.len() / width);
             self.order.sort_unstable_by(|&a, &b| tuple(a).cmp(tuple(b)));
             self.order.dedup_by(|a, b| tuple(*a) == tuple(*b));
-            let sorted: Vec<Value> = self.order.iter().flat_map(|&at| tuple(at)).copied().collect();
-            *tuples = sorted;
+            *tuples = self.order.iter().flat_map(|&index| tuple(index)).copied().collect();
         }
     }
 }
 
-fn aggregates(head: &Head) -> impl Iterator<Item = &dedalus::program::Aggregate> {
+/// Removes the tuples with this key from the front of `tuples`, and returns their aggregate.
+fn consume_group(
+    tuples: &mut &[Value],
+    key: &[Value],
+    aggregate: &Aggregate,
+) -> Result<Option<Value>, RuntimeError> {
+    let width = tuple_width(key.len(), aggregate);
+    let group_size = tuples.chunks_exact(width).take_while(|tuple| tuple.starts_with(key)).count();
+    let (group, rest) = tuples.split_at(group_size * width);
+    *tuples = rest;
+
+    let aggregated_values = group.chunks_exact(width).map(|tuple| tuple[key.len()]);
+    scalar::aggregate(aggregate.function, aggregated_values)
+}
+
+fn tuple_width(key_len: usize, aggregate: &Aggregate) -> usize {
+    key_len + 1 + aggregate.keys.len()
+}
+
+fn aggregates(head: &Head) -> impl Iterator<Item = &Aggregate> {
     head.terms.iter().filter_map(|term| match term {
         HeadTerm::Aggregate(aggregate) => Some(aggregate),
         HeadTerm::Expr(_) => None,

@@ -1,53 +1,88 @@
-//! Remembers what joins have derived. A rule reads only a few relations, so it sees the same facts
-//! in many different steps.
+//! Memoizes small joins. A rule reads only a few relations, so it sees the same facts in many
+//! different steps.
+//!
+//! To use the memo, fill in [`JoinMemo::key`] and call [`JoinMemo::look_up`]. On a miss, run the
+//! join, [`record`](JoinMemo::record) each fact that it derives, and then
+//! [`store`](JoinMemo::store) the result.
 
 use crate::eval::store::FactId;
 use dedalus::program::NodeId;
 use search::words::Slices;
+use std::ops::Range;
 
-/// A join is remembered only if it reads and derives at most this many facts.
-pub const MAX_FACTS: usize = 1 << 7;
+/// A join is not memoized if its key, which lists the facts that it reads, would outgrow this.
+pub(super) const MAX_KEY_WORDS: usize = 1 << 7;
 
-/// After this many joins we start afresh, so that the table stays in the processor's cache.
-const MAX_JOINS: usize = 1 << 13;
+/// A join is not memoized if it derives more facts than this.
+const MAX_DERIVED_FACTS: usize = 1 << 7;
+
+/// After this many keys we start afresh, so that the table stays in the processor's cache.
+const MAX_KEYS: usize = 1 << 13;
 
 /// The results of recent joins.
 #[derive(Debug, Clone, Default)]
-pub struct Memo {
+pub(super) struct JoinMemo {
     /// Everything that the current join depends on.
     pub key: Vec<u32>,
-    /// What it has derived so far, each fact with its addressee. Recording stops beyond
-    /// [`MAX_FACTS`].
-    pub derived: Vec<(NodeId, FactId)>,
+    /// The facts that the current join has derived, each with its addressee.
+    derived: Vec<(NodeId, FactId)>,
     keys: Slices,
-    /// For each key, its part of `facts`, unless the join has failed or was too large.
-    results: Vec<Option<[u32; 2]>>,
-    facts: Vec<(NodeId, FactId)>,
+    /// For each of `keys`, its part of `stored_facts`, unless the join has failed or was too large.
+    results: Vec<Option<Range<u32>>>,
+    stored_facts: Vec<(NodeId, FactId)>,
 }
 
-impl Memo {
-    /// Fills `derived` with the result for `key` if that is known. Otherwise, returns the slot for
-    /// [`Self::store`].
-    pub fn load(&mut self) -> Result<(), usize> {
-        if self.results.len() == MAX_JOINS {
+/// What the memo knows about a join.
+pub(super) enum MemoLookup {
+    /// The result is in [`JoinMemo::derived`].
+    Hit,
+    /// The result is unknown, and can be stored in this slot.
+    Miss { slot: usize },
+    /// The join reads too many facts to be memoized.
+    KeyTooLong,
+}
+
+impl JoinMemo {
+    /// Looks up [`Self::key`], and begins a new recording on a miss.
+    pub fn look_up(&mut self) -> MemoLookup {
+        if self.results.len() == MAX_KEYS {
             self.keys.clear();
             self.results.clear();
-            self.facts.clear();
+            self.stored_facts.clear();
         }
+
         let slot = self.keys.intern(&self.key) as usize;
         self.results.resize(self.keys.len(), None);
         self.derived.clear();
-        let [start, end] = self.results[slot].ok_or(slot)?;
-        self.derived.extend_from_slice(&self.facts[start as usize..end as usize]);
-        Ok(())
+
+        let Some(Range { start, end }) = self.results[slot] else {
+            return MemoLookup::Miss { slot };
+        };
+        self.derived.extend_from_slice(&self.stored_facts[start as usize..end as usize]);
+        MemoLookup::Hit
     }
 
-    /// Remembers `derived` as the result of a join.
+    /// After a hit, the facts that the join derives, each with its addressee.
+    #[inline]
+    pub fn derived(&self) -> &[(NodeId, FactId)] {
+        &self.derived
+    }
+
+    /// Notes that the current join has derived a fact.
+    #[inline]
+    pub fn record(&mut self, addressee: NodeId, fact: FactId) {
+        // One fact beyond the limit is enough for `store` to see that there were too many.
+        if self.derived.len() <= MAX_DERIVED_FACTS {
+            self.derived.push((addressee, fact));
+        }
+    }
+
+    /// Stores the recorded facts as the result of the current join, unless there are too many.
     pub fn store(&mut self, slot: usize) {
-        if self.derived.len() <= MAX_FACTS {
-            let start = self.facts.len() as u32;
-            self.facts.append(&mut self.derived);
-            self.results[slot] = Some([start, self.facts.len() as u32]);
+        if self.derived.len() <= MAX_DERIVED_FACTS {
+            let start = self.stored_facts.len() as u32;
+            self.stored_facts.append(&mut self.derived);
+            self.results[slot] = Some(start..self.stored_facts.len() as u32);
         }
     }
 }

@@ -1,125 +1,87 @@
-//! The facts of the step that is being evaluated, by relation and in the order of derivation, with
-//! hash indexes on columns.
+//! The facts of the step that is being evaluated, with hash indexes for joins.
 //!
-//! The extent of a relation contains its facts. Extents only grow during a step, so a range of
-//! positions can serve as a semi-naive delta. An index is built when it is first needed, and
-//! updated at each lookup. Small extents are scanned, which is faster than hashing. Memory is
-//! reused for the next step. The cost of starting a step depends on the number of facts in the
-//! previous step, not on all facts ever seen.
+//! The *extent* of a relation is the list of its facts, in the order of derivation. An extent only
+//! grows while its fixpoint is computed, so a range of positions can serve as a semi-naive delta.
+//! Indexes are lazy: a lookup first adds the rows that its index has not seen yet.
+//!
+//! Memory is reused from step to step, and the cost of starting a step depends on the number of
+//! facts in the previous one, not on all facts ever seen.
 
-use super::{FactId, FactTable, SEED, mix};
+use super::{FactId, FactTable, HASH_SEED, mix};
 use dedalus::program::{RelationId, Value};
 use rustc_hash::FxHashSet;
+use std::ops::Range;
 
-/// Extents up to this size are scanned, without an index.
-const SCAN_UP_TO: u32 = 12;
+/// Up to this many rows, a linear scan is faster than an index.
+const MAX_LINEAR_SCAN: u32 = 12;
 
-/// Marks the end of a chain.
-const END: u32 = u32::MAX;
+const END_OF_CHAIN: u32 = u32::MAX;
 
 /// The facts of the step that is being evaluated.
 #[derive(Debug, Clone)]
 pub struct StepFacts {
-    /// For each fact in the table, the latest step in which it held.
-    stamps: Vec<u32>,
-    step: u32,
+    /// The number of the current step, from 1.
+    epoch: u32,
+    /// For each fact, the latest epoch in which it was inserted, or 0. This detects duplicates
+    /// without a set that would have to be cleared for each step.
+    inserted_in: Vec<u32>,
     all: Vec<FactId>,
-    extents: Vec<Extent>,
+    /// Indexed by relation.
+    extents: Vec<RelationExtent>,
+    /// The relations that got a fact in this step.
     touched: Vec<RelationId>,
 }
 
-/// The facts of one relation.
-#[derive(Debug, Clone)]
-pub struct Extent {
-    arity: usize,
-    ids: Vec<FactId>,
-    rows: Vec<Value>,
-    indexes: Vec<Index>,
-}
-
-/// A hash index on some columns of an extent. The positions of rows with the same hash form a
-/// chain, with later positions first.
-#[derive(Debug, Clone)]
-struct Index {
-    columns: Box<[usize]>,
-    /// The first position of each chain. Only `buckets[..=mask]` is in use.
-    buckets: Vec<u32>,
-    mask: usize,
-    next: Vec<u32>,
-}
-
-/// Iterates over the positions in `low..high` of an extent that may match a lookup.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Cursor {
-    position: u32,
-    low: u32,
-    high: u32,
-    chain: Option<u32>,
-    /// The first column with a known value, and that value. Most lookups have only one such column.
-    first: Option<(usize, Value)>,
-}
-
 impl StepFacts {
-    /// Creates an empty set of facts. `arities` contains the number of columns of each relation.
+    /// Creates an empty set of facts, given the number of columns of each relation.
     pub fn new(arities: impl IntoIterator<Item = usize>) -> Self {
-        let extent =
-            |arity| Extent { arity, ids: Vec::new(), rows: Vec::new(), indexes: Vec::new() };
         StepFacts {
-            stamps: Vec::new(),
-            step: 0,
+            epoch: 0,
+            inserted_in: Vec::new(),
             all: Vec::new(),
-            extents: arities.into_iter().map(extent).collect(),
+            extents: arities.into_iter().map(RelationExtent::new).collect(),
             touched: Vec::new(),
         }
     }
 
-    /// Returns the number of the index of a relation on `columns`. Creates the index if it does not
-    /// exist.
-    pub fn index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
+    /// Makes sure that a relation has an index on `columns`, and returns its number for
+    /// [`Self::look_up`].
+    pub fn declare_index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
         let indexes = &mut self.extents[relation.0 as usize].indexes;
-        if let Some(found) = indexes.iter().position(|index| *index.columns == *columns) {
-            return found;
+        if let Some(existing) = indexes.iter().position(|index| *index.columns == *columns) {
+            return existing;
         }
-        indexes.push(Index {
-            columns: columns.into(),
-            buckets: Vec::new(),
-            mask: 0,
-            next: Vec::new(),
-        });
+        indexes.push(HashIndex::new(columns));
         indexes.len() - 1
     }
 
-    /// Removes all facts, to start a new step.
-    pub fn begin(&mut self) {
+    /// Removes all facts. Must be called before each step, including the first.
+    pub fn begin_step(&mut self) {
         for relation in self.touched.drain(..) {
-            let extent = &mut self.extents[relation.0 as usize];
-            extent.ids.clear();
-            extent.rows.clear();
-            for index in &mut extent.indexes {
-                index.clear();
-            }
+            self.extents[relation.0 as usize].clear();
         }
         self.all.clear();
-        self.step = self.step.wrapping_add(1);
-        if self.step == 0 {
-            self.stamps.fill(0);
-            self.step = 1;
+
+        if self.epoch == u32::MAX {
+            self.inserted_in.fill(0);
+            self.epoch = 0;
         }
+        self.epoch += 1;
     }
 
-    /// Adds a fact. Returns whether it is new.
-    pub fn insert(&mut self, table: &FactTable, id: FactId) -> bool {
-        let at = id.0 as usize;
-        if self.stamps.len() <= at {
-            self.stamps.resize(table.len().max(at + 1), 0);
+    /// Adds a fact, unless it has been added in this step before.
+    pub fn insert(&mut self, table: &FactTable, id: FactId) {
+        if self.inserted_in.len() <= id.index() {
+            self.inserted_in.resize(table.len(), 0);
         }
-        if self.stamps[at] == self.step {
-            return false;
+        if self.inserted_in[id] == self.epoch {
+            return;
         }
-        self.stamps[at] = self.step;
+        self.inserted_in[id] = self.epoch;
         self.all.push(id);
-        let fact = table.get(id);
+
         // A fact with the wrong number of columns holds, but no atom can match it.
+        let fact = table.get(id);
         if let Some(extent) = self.extents.get_mut(fact.relation.0 as usize)
             && extent.arity == fact.values.len()
         {
@@ -129,30 +91,16 @@ impl StepFacts {
             extent.ids.push(id);
             extent.rows.extend_from_slice(&fact.values);
         }
-        true
     }
 
-    /// Removes facts. The positions of the other facts of their relations change.
-    pub fn remove(&mut self, gone: &FxHashSet<FactId>) {
-        if gone.is_empty() {
+    /// Removes facts for the rest of the step. This shifts the positions in their extents.
+    pub fn remove(&mut self, removed: &FxHashSet<FactId>) {
+        if removed.is_empty() {
             return;
         }
-        self.all.retain(|id| !gone.contains(id));
-        for relation in &self.touched {
-            let Extent { arity, ids, rows, indexes } = &mut self.extents[relation.0 as usize];
-            if ids.iter().all(|id| !gone.contains(id)) {
-                continue;
-            }
-            let stay: Vec<usize> = (0..ids.len()).filter(|&at| !gone.contains(&ids[at])).collect();
-            *rows = stay
-                .iter()
-                .flat_map(|&at| &rows[at * *arity..(at + 1) * *arity])
-                .copied()
-                .collect();
-            *ids = stay.into_iter().map(|at| ids[at]).collect();
-            for index in indexes.iter_mut() {
-                index.clear();
-            }
+        self.all.retain(|id| !removed.contains(id));
+        for &relation in &self.touched {
+            self.extents[relation.0 as usize].remove(removed);
         }
     }
 
@@ -161,78 +109,118 @@ impl StepFacts {
         &self.all
     }
 
-    /// The facts of one relation.
-    pub fn extent(&self, relation: RelationId) -> &Extent {
+    pub fn extent(&self, relation: RelationId) -> &RelationExtent {
         &self.extents[relation.0 as usize]
     }
 
-    /// Starts a lookup among the positions `low..high` of a relation. `key` contains the columns
-    /// with known values. Uses the index if that is faster than scanning. [`Extent::advance`]
-    /// compares the first known column by itself, and leaves the others to its caller.
-    pub fn open(
+    /// Starts a lookup among some `positions` of an extent, which [`RelationExtent::next_match`]
+    /// continues. `key` yields the columns of `index`, each with the value to look for.
+    pub fn look_up(
         &mut self,
         relation: RelationId,
         index: Option<usize>,
-        (low, high): (u32, u32),
+        positions: Range<u32>,
         mut key: impl Iterator<Item = (usize, Value)> + Clone,
-    ) -> Cursor {
-        let extent = &mut self.extents[relation.0 as usize];
+    ) -> ExtentCursor {
+        let Range { start, end } = positions;
         match index {
-            Some(index) if high - low > SCAN_UP_TO => {
-                let values = key.clone().map(|(_, value)| value);
-                let position = extent.indexes[index].first(
-                    extent.arity,
-                    &extent.rows,
-                    extent.ids.len(),
-                    values,
-                );
-                Cursor { position, low, high, chain: Some(index as u32), first: key.next() }
+            Some(index) if end - start > MAX_LINEAR_SCAN => {
+                let extent = &mut self.extents[relation.0 as usize];
+                let hash_index = &mut extent.indexes[index];
+                hash_index.catch_up(&extent.rows, extent.arity, extent.ids.len());
+
+                let bucket = hash_index.bucket(key.clone().map(|(_, value)| value));
+                let position = hash_index.buckets[bucket];
+                let index = Some(index as u32);
+                ExtentCursor { position, start, end, index, first_key_column: key.next() }
             }
-            _ => Cursor { position: low, low, high, chain: None, first: key.next() },
+            _ => ExtentCursor {
+                position: start,
+                start,
+                end,
+                index: None,
+                first_key_column: key.next(),
+            },
         }
     }
 }
 
-impl Extent {
+/// A lookup in progress among the positions `start..end` of an extent. Unlike an iterator, it does
+/// not borrow the extent, which may grow in the meantime.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct ExtentCursor {
+    /// The next position to test.
+    position: u32,
+    start: u32,
+    end: u32,
+    /// The index whose chain the cursor follows, or `None` for a linear scan.
+    index: Option<u32>,
+    /// The first column of the key and its value. It is kept here for speed, because most keys have
+    /// no other column.
+    first_key_column: Option<(usize, Value)>,
+}
+
+/// The facts of one relation in the current step.
+#[derive(Debug, Clone)]
+pub struct RelationExtent {
+    arity: usize,
+    ids: Vec<FactId>,
+    /// The values of the facts in `ids`, one row after another.
+    rows: Vec<Value>,
+    indexes: Vec<HashIndex>,
+}
+
+impl RelationExtent {
+    fn new(arity: usize) -> Self {
+        RelationExtent { arity, ids: Vec::new(), rows: Vec::new(), indexes: Vec::new() }
+    }
+
     /// The number of facts.
     pub fn size(&self) -> u32 {
         self.ids.len() as u32
     }
 
-    /// The numbers of the facts, in the order in which they were added.
+    /// The facts, in the order in which they were added.
     pub fn ids(&self) -> &[FactId] {
         &self.ids
     }
 
-    /// The columns of the fact at a position.
+    /// The values of the fact at a position.
     pub fn row(&self, position: u32) -> &[Value] {
         let start = position as usize * self.arity;
         &self.rows[start..start + self.arity]
     }
 
-    /// Returns the next position of a lookup. `matches` must check everything except the first
-    /// known column.
-    pub fn advance(&self, cursor: &mut Cursor, matches: impl Fn(&[Value]) -> bool) -> Option<u32> {
-        let accepts = |position: u32| {
+    /// Advances a lookup, and returns the position of its next match. The cursor compares only the
+    /// first column of the key, so `rest_matches` must test everything else.
+    pub fn next_match(
+        &self,
+        cursor: &mut ExtentCursor,
+        rest_matches: impl Fn(&[Value]) -> bool,
+    ) -> Option<u32> {
+        let is_match = |position: u32| {
             let row = self.row(position);
-            cursor.first.is_none_or(|(column, value)| row[column] == value) && matches(row)
+            cursor.first_key_column.is_none_or(|(column, value)| row[column] == value)
+                && rest_matches(row)
         };
-        match cursor.chain {
+
+        match cursor.index {
             None => {
-                while cursor.position < cursor.high {
+                while cursor.position < cursor.end {
                     let position = cursor.position;
                     cursor.position += 1;
-                    if accepts(position) {
+                    if is_match(position) {
                         return Some(position);
                     }
                 }
             }
             Some(index) => {
-                let next = &self.indexes[index as usize].next;
-                while cursor.position != END && cursor.position >= cursor.low {
+                // A chain descends, so it may begin above the range, and is of no use below it.
+                let next_in_chain = &self.indexes[index as usize].next_in_chain;
+                while cursor.position != END_OF_CHAIN && cursor.position >= cursor.start {
                     let position = cursor.position;
-                    cursor.position = next[position as usize];
-                    if position < cursor.high && accepts(position) {
+                    cursor.position = next_in_chain[position as usize];
+                    if position < cursor.end && is_match(position) {
                         return Some(position);
                     }
                 }
@@ -240,50 +228,96 @@ impl Extent {
         }
         None
     }
+
+    #[inline]
+    fn clear(&mut self) {
+        self.ids.clear();
+        self.rows.clear();
+        for index in &mut self.indexes {
+            index.clear();
+        }
+    }
+
+    fn remove(&mut self, removed: &FxHashSet<FactId>) {
+        if !self.ids.iter().any(|id| removed.contains(id)) {
+            return;
+        }
+
+        let mut remaining_rows = Vec::new();
+        for (position, id) in (0..).zip(&self.ids) {
+            if !removed.contains(id) {
+                remaining_rows.extend_from_slice(self.row(position));
+            }
+        }
+        self.rows = remaining_rows;
+        self.ids.retain(|id| !removed.contains(id));
+
+        for index in &mut self.indexes {
+            index.clear();
+        }
+    }
 }
 
-impl Index {
+/// A hash index on some columns of an extent, with separate chaining. A chain links the positions
+/// of the rows in one bucket, in descending order.
+#[derive(Debug, Clone)]
+struct HashIndex {
+    columns: Box<[usize]>,
+    /// The first position in each chain. Only `buckets[..=mask]` is in use.
+    buckets: Vec<u32>,
+    /// The number of buckets in use, which is a power of two, minus 1.
+    mask: usize,
+    /// Has an entry for each row that is indexed so far.
+    next_in_chain: Vec<u32>,
+}
+
+impl HashIndex {
+    fn new(columns: &[usize]) -> Self {
+        HashIndex {
+            columns: columns.into(),
+            buckets: Vec::new(),
+            mask: 0,
+            next_in_chain: Vec::new(),
+        }
+    }
+
     fn clear(&mut self) {
-        if !self.next.is_empty() {
-            self.buckets[..=self.mask].fill(END);
-            self.next.clear();
+        if !self.next_in_chain.is_empty() {
+            self.buckets[..=self.mask].fill(END_OF_CHAIN);
+            self.next_in_chain.clear();
         }
     }
 
-    /// Updates the index for the first `len` rows. Returns the last position in the chain of a key.
-    fn first(
-        &mut self,
-        arity: usize,
-        rows: &[Value],
-        len: usize,
-        key: impl Iterator<Item = Value>,
-    ) -> u32 {
-        if self.next.len() < len {
-            if self.next.is_empty() || len > self.mask + 1 {
-                self.grow((len * 2).next_power_of_two());
-            }
-            for position in self.next.len()..len {
-                let row = &rows[position * arity..];
-                let bucket = self.bucket(self.columns.iter().map(|&column| row[column]));
-                self.next.push(self.buckets[bucket]);
-                self.buckets[bucket] = position as u32;
-            }
+    /// Adds the rows that are not indexed yet. If there are more rows than buckets, it rebuilds all
+    /// chains, after which each row still leads to all earlier rows with its key.
+    #[inline]
+    fn catch_up(&mut self, rows: &[Value], arity: usize, row_count: usize) {
+        if self.next_in_chain.len() >= row_count {
+            return;
         }
-        self.buckets[self.bucket(key)]
+        if self.next_in_chain.is_empty() || row_count > self.mask + 1 {
+            self.reset((row_count * 2).next_power_of_two());
+        }
+
+        for position in self.next_in_chain.len()..row_count {
+            let row = &rows[position * arity..];
+            let bucket = self.bucket(self.columns.iter().map(|&column| row[column]));
+            self.next_in_chain.push(self.buckets[bucket]);
+            self.buckets[bucket] = position as u32;
+        }
     }
 
-    /// Clears the index and sets the number of buckets. Lookups in progress stay correct. After the
-    /// index is updated again, each chain still contains all equal keys at lower positions, in
-    /// descending order.
-    fn grow(&mut self, buckets: usize) {
+    /// Empties the index, and sets its number of buckets.
+    fn reset(&mut self, bucket_count: usize) {
         self.clear();
-        self.mask = buckets - 1;
-        if self.buckets.len() < buckets {
-            self.buckets.resize(buckets, END);
+        self.mask = bucket_count - 1;
+        if self.buckets.len() < bucket_count {
+            self.buckets.resize(bucket_count, END_OF_CHAIN);
         }
     }
 
     fn bucket(&self, key: impl Iterator<Item = Value>) -> usize {
-        key.fold(SEED, |hash, value| mix(hash, value.hash_word())) as usize & self.mask
+        let hash = key.fold(HASH_SEED, |hash, value| mix(hash, value.hash_word()));
+        hash as usize & self.mask
     }
 }
