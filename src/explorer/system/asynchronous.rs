@@ -1,15 +1,29 @@
-//! The transition system of one program on its network (semantics §2), as an implementation of
-//! [`System`].
+//! The transition system of a program on an asynchronous network (semantics §2).
 //!
-//! A state contains, for each node, the number of its local state and the number of its buffer. If
-//! a property is about global snapshots ([`snapshots`]), the state also contains what each node
-//! shows, and the [`history`] if there is one. With faults, `may` or `drift`, it ends with a state
-//! of the [`adversary`]. Two global states are equal exactly if these numbers are equal, because
-//! the future of a node depends on nothing else.
+//! In a transition, one node receives some of the messages in flight to it, takes a
+//! [local step](super::local), and adds what it sends to the [buffers](super::network) of the
+//! addressees. A [`Choice`] says which node that is, what it receives, and which inputs and faults
+//! are injected.
+//!
+//! | Module | Subject |
+//! |---|---|
+//! | [`layout`] | the words of a state |
+//! | [`transitions`] | the choices in a state, and the state after each |
+//! | [`adversary`], [`injections`] | faults, `may` and `must` rules, and `drift` |
+//! | [`timers`] | setting and canceling timers, and `timely` |
+//! | [`snapshots`], [`history`] | properties of all nodes at once |
+//! | [`outcomes`], [`numbering`] | what a search needs to judge fairness and outcomes |
+//! | [`pumping`] | messages whose copies pile up |
+//! | [`parts`] | inspecting and renaming states, for symmetry reduction |
+//! | [`describe`] | turning a choice into facts and faults, for a counterexample |
+//! | [`profile`] | explaining why a state space is large |
 
 pub(crate) mod adversary;
+mod describe;
 mod history;
 mod injections;
+mod layout;
+mod numbering;
 mod outcomes;
 pub(crate) mod parts;
 pub mod profile;
@@ -18,232 +32,179 @@ mod snapshots;
 mod timers;
 mod transitions;
 
-use super::local::{LocalId, LocalSteps, Moved};
-use crate::eval::store::FactId;
-use crate::system::network::fifo::FifoBuffers;
-use crate::system::network::traffic::{Lanes, Link, Traffic};
-use crate::system::network::{Buffers, Delivery, EMPTY, MAX_DELIVERIES, Pairs};
-use adversary::Adversary;
-use dedalus::program::{Fact, LocatedFact, NodeId, Order, Program, PropertyKind};
-use history::Histories;
+pub(crate) use layout::{buffer, local, set_buffer, set_local};
 pub use pumping::Counting;
+
+use super::local::{LocalSteps, UNDEFINED_SNAPSHOT};
+use super::network::fifo::FifoBuffers;
+use super::network::lanes::{Lanes, Link};
+use super::network::traffic::Traffic;
+use super::network::unordered::UnorderedBuffers;
+use super::network::{EMPTY, MAX_DELIVERIES};
+use crate::eval::store::FactId;
+use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
+use dedalus::program::{NodeId, Order, Program};
+use history::{EMPTY_HISTORY, HistoryTable};
+use numbering::PairNumbering;
 use rustc_hash::FxHashSet;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{
-    BufferId, Choice, Explorable, Message, MessageKey, Output, OutputSet, Stop, Stored, System,
-};
+use search::system::{Choice, Explorable, MessageKey, Stop, Stored, System};
 use semantics::budget::Budget;
-use snapshots::Contradictions;
+use snapshots::ContradictionMemo;
 use std::io;
-use transitions::Caches;
+use transitions::TransitionCaches;
 
-/// The transition system of a program.
+/// The transition system of a program, with the tables that give meaning to the words of its
+/// states.
+///
+/// ```
+/// use dedalus::program::resolve::{Options, resolve};
+/// use dedalus::syntax::load::{Input, load};
+/// use explorer::system::asynchronous::{Asynchronous, Counting};
+/// use search::system::System;
+/// use semantics::budget::Budget;
+///
+/// let text = "nodes a, b;  peer(#a, b)@1;  ping(#To)@async :- peer(To);";
+/// let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
+/// let program = program.expect("a valid program");
+/// let mut system = Asynchronous::new(&program, &Budget::default(), &Counting::default());
+///
+/// // At first, each node can only take an idle step.
+/// let mut state = Vec::new();
+/// let mut choices = Vec::new();
+/// system.initial(&mut state);
+/// system.enabled(&state, &mut choices)?;
+/// assert_eq!(choices.len(), 2);
+///
+/// // After the step of `a`, `b` can also receive the ping.
+/// let mut next = Vec::new();
+/// system.step(&state, choices[0], &mut next)?;
+/// system.enabled(&next, &mut choices)?;
+/// assert_eq!(choices.len(), 3);
+/// # Ok::<(), search::system::Stop>(())
+/// ```
 #[derive(Debug)]
+// RENAME: AsynchronousSystem
 pub struct Asynchronous<'p> {
     pub(crate) program: &'p Program,
     pub(crate) steps: LocalSteps,
     traffic: Traffic,
-    messages: Pairs<Link>,
-    outputs: Pairs<NodeId>,
-    shown: Vec<FactId>,
+    /// The messages that are counted only up to the cap.
     pumped: FxHashSet<MessageKey>,
-    /// Whether states contain snapshots.
+    /// `None` if the program has no faults, `may` or `must` rules, or `drift`.
+    pub(crate) adversary: Option<Adversary>,
+    caches: TransitionCaches,
+
+    message_numbers: PairNumbering<Link>,
+    output_numbers: PairNumbering<NodeId>,
+    /// Space for the members of one set of output facts.
+    output_scratch: Vec<FactId>,
+
+    /// Whether the program has a global property, so that states contain snapshots.
+    // RENAME: has_snapshots
     pub(crate) observers: bool,
-    /// Whether every snapshot is tested, and not only those in fair components.
-    tests_snapshots: bool,
+    /// Whether every reachable snapshot matters, and not only those that recur in a fair run.
+    tests_every_snapshot: bool,
+    /// `None` unless the program has both history and a global property.
+    histories: Option<HistoryTable>,
+    contradiction_memo: ContradictionMemo,
     /// The limits for evaluating observer rules and history rules.
     budget: Budget,
-    histories: Option<Histories>,
-    pub(crate) adversary: Option<Adversary>,
-    contradictions: Contradictions,
-    /// The number of observer rules and facts that were evaluated, summed over all snapshots and
-    /// histories.
+    /// A deterministic measure of the time spent on those rules: the number of rules and input
+    /// facts, summed over all evaluations.
+    // RENAME: observer_work
     pub(crate) observing: usize,
-    caches: Caches,
 }
 
 impl<'p> Asynchronous<'p> {
-    /// Creates the system of `program`.
+    /// Creates the system of `program`. It is exact with the default `counting`.
     pub fn new(program: &'p Program, budget: &Budget, counting: &Counting) -> Self {
-        let observers = program.properties.iter().any(|property| program.is_global(property));
-        let histories = Histories::new(program).filter(|_| observers);
         let mut steps = LocalSteps::new(program, budget);
+
         let lanes = Lanes::new(program);
-        let mut numbered = Vec::new();
+        let mut pumped_on_lanes = Vec::new();
         for (sender, message) in &counting.pumped {
             let fact = steps.fact_id(&message.fact);
-            let lane = lanes.of(sender.unwrap_or_default(), message.fact.relation, fact);
-            numbered.push((lane, message.node, fact));
+            // Only an unordered message has no sender, and its lane does not depend on one.
+            let lane = lanes.lane(sender.unwrap_or_default(), message.fact.relation, fact);
+            pumped_on_lanes.push((lane, message.node, fact));
         }
-        let serial = program.delivery.serial.clone();
+
+        let is_serial = &program.delivery.serial;
         let traffic = match program.order {
-            Order::Any => Traffic::Any(Buffers::new(counting.cap, budget).with_serial(serial)),
+            Order::Any => Traffic::Any(UnorderedBuffers::new(counting.cap, is_serial, budget)),
             Order::Fifo => {
-                let pumped = numbered.iter().copied().collect();
-                Traffic::Fifo(
-                    FifoBuffers::new(counting.cap, pumped, budget).with_serial(serial),
-                    lanes,
-                )
+                let pumped = pumped_on_lanes.iter().copied().collect();
+                Traffic::Fifo(FifoBuffers::new(counting.cap, pumped, is_serial, budget), lanes)
             }
         };
-        let link = |lane, addressee| traffic.link(addressee, |_| lane);
-        let pumped =
-            numbered.iter().map(|&(lane, addressee, fact)| (link(lane, addressee), fact)).collect();
-        let adversary = Adversary::new(program);
-        Asynchronous {
+        let pumped = pumped_on_lanes
+            .into_iter()
+            .map(|(lane, addressee, fact)| (traffic.link(addressee, |_| lane), fact))
+            .collect();
+
+        let is_observed = program.properties.iter().any(|property| program.is_global(property));
+        let has_history = is_observed && !program.environment.history.is_empty();
+        Self {
             program,
             steps,
             traffic,
-            messages: Pairs::default(),
-            outputs: Pairs::default(),
-            shown: Vec::new(),
             pumped,
-            observers,
-            tests_snapshots: observers && snapshots::are_always_needed(program),
+            adversary: Adversary::new(program),
+            caches: TransitionCaches::default(),
+            message_numbers: PairNumbering::default(),
+            output_numbers: PairNumbering::default(),
+            output_scratch: Vec::new(),
+            observers: is_observed,
+            tests_every_snapshot: is_observed && snapshots::every_snapshot_matters(program),
+            histories: if has_history { Some(HistoryTable::new()) } else { None },
+            contradiction_memo: ContradictionMemo::default(),
             budget: budget.clone(),
-            histories,
-            adversary,
-            contradictions: Contradictions::default(),
             observing: 0,
-            caches: Caches::default(),
         }
     }
 
-    /// Returns the message with this number.
-    pub fn message(&self, message: Message) -> LocatedFact {
-        self.sent_message(self.messages.get(message)).1
+    /// Whether the network has ordered channels.
+    pub fn is_ordered(&self) -> bool {
+        matches!(self.traffic, Traffic::Fifo(..))
     }
 
-    /// Returns a message, and its sender if messages of different senders have different keys.
-    pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
-        let (sender, addressee) = self.traffic.ends(self.nodes(), link);
-        let fact = self.steps.fact(fact).clone();
-        (sender, LocatedFact { node: addressee, fact })
-    }
-
-    /// Returns the output fact with this number.
-    pub fn output(&self, output: Output) -> LocatedFact {
-        let (node, fact) = self.outputs.get(output);
-        LocatedFact { node, fact: self.steps.fact(fact).clone() }
-    }
-
-    /// Returns the copies that `choice` delivers in `state`, for a schedule: each fact, its sender
-    /// on ordered channels, and the number of copies. If the buffer contains ω copies, the number
-    /// is 1.
-    pub fn delivered_copies(
-        &self,
-        state: &[u32],
-        choice: Choice,
-    ) -> Vec<(Fact, Option<NodeId>, u64)> {
-        let delivery = Delivery { inbox: choice.inbox, rest: choice.rest };
-        let taken = self.traffic.taken(buffer(state, choice.node), delivery);
-        let fact = |fact| self.steps.fact(fact).clone();
-        let copies = taken.into_iter();
-        copies.map(|(sender, id, copies)| (fact(id), sender, u64::from(copies))).collect()
-    }
-
-    /// Whether a state has no choices because an ordered channel has too many entries
-    /// ([`crate::system::network::fifo`]).
+    /// Whether a state has no choices because an ordered channel has
+    /// [overflowed](crate::system::network::fifo). A search that reaches one is incomplete.
     pub fn overflows(&self, state: &[u32]) -> bool {
         self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node)))
     }
 
-    /// Appends the choices of one node. Returns `false` if its buffer overflows.
-    #[inline(always)]
-    pub(crate) fn add_choices(
-        &mut self,
-        state: &[u32],
-        node: NodeId,
-        choices: &mut Vec<Choice>,
-    ) -> Result<bool, Stop> {
-        if let (Some(adversary), Some(&entry)) = (&self.adversary, state.last())
-            && !adversary.may_step(entry, node)
-        {
-            return Ok(true);
-        }
-        let listed = self.traffic.deliveries(buffer(state, node), node)?;
-        let first = choices.len();
-        let overflows = listed.is_empty();
-        choices.extend(listed.iter().map(|&Delivery { inbox, rest }| Choice {
-            node,
-            inbox,
-            rest,
-            injections: 0,
-        }));
-        if self.adversary.is_some() && !overflows {
-            self.add_injections(state, first, choices)?;
-        }
-        Ok(!overflows)
+    pub(crate) fn program(&self) -> &'p Program {
+        self.program
     }
 
-    /// Takes the local step of a choice.
-    #[inline(always)]
-    fn moved(&mut self, state: &[u32], Choice { node, inbox, .. }: Choice) -> Result<Moved, Stop> {
-        self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))
+    pub(crate) fn local_steps(&self) -> &LocalSteps {
+        &self.steps
     }
 
-    /// Returns the `never` relations of a node that hold in a step, as indices.
-    pub(crate) fn own_violated_invariants(
-        &mut self,
-        node: NodeId,
-        local: LocalId,
-        delivered: &[FactId],
-    ) -> Result<Vec<u32>, Stop> {
-        let derived = self.steps.derived(node, local, delivered)?;
-        let holds = |relation| derived.iter().any(|&id| self.steps.fact(id).relation == relation);
-        Ok((0u32..)
-            .zip(&self.program.properties)
-            .filter(|(_, property)| property.kind == PropertyKind::Never)
-            .filter(|(_, property)| {
-                !self.program.relation(property.relation).observer && holds(property.relation)
-            })
-            .map(|(index, _)| index)
-            .collect())
+    pub(crate) fn traffic(&self) -> &Traffic {
+        &self.traffic
     }
 
-    /// Returns the number of a node's local state.
-    pub fn local_state(&self, state: &[u32], node: NodeId) -> LocalId {
-        local(state, node)
+    /// Borrows the tables of local steps and of buffers at the same time.
+    pub(crate) fn tables_mut(&mut self) -> (&mut LocalSteps, &mut Traffic) {
+        (&mut self.steps, &mut self.traffic)
     }
-
-    /// Returns the output facts that hold in an idle step from a local state.
-    ///
-    /// # Errors
-    /// Returns an error if the step fails.
-    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, Stop> {
-        self.steps.outputs(node, local, &[])
-    }
-
-    /// Whether copies from one sender arrive in the order sent.
-    pub fn is_ordered(&self) -> bool {
-        matches!(self.traffic, Traffic::Fifo(..))
-    }
-}
-
-/// Reads the local state of a node from the words of a state.
-pub(crate) fn local(state: &[u32], node: NodeId) -> LocalId {
-    LocalId(state[2 * node.index()])
-}
-
-/// Reads the buffer of a node from the words of a state.
-pub(crate) fn buffer(state: &[u32], node: NodeId) -> BufferId {
-    BufferId(state[2 * node.index() + 1])
-}
-
-pub(crate) fn set_local(state: &mut [u32], node: NodeId, local: LocalId) {
-    state[2 * node.index()] = local.0;
-}
-
-pub(crate) fn set_buffer(state: &mut [u32], node: NodeId, buffer: BufferId) {
-    state[2 * node.index() + 1] = buffer.0;
 }
 
 impl System for Asynchronous<'_> {
     fn width(&self) -> usize {
-        self.nodes() * if self.observers { 3 } else { 2 }
-            + usize::from(self.histories.is_some())
-            + usize::from(self.adversary.is_some())
+        let mut width = self.snapshot_range().end;
+        if self.histories.is_some() {
+            width += 1;
+        }
+        if self.adversary.is_some() {
+            width += 1;
+        }
+        width
     }
 
     fn nodes(&self) -> usize {
@@ -255,18 +216,27 @@ impl System for Asynchronous<'_> {
         for node in self.program.node_ids() {
             state.extend([self.steps.initial(node).0, EMPTY.0]);
         }
-        for node in NodeId::range(self.nodes()).filter(|_| self.observers) {
-            // This fails only if the budget is exhausted, and then the search ends at its first
-            // step.
-            state.push(self.steps.idle_snapshot(node, local(state, node)).unwrap_or(0));
+        if self.observers {
+            for node in self.program.node_ids() {
+                // This fails only if the budget is exhausted, and then the search ends at its first
+                // step.
+                let snapshot = self.steps.idle_snapshot(node, local(state, node));
+                state.push(snapshot.unwrap_or(UNDEFINED_SNAPSHOT));
+            }
         }
-        state.resize(self.width(), 0);
+        if self.histories.is_some() {
+            state.push(EMPTY_HISTORY);
+        }
+        if self.adversary.is_some() {
+            state.push(INITIAL_ADVERSARY_STATE);
+        }
     }
 
     fn enabled(&mut self, state: &[u32], choices: &mut Vec<Choice>) -> Result<(), Stop> {
         choices.clear();
         for node in self.program.node_ids() {
-            if !self.add_choices(state, node, choices)? {
+            let is_buffer_known = self.add_choices(state, node, choices)?;
+            if !is_buffer_known {
                 // Nothing is known about what follows an overflow.
                 choices.clear();
                 break;
@@ -276,56 +246,62 @@ impl System for Asynchronous<'_> {
     }
 
     fn step(&mut self, state: &[u32], choice: Choice, next: &mut Vec<u32>) -> Result<bool, Stop> {
-        let moved = self.moved(state, choice)?;
-        self.write_successor(state, choice, moved, next)
+        let transition = self.local_step(state, choice)?;
+        self.write_successor(state, choice, transition, next)
     }
 
     fn limit_choices(&mut self, max: Option<usize>) {
-        *self.traffic.max_deliveries() = max.map_or(MAX_DELIVERIES, |max| max as u64);
+        self.traffic.limit_deliveries(max.map_or(MAX_DELIVERIES, |max| max as u64));
     }
 
     fn violated_invariants(&mut self, state: &[u32], choice: Choice) -> Result<Vec<u32>, Stop> {
+        let node = choice.node;
         let delivered = self.traffic.inbox(choice.inbox).to_vec();
-        let mut held =
-            self.own_violated_invariants(choice.node, local(state, choice.node), &delivered)?;
+        let mut violated = self.own_violated_invariants(node, local(state, node), &delivered)?;
+
         if self.observers {
             let mut next = Vec::new();
             self.step(state, choice, &mut next)?;
-            held.extend(self.observed_violations(&next)?);
-            held.shared_sort();
+            violated.extend(self.observed_violations(&next)?);
+            violated.shared_sort();
         }
-        Ok(held)
+        Ok(violated)
     }
 }
 
 impl Stored for Asynchronous<'_> {
     fn release_caches(&mut self) {
-        self.caches = Caches::default();
-        self.steps.forget();
+        self.caches = TransitionCaches::default();
+        self.steps.release_caches();
     }
 
     fn growth(&self) -> usize {
-        self.steps.growth()
-            + self.traffic.growth()
-            + self.histories.as_ref().map_or(0, |histories| histories.table.growth())
+        let histories = self.histories.as_ref().map_or(0, |histories| histories.encoded.growth());
+        self.steps.growth() + self.traffic.growth() + histories
     }
 
-    fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.steps.save(to)?;
-        self.traffic.save(to)?;
-        self.histories.iter().try_for_each(|histories| to.put(&histories.table))?;
-        self.adversary.iter().try_for_each(|adversary| to.put(&adversary.entries))
+    fn save(&self, writer: &mut Writer) -> io::Result<()> {
+        self.steps.save(writer)?;
+        self.traffic.save(writer)?;
+        if let Some(histories) = &self.histories {
+            writer.put(&histories.encoded)?;
+        }
+        if let Some(adversary) = &self.adversary {
+            writer.put(&adversary.states)?;
+        }
+        Ok(())
     }
 
-    fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.steps.restore(from)?;
-        self.traffic.restore(from)?;
-        self.histories
-            .iter_mut()
-            .try_for_each(|histories| from.get().map(|table| histories.table = table))?;
-        self.adversary
-            .iter_mut()
-            .try_for_each(|adversary| from.get().map(|entries| adversary.entries = entries))
+    fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+        self.steps.restore(reader)?;
+        self.traffic.restore(reader)?;
+        if let Some(histories) = &mut self.histories {
+            histories.encoded = reader.get()?;
+        }
+        if let Some(adversary) = &mut self.adversary {
+            adversary.states = reader.get()?;
+        }
+        Ok(())
     }
 }
 

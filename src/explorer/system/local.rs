@@ -1,30 +1,34 @@
-//! Local steps: what a node does when some facts are delivered to it.
+//! Local steps: what a node does when some facts are delivered to it (semantics §2).
 //!
-//! The input of a local step is a local state and a set of delivered facts. The result is the next
-//! local state, the facts sent, and D: the set of all facts that hold in the step (semantics §2).
-//! Results are remembered. Nodes interact only through messages, so there are far fewer local steps
-//! than transitions, and most are needed more than once.
+//! A local step is determined by the node's [local state](states) and its *inbox*, the set of
+//! delivered facts. It is *idle* if the inbox is empty. It yields the next local state and the
+//! facts that the node sends, and also its [`outputs`] and what properties [observe](observation).
 //!
-//! A local state contains the facts that the node carries to its next step. While events are still
-//! due, it also contains a clock: the number of the next step, up to one past the last event.
-//! Static facts are the same in all local states, so they are stored separately.
+//! Nodes interact only through messages, so there are far fewer local steps than global
+//! transitions. Most are needed many times, which is why their results are cached.
+//!
+//! Other crates see only [`LocalId`] and [`Observation`].
 
-mod relational;
-mod shown;
+mod observation;
+mod outputs;
+mod states;
+
+pub use observation::Observation;
+pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 
 use super::cache::Cache;
+use super::network::{Addressed, EMPTY_INBOX};
+use crate::eval::seminaive::{SemiNaive, StepIds};
 use crate::eval::store::FactId;
-use crate::system::network::Addressed;
-use bytemuck::cast_slice;
-use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId};
-use relational::RelationalSteps;
+use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
+use outputs::OutputTables;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{Reader, Writer};
-use search::system::{OutputBounds, OutputSet, Stop};
+use search::system::Stop;
 use search::words::Lists;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
-pub use shown::Observation;
+use states::LocalStateTable;
 use std::io;
 
 dedalus::define_id! {
@@ -32,186 +36,135 @@ dedalus::define_id! {
     pub struct LocalId;
 }
 
+/// The value of [`Moved::sent`] for a step that sends nothing.
+pub(crate) const NOTHING_SENT: u32 = 0;
+
 /// What determines a local step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct StepKey {
     pub node: NodeId,
     pub local: LocalId,
-    /// The number of the set of delivered facts.
+    /// Identifies the set of delivered facts.
     pub inbox: u32,
 }
 
 /// The effects of a local step on the rest of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Moved {
-    /// The number of the node's next local state.
+// RENAME: LocalTransition
+pub(crate) struct Moved {
+    /// The node's next local state.
     pub next: LocalId,
-    /// The number of the set of sent facts. 0 is the empty set. See [`LocalSteps::sent`].
+    /// The sent facts, as a number for [`LocalSteps::sent`].
     pub sent: u32,
-    /// What snapshots show of the node after the step, as a snapshot word ([`shown`]). 0 if there
-    /// are no observers.
+    /// The node's [snapshot word](observation) after the step, or 0 if there are no observers.
     pub snapshot: u32,
-    /// The number of the set of facts that history rules read in the step.
+    /// The facts of the step that history rules read, as a number for [`LocalSteps::snapshot`].
     pub recorded: u32,
-    /// Whether a `never` relation holds in the step.
+    /// Whether the node derives a fact of a `never` relation in the step.
     pub violates_invariant: bool,
 }
 
-/// For each relation, whether its facts in D are needed, and for what.
-#[derive(Debug, Clone, Default)]
-struct Watched {
-    outputs: Vec<bool>,
-    observed: Vec<bool>,
-    nevers: Vec<bool>,
-    durable: Vec<bool>,
-}
-
-/// The facts that hold in the first step of a node after a restart. Empty if no node can restart.
-fn boot_facts(program: &Program, node: NodeId) -> Vec<Fact> {
-    if program.faults.restarts > 0 { program.boot_facts(node) } else { Vec::new() }
-}
-
-/// The result of a step, as an evaluator reports it.
+/// The effects of a local step, before its lists are interned. All lists are sorted.
 #[derive(Debug, Default)]
-struct Taken {
+struct EvaluatedStep {
     next: LocalId,
-    /// The facts sent, with their addressees, sorted.
     sent: Vec<Addressed>,
     violates_invariant: bool,
-    /// The facts that observers read, sorted. Empty if there are no observers.
+    /// The facts that global properties or history rules read.
     observed: Vec<FactId>,
-    /// The output facts, sorted.
     outputs: Vec<FactId>,
 }
 
-/// The local steps of one program. They are evaluated when they are needed.
+/// Why the facts of a relation matter beyond the step in which they hold.
+#[derive(Debug, Clone, Copy, Default)]
+struct RelationUses {
+    is_output: bool,
+    /// Whether a global property or a history rule reads the relation.
+    is_observed: bool,
+    /// Whether it has a `never` property that is checked in the steps of single nodes.
+    is_forbidden: bool,
+    /// Whether its facts survive a restart.
+    is_durable: bool,
+}
+
+/// The local steps of one program, which are evaluated on demand.
 #[derive(Debug)]
-pub struct LocalSteps {
-    steps: RelationalSteps,
-    sends: Lists<Addressed>,
-    snapshots: Lists<FactId>,
-    observes: bool,
+pub(crate) struct LocalSteps {
+    evaluator: SemiNaive,
+    rule_count: usize,
+    /// Indexed by relation.
+    relation_uses: Vec<RelationUses>,
+    /// Reads no relation if the program has no global property.
     observation: Observation,
+    /// The timers that might be set at another node, each with the rule to blame for that error.
+    misplaced_timers: Vec<(RelationId, RuleId)>,
+
+    /// Indexed by node.
+    states: Vec<LocalStateTable>,
+    sent_sets: Lists<Addressed>,
+    /// The sets of facts that snapshots show or history rules read.
+    observed_sets: Lists<FactId>,
+    output_tables: OutputTables,
+
+    /// The results of [`Self::moved`].
+    transitions: Cache<StepKey, Moved>,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: Cache<(NodeId, LocalId), u32>,
-    /// Recent idle steps that were evaluated for a snapshot, by node and local state. A search is
-    /// about to take them.
-    idle_steps: FxHashMap<(NodeId, LocalId), Taken>,
-    /// The results of [`Self::moved`].
-    memo: Cache<StepKey, Moved>,
-    /// The timers that a rule may set at another node, each with this rule.
-    misplaced: Vec<(RelationId, RuleId)>,
-    taken: Taken,
-    /// The number of local steps evaluated.
-    pub evaluated: u64,
+    /// Idle steps that were recently evaluated for a snapshot. A search is about to take them.
+    prefetched_idle_steps: FxHashMap<(NodeId, LocalId), EvaluatedStep>,
+
+    /// The input of the latest call of [`Self::run_evaluator`].
+    input: Vec<FactId>,
+    /// Its result.
+    result: StepIds,
+    /// The step of the latest call of [`Self::moved_anew`].
+    latest_step: EvaluatedStep,
+    /// See [`Self::work`].
+    work: usize,
 }
 
 impl LocalSteps {
-    /// Creates the local steps of `program`.
     pub fn new(program: &Program, budget: &Budget) -> Self {
         let observation = Observation::of(program).unwrap_or_default();
-        let mark = |relations: &mut dyn Iterator<Item = RelationId>| {
-            let mut marks = vec![false; program.relations.len()];
-            for relation in relations {
-                marks[relation.0 as usize] = true;
+        let mut evaluator = SemiNaive::new(program, budget.clone());
+        let states = LocalStateTable::for_all_nodes(program, evaluator.facts_mut());
+
+        let mut misplaced_timers = Vec::new();
+        for &timer in &program.environment.timers {
+            if let Some(rule) = program.misplacing_rule(timer) {
+                misplaced_timers.push((timer, rule));
             }
-            marks
-        };
-        let local = |relation: &RelationId| !program.relation(*relation).observer;
-        let watched = Watched {
-            outputs: mark(&mut program.outputs.iter().copied()),
-            nevers: mark(&mut program.nevers().filter(local)),
-            observed: observation.relations(),
-            durable: mark(&mut program.durable.iter().copied()),
-        };
-        let observes = !watched.observed.is_empty();
-        let steps = RelationalSteps::new(program, budget, watched);
+        }
+
         LocalSteps {
-            steps,
-            sends: Lists::default(),
-            snapshots: Lists::default(),
-            observes,
+            evaluator,
+            rule_count: program.rules.len(),
+            relation_uses: relation_uses(program, &observation),
             observation,
+            misplaced_timers,
+            states,
+            sent_sets: Lists::default(),
+            observed_sets: Lists::default(),
+            output_tables: OutputTables::new(program),
+            transitions: Cache::default(),
             idle_snapshots: Cache::default(),
-            idle_steps: FxHashMap::default(),
-            memo: Cache::default(),
-            misplaced: (program.environment.timers.iter())
-                .filter_map(|&timer| Some((timer, program.misplacing_rule(timer)?)))
-                .collect(),
-            taken: Taken::default(),
-            evaluated: 0,
+            prefetched_idle_steps: FxHashMap::default(),
+            input: Vec::new(),
+            result: StepIds::default(),
+            latest_step: EvaluatedStep::default(),
+            work: 0,
         }
     }
 
-    /// Returns the number of the local state in which a node starts: it carries no facts, and takes
-    /// its first step next.
-    pub fn initial(&mut self, node: NodeId) -> LocalId {
-        self.steps.initial(node)
-    }
-
-    /// Returns the local state in which a node takes its next step if it restarts after a step that
-    /// led to `local` (semantics §5). The node keeps only durable facts. In the next step, its `@1`
-    /// facts of derived relations hold again, except those of durable relations.
-    pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
-        self.steps.restarted(node, local)
-    }
-
-    /// Returns the number of the snapshot with these facts, which must be sorted.
-    pub fn snapshot_of(&mut self, facts: &[FactId]) -> u32 {
-        self.snapshots.intern(facts)
-    }
-
-    /// The number of rules and facts in all steps that were evaluated with joins.
-    pub fn work(&self) -> usize {
-        self.steps.work()
-    }
-
-    /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
-        self.steps.growth() + self.sends.growth() + self.snapshots.growth()
-    }
-
-    /// Returns the number of a fact. A new fact gets the next number.
-    pub fn fact_id(&mut self, fact: &Fact) -> FactId {
-        self.steps.fact_id(fact)
-    }
-
-    /// The fact with this number.
-    pub fn fact(&self, id: FactId) -> &Fact {
-        self.steps.fact(id)
-    }
-
-    /// Returns the clock of a local state.
-    pub(crate) fn clock(&self, node: NodeId, local: LocalId) -> u32 {
-        self.steps.clock(node, local)
-    }
-
-    /// Returns the clock and the facts of a local state.
-    pub(crate) fn carried(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
-        self.steps.contents(node, local)
-    }
-
-    /// Returns the number of the local state with this clock and these facts.
-    pub(crate) fn local_with(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
-        self.steps.local_with(node, clock, facts)
-    }
-
-    /// Returns the facts in a set of sent facts, with their addressees, sorted.
-    pub fn sent(&self, sent: u32) -> &[Addressed] {
-        self.sends.get(sent)
-    }
-
-    /// The facts of a snapshot, sorted.
-    pub fn snapshot(&self, snapshot: u32) -> &[FactId] {
-        self.snapshots.get(snapshot)
-    }
-
-    /// Takes the step of `node` from the local state `local`, with the facts `delivered`. `inbox`
-    /// is the number of this set of facts. The result may be remembered from an earlier call.
+    /// Takes the step in which `node` receives `delivered`, or finds its result in the cache.
+    ///
+    /// `inbox` stands for `delivered` in the cache. Callers can number inboxes as they like, as
+    /// long as different sets have different numbers and [`EMPTY_INBOX`] is the empty set.
     ///
     /// # Errors
-    /// Returns an error if the step fails.
+    /// Fails if a rule raises a runtime error, or at a limit.
     #[inline(always)]
+    // RENAME: step
     pub fn moved(
         &mut self,
         node: NodeId,
@@ -219,154 +172,232 @@ impl LocalSteps {
         inbox: u32,
         delivered: &[FactId],
     ) -> Result<Moved, Stop> {
-        if let Some(moved) = self.memo.get(StepKey { node, local, inbox }) {
-            return Ok(moved);
+        let key = StepKey { node, local, inbox };
+        if let Some(transition) = self.transitions.get(key) {
+            return Ok(transition);
         }
-        self.evaluated += 1;
-        let moved = self.moved_anew(node, local, delivered)?;
-        Ok(self.memo.put(StepKey { node, local, inbox }, moved))
+        let transition = self.moved_anew(node, local, delivered)?;
+        Ok(self.transitions.put(key, transition))
     }
 
-    /// Like [`Self::moved`], but always evaluates the step. The step is neither remembered nor
-    /// counted in the statistics.
-    ///
-    /// # Errors
-    /// Returns an error if the step fails.
+    /// Like [`Self::moved`], with an empty inbox.
     #[inline(always)]
+    pub fn idle_step(&mut self, node: NodeId, local: LocalId) -> Result<Moved, Stop> {
+        self.moved(node, local, EMPTY_INBOX, &[])
+    }
+
+    /// Like [`Self::moved`], but neither reads nor fills its cache.
+    #[inline(always)]
+    // RENAME: step_uncached
     pub fn moved_anew(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<Moved, Stop> {
-        match delivered.is_empty().then(|| self.idle_steps.remove(&(node, local))).flatten() {
-            Some(idle) => self.taken = idle,
-            None => self.steps.take(node, local, delivered, &mut self.taken)?,
+        if delivered.is_empty()
+            && let Some(idle_step) = self.prefetched_idle_steps.remove(&(node, local))
+        {
+            self.latest_step = idle_step;
+        } else {
+            let recycled = std::mem::take(&mut self.latest_step);
+            self.latest_step = self.evaluate(node, local, delivered, recycled)?;
         }
-        if !self.misplaced.is_empty() {
+        if !self.misplaced_timers.is_empty() {
             self.check_timers(node)?;
         }
-        let mut moved = self.number_taken();
-        if self.observes {
-            moved.recorded = self.recorded_facts();
-            moved.snapshot = self.snapshot_after(node, local)?;
-        }
-        Ok(moved)
-    }
 
-    /// Fails if the step in `self.taken` sets a timer at another node.
-    fn check_timers(&self, node: NodeId) -> Result<(), Stop> {
-        let to_others = self.taken.sent.iter().filter(|&&Addressed { to, .. }| to != node);
-        let mut relations = to_others.map(|&Addressed { fact, .. }| self.fact(fact).relation);
-        let found = relations
-            .find_map(|relation| self.misplaced.iter().find(|(timer, _)| *timer == relation));
-        found.map_or(Ok(()), |&(_, rule)| {
-            Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere })
-        })
-    }
-
-    /// Returns the number of a set of sent facts. They must be as [`Self::sent`] returns them.
-    pub fn number_sent(&mut self, sent: &[Addressed]) -> u32 {
-        self.sends.intern(sent)
-    }
-
-    #[inline(always)]
-    fn number_taken(&mut self) -> Moved {
-        let sent = if self.taken.sent.is_empty() { 0 } else { self.sends.intern(&self.taken.sent) };
-        Moved {
-            next: self.taken.next,
-            sent,
-            violates_invariant: self.taken.violates_invariant,
+        let step = &self.latest_step;
+        let mut transition = Moved {
+            next: step.next,
+            sent: NOTHING_SENT,
+            violates_invariant: step.violates_invariant,
             ..Moved::default()
+        };
+        if !step.sent.is_empty() {
+            transition.sent = self.sent_sets.intern(&step.sent);
         }
+        if !self.observation.is_empty() {
+            transition.recorded = self.intern_recorded_facts();
+            transition.snapshot = self.snapshot_after_latest_step(node, local)?;
+        }
+        Ok(transition)
     }
 
-    /// Returns D of a step, sorted. The step is always evaluated, because only the analysis after a
-    /// search needs this.
+    /// Returns all facts that hold in a step, sorted. They are rarely needed, and so not cached.
     ///
     /// # Errors
-    /// Returns an error if the step fails.
+    /// Fails if a rule raises a runtime error, or at a limit.
     pub fn derived(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<Vec<FactId>, Stop> {
-        let mut facts = Vec::new();
-        self.steps.derived(node, local, delivered, &mut facts)?;
-        Ok(facts)
+        self.run_evaluator(node, local, delivered)?;
+        Ok(self.result.derived.clone())
     }
 
-    /// Returns the set of output facts that hold in a step. Each node has its own numbering of
-    /// these sets. The step is always evaluated.
-    ///
-    /// # Errors
-    /// Returns an error if the step fails.
-    pub fn outputs(
+    /// Computes the effects of a step. `step` only provides memory, and is overwritten.
+    fn evaluate(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-    ) -> Result<OutputSet, Stop> {
-        self.steps.outputs(node, local, delivered)
+        mut step: EvaluatedStep,
+    ) -> Result<EvaluatedStep, Stop> {
+        self.run_evaluator(node, local, delivered)?;
+        step.next = self.states[node].successor(local, &self.result.next)?;
+        step.sent.clear();
+        step.sent.extend(self.result.sent.iter().map(|&(to, fact)| Addressed { to, fact }));
+
+        step.violates_invariant = false;
+        step.outputs.clear();
+        step.observed.clear();
+        for &fact in &self.result.derived {
+            let uses = self.relation_uses[self.relation_of(fact).0 as usize];
+            if uses.is_forbidden {
+                step.violates_invariant = true;
+            }
+            if uses.is_output {
+                step.outputs.push(fact);
+            }
+            if uses.is_observed {
+                step.observed.push(fact);
+            }
+        }
+        Ok(step)
     }
 
-    /// Writes the facts of a set of output facts into `facts`, sorted. `facts` is cleared first.
-    pub fn members(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
-        self.steps.members(node, set, facts);
-    }
-
-    /// Returns the intersection and the union of sets of output facts. There must be at least one
-    /// set.
-    pub fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
-        self.steps.output_bounds(node, sets)
-    }
-
-    /// See [`search::system::Outcomes::common_outputs`].
-    pub fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
-        self.steps.common_outputs(node, sets)
-    }
-
-    /// The output facts of the step that [`Self::moved_anew`] has just taken, sorted.
-    pub(crate) fn latest_outputs(&self) -> &[FactId] {
-        &self.taken.outputs
-    }
-
-    /// Like [`Self::common_outputs`], with sorted facts instead of numbers. Returns the
-    /// intersection and the union.
-    pub(crate) fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> [Vec<FactId>; 2] {
-        let sets: Vec<OutputSet> = sets
-            .iter()
-            .map(|facts| self.steps.output_sets(node).intern(cast_slice(facts)))
-            .collect();
-        let OutputBounds { intersection, union } = self.common_outputs(node, &sets);
-        [intersection, union]
-            .map(|set| self.steps.output_sets(node).members(set).into_iter().map(FactId).collect())
-    }
-
-    /// Saves the tables whose numbers occur in states.
-    ///
-    /// # Errors
-    /// Returns an error if writing fails.
-    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        self.steps.save(to)?;
-        to.put(&self.snapshots)
-    }
-
-    /// Restores what [`Self::save`] wrote. These local steps must be new, and belong to the same
-    /// program.
-    ///
-    /// # Errors
-    /// Returns an error if reading fails.
-    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        self.steps.restore(from)?;
-        self.snapshots = from.get()?;
+    /// Applies the rules, and leaves what they derive in `self.result`.
+    fn run_evaluator(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<(), Stop> {
+        self.states[node].write_input(local, &mut self.input);
+        self.input.extend_from_slice(delivered);
+        self.evaluator.step_into(node, &self.input, &mut self.result)?;
+        self.work += self.rule_count + self.result.derived.len() + self.result.sent.len();
         Ok(())
     }
 
-    /// Forgets all remembered steps. They are evaluated again if they are needed.
-    pub fn forget(&mut self) {
-        self.memo = Cache::default();
+    /// Fails if the latest step, which `node` took, sets a timer at another node.
+    fn check_timers(&self, node: NodeId) -> Result<(), Stop> {
+        for message in self.latest_step.sent.iter().filter(|message| message.to != node) {
+            let relation = self.relation_of(message.fact);
+            for &(timer, rule) in &self.misplaced_timers {
+                if relation == timer {
+                    return Err(Stop::RuntimeError { rule, error: RuntimeError::TimerElsewhere });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    // RENAME: intern_fact
+    pub fn fact_id(&mut self, fact: &Fact) -> FactId {
+        self.evaluator.facts_mut().intern(fact)
+    }
+
+    pub fn fact(&self, id: FactId) -> &Fact {
+        self.evaluator.facts().get(id)
+    }
+
+    #[inline]
+    pub fn relation_of(&self, fact: FactId) -> RelationId {
+        self.fact(fact).relation
+    }
+
+    /// Returns a number for a set of sent facts, which must be sorted.
+    pub fn intern_sent(&mut self, messages: &[Addressed]) -> u32 {
+        self.sent_sets.intern(messages)
+    }
+
+    /// The set of sent facts with this number, sorted by addressee and then by fact.
+    pub fn sent(&self, sent: u32) -> &[Addressed] {
+        self.sent_sets.get(sent)
+    }
+
+    /// A deterministic measure of the time spent: the number of rules and resulting facts, summed
+    /// over all evaluations.
+    pub fn work(&self) -> usize {
+        self.work
+    }
+
+    /// The number of bytes that the tables may allocate at their next growth.
+    pub fn growth(&self) -> usize {
+        let states: usize = self.states.iter().map(LocalStateTable::growth).sum();
+        states + self.output_tables.growth() + self.sent_sets.growth() + self.observed_sets.growth()
+    }
+
+    /// Frees the cached steps. They are evaluated again if they are needed.
+    pub fn release_caches(&mut self) {
+        self.transitions = Cache::default();
         self.idle_snapshots = Cache::default();
     }
+
+    /// Writes the tables to which states refer into a checkpoint.
+    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+        let fact_count = self.evaluator.facts().len();
+        writer.put(&fact_count)?;
+        for id in FactId::range(fact_count) {
+            write_fact(writer, self.fact(id))?;
+        }
+
+        for table in &self.states {
+            table.save(writer)?;
+        }
+        writer.put(&self.observed_sets)
+    }
+
+    /// Restores what [`Self::save`] wrote. `self` must be new, and belong to the same program.
+    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+        // Interning the facts in their original order gives them their original identifiers. The
+        // first ones come from the program, and are already there.
+        let fact_count: usize = reader.get()?;
+        for _ in 0..fact_count {
+            self.fact_id(&read_fact(reader)?);
+        }
+
+        for table in &mut self.states {
+            table.restore(reader)?;
+        }
+        self.observed_sets = reader.get()?;
+        Ok(())
+    }
+}
+
+fn relation_uses(program: &Program, observation: &Observation) -> Vec<RelationUses> {
+    let mut uses = vec![RelationUses::default(); program.relations.len()];
+    for &relation in &program.outputs {
+        uses[relation.0 as usize].is_output = true;
+    }
+    for (relation, is_observed) in observation.relations().into_iter().enumerate() {
+        uses[relation].is_observed = is_observed;
+    }
+    for relation in program.nevers() {
+        uses[relation.0 as usize].is_forbidden = !program.relation(relation).observer;
+    }
+    for &relation in &program.durable {
+        uses[relation.0 as usize].is_durable = true;
+    }
+    uses
+}
+
+fn write_fact(writer: &mut Writer, fact: &Fact) -> io::Result<()> {
+    let mut words = Vec::new();
+    for value in &fact.values {
+        value.encode(&mut words);
+    }
+    writer.put(&(fact.relation.0, fact.values.len(), words))
+}
+
+fn read_fact(reader: &mut Reader) -> io::Result<Fact> {
+    let (relation, arity, words): (u32, usize, Vec<u64>) = reader.get()?;
+    let mut words = words.into_iter();
+    let values: Option<Box<[Value]>> = (0..arity).map(|_| Value::decode(&mut words)).collect();
+    let values = values.ok_or(io::ErrorKind::InvalidData)?;
+    Ok(Fact { relation: RelationId(relation), values })
 }

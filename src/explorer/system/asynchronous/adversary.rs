@@ -1,331 +1,363 @@
-//! The *adversary* injects faults and inputs. Its state is all that a global state remembers apart
-//! from local states and messages: the faults and inputs that can still happen, the nodes that have
-//! crashed, how many steps each node is ahead of the slowest one, and the inputs that each node
-//! got.
+//! The *adversary* injects faults and inputs into steps, and enforces `drift` (semantics §2, §5).
 //!
-//! If a program has neither faults nor `may` nor `drift`, there is no adversary. Otherwise, the
-//! last word of a state is the number of an *entry* in the table of its states. Crashed nodes do
-//! not count for `drift`.
+//! Its state is whatever determines the future of a run apart from local states and messages. It is
+//! interned as a list of words with four sections:
+//!
+//! 1. the [`FaultCounts`] that are left,
+//! 2. a [`NodeStatus`] for each node,
+//! 3. for each `may` or `must` rule, how often it can still be applied,
+//! 4. the *input log*, which has the inputs so far, by node and then in order of arrival. It stays
+//!    empty unless confluence has to compare runs with the same inputs.
+//!
+//! In this module, `state` is the number of such a list, and not a global state. A program without
+//! faults, `may`, `must` and `drift` has no adversary.
+
+mod faults;
 
 use crate::eval::store::FactId;
 use crate::system::cache::Cache;
-use crate::system::network::{Addressed, MAX_DELIVERIES};
+use crate::system::network::Addressed;
 use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::program::{FaultLimits, NodeId, Program};
 use search::sorting::SharedSort;
-use search::system::Stop;
 use search::words::Slices;
-use semantics::budget::Bound;
+use std::ops::Range;
+
+/// The state in which no fault or input has happened.
+pub(super) const INITIAL_ADVERSARY_STATE: u32 = 0;
+
+/// The number of the default [`Injections`], which have neither an input nor a fault.
+pub(super) const NO_INJECTIONS: u32 = 0;
+
+/// The number of applications that are left for a rule without a limit.
+const UNLIMITED: u32 = u32::MAX;
+
+const FAULT_WORDS: usize = words_in::<FaultCounts>();
+const STATUS_WORDS: usize = words_in::<NodeStatus>();
+
+const fn words_in<T>() -> usize {
+    size_of::<T>() / size_of::<u32>()
+}
+
+#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+struct FaultCounts {
+    omissions: u32,
+    duplications: u32,
+    restarts: u32,
+    crashes: u32,
+}
+
+#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+struct NodeStatus {
+    /// 1 if the node has crashed, and otherwise 0.
+    crashed: u32,
+    /// How many steps it is ahead of the slowest running node. 0 without `drift` or after a crash.
+    lead: u32,
+}
+
+impl NodeStatus {
+    fn is_running(self) -> bool {
+        self.crashed == 0
+    }
+}
 
 /// An application of a `may` or `must` rule.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
+// RENAME: InjectedInput
 pub struct Input {
-    /// The index of the rule.
+    /// The index of the rule among the `may` and `must` rules.
     pub rule: u32,
+    /// The [offer](super::injections) that is delivered to the node.
     pub offer: FactId,
-    /// The fact that the node gets.
+    /// The fact of the rule's head, which the node derives from the offer.
     pub fact: FactId,
 }
 
-/// What happens in a step, although a fair run need not have it: an input, and faults.
+/// What the adversary does in one step: at most one input, and any faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Injections {
     pub input: Option<Input>,
-    /// The messages that omissions or the crash lose, sorted.
+    /// The messages that are lost, sorted. If the node crashes, they count as no omission.
     pub lost: Vec<Addressed>,
-    /// The messages that are doubled, sorted.
+    /// The messages that arrive twice, sorted.
+    // RENAME: duplicated
     pub doubled: Vec<Addressed>,
+    /// Whether the node restarts at the end of the step.
     pub restarts: bool,
+    /// Whether this is the node's last step.
     pub crashes: bool,
 }
 
 impl Injections {
-    fn words(&self) -> Vec<u32> {
-        let flags = u32::from(self.restarts)
-            | u32::from(self.crashes) << 1
-            | u32::from(self.input.is_some()) << 2;
-        let header = [flags, self.lost.len() as u32];
-        [
-            &header,
-            cast_slice(self.input.as_slice()),
-            cast_slice(&self.lost),
-            cast_slice(&self.doubled),
-        ]
-        .concat()
+    /// Returns words for interning: a header, the input, the lost and the duplicated messages.
+    fn encode(&self) -> Vec<u32> {
+        let input: &[u32] = cast_slice(self.input.as_slice());
+        let lost: &[u32] = cast_slice(&self.lost);
+        let header =
+            [self.restarts.into(), self.crashes.into(), input.len() as u32, lost.len() as u32];
+        [&header, input, lost, cast_slice(&self.doubled)].concat()
     }
 
-    fn from_words(words: &[u32]) -> Self {
-        let flags = words[0];
-        let lost = words[1] as usize;
-        let input = (flags & 4 != 0).then(|| cast([words[2], words[3], words[4]]));
-        let (lost, doubled) =
-            cast_slice(&words[if input.is_some() { 5 } else { 2 }..]).split_at(lost);
+    fn decode(words: &[u32]) -> Self {
+        let (header, words) = words.split_first_chunk().expect("internal error: no header");
+        let [restarts, crashes, input_len, lost_len] = *header;
+        let (input, words) = words.split_at(input_len as usize);
+        let (lost, duplicated) = words.split_at(lost_len as usize);
         Injections {
-            input,
-            lost: lost.to_vec(),
-            doubled: doubled.to_vec(),
-            restarts: flags & 1 != 0,
-            crashes: flags & 2 != 0,
+            input: cast_slice(input).first().copied(),
+            lost: cast_slice(lost).to_vec(),
+            doubled: cast_slice(duplicated).to_vec(),
+            restarts: restarts != 0,
+            crashes: crashes != 0,
         }
     }
 
-    /// Returns how many faults of each kind these are, in the order of an entry.
-    fn counts(&self) -> [u32; FAULTS] {
-        let addressees =
-            |messages: &[Addressed]| messages.chunk_by(|a, b| a.to == b.to).count() as u32;
-        let omissions = if self.crashes { 0 } else { addressees(&self.lost) };
-        [omissions, addressees(&self.doubled), u32::from(self.restarts), u32::from(self.crashes)]
+    /// One omission covers any of the step's messages to one addressee.
+    fn omission_count(&self) -> u32 {
+        if self.crashes { 0 } else { by_addressee(&self.lost).count() as u32 }
+    }
+
+    /// One duplication covers any of the step's messages to one addressee.
+    fn duplication_count(&self) -> u32 {
+        by_addressee(&self.doubled).count() as u32
     }
 }
 
-/// The entries, and the injections that steps can have.
-#[derive(Debug, Clone)]
-pub struct Adversary {
-    /// Each entry has the numbers of omissions, duplications, restarts and crashes that are left.
-    /// Then follow, for each node, 1 if it has crashed, and its lead. Then, for each `may` rule,
-    /// how often it can still be applied. The rest are the inputs so far, as nodes and facts, if
-    /// runs are compared by them.
-    pub entries: Slices,
-    /// Number 0 stands for no injection.
-    injections: Slices,
-    /// The results of [`Self::after`].
-    later: Cache<(u32, NodeId, u32), u32>,
-    drift: Option<u32>,
-    /// The nodes and channels that can fail.
-    limits: FaultLimits,
-    /// Where the limits of `may` rules begin in an entry, and where they end.
-    inputs: [usize; 2],
-    records_inputs: bool,
+/// Splits sorted messages into a nonempty group for each addressee.
+pub(super) fn by_addressee(messages: &[Addressed]) -> impl Iterator<Item = &[Addressed]> {
+    messages.chunk_by(|a, b| a.to == b.to)
 }
 
-const FAULTS: usize = 4;
-
-/// The limit of a `may` rule that has none.
-const UNLIMITED: u32 = u32::MAX;
+/// Interns the adversary's states and injections, and computes its transitions.
+#[derive(Debug, Clone)]
+pub struct Adversary {
+    /// The states, and also the lists of [`Self::intern_input_log`].
+    pub(super) states: Slices,
+    injections: Slices,
+    /// The results of [`Self::after`], by its arguments.
+    successors: Cache<(u32, NodeId, u32), u32>,
+    /// The greatest lead that a node may have.
+    drift: Option<u32>,
+    /// Says which nodes and channels can fail.
+    limits: FaultLimits,
+    /// The position in a state at which the applications left for each rule begin.
+    input_limits_start: usize,
+    /// The position in a state at which the input log begins.
+    input_log_start: usize,
+    logs_inputs: bool,
+}
 
 impl Adversary {
     /// Creates the adversary of a program, if it needs one.
     pub fn new(program: &Program) -> Option<Adversary> {
         let limits = &program.faults;
-        let inputs = &program.environment.inputs;
-        let drift = program.delivery.drift.filter(|_| program.nodes.len() > 1);
-        if !limits.allow_any() && drift.is_none() && inputs.is_empty() {
+        let input_rules = &program.environment.inputs;
+        // A single node cannot get ahead of anyone.
+        let drift = if program.nodes.len() > 1 { program.delivery.drift } else { None };
+        if !limits.allow_any() && drift.is_none() && input_rules.is_empty() {
             return None;
         }
-        let mut entry =
-            vec![limits.omissions, limits.duplications, limits.restarts, limits.crashes];
-        entry.resize(FAULTS + 2 * program.nodes.len(), 0);
-        let first = entry.len();
-        entry.extend(inputs.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
-        let mut injections = Slices::default();
-        injections.intern(&Injections::default().words());
+
+        let FaultLimits { omissions, duplications, restarts, crashes, .. } = *limits;
+        let faults = [FaultCounts { omissions, duplications, restarts, crashes }];
+        let statuses = vec![NodeStatus { crashed: 0, lead: 0 }; program.nodes.len()];
+        let mut initial: Vec<u32> = [cast_slice(&faults), cast_slice(&statuses)].concat();
+        let input_limits_start = initial.len();
+        initial.extend(input_rules.iter().map(|rule| rule.limit.unwrap_or(UNLIMITED)));
+
         Some(Adversary {
-            entries: Slices::starting_with(&entry),
-            injections,
-            later: Cache::default(),
+            states: Slices::starting_with(&initial),
+            injections: Slices::starting_with(&Injections::default().encode()),
+            successors: Cache::default(),
             drift,
             limits: limits.clone(),
-            inputs: [first, entry.len()],
-            records_inputs: program.compares_inputs(),
+            input_limits_start,
+            input_log_start: initial.len(),
+            logs_inputs: program.compares_inputs(),
         })
     }
 
-    /// Whether no fault can happen any more.
-    pub fn is_exhausted(&self, entry: u32) -> bool {
-        self.entries.get(entry)[..FAULTS].iter().all(|&left| left == 0)
+    /// The numbers of omissions, duplications, restarts and crashes that are left, in this order.
+    pub fn faults_left(&self, state: u32) -> [u32; FAULT_WORDS] {
+        *self.states.get(state).first_chunk().expect("internal error: not an adversary's state")
     }
 
-    /// Whether a node has crashed.
-    pub fn has_crashed(&self, entry: u32, node: NodeId) -> bool {
-        self.entries.get(entry)[FAULTS + 2 * node.index()] > 0
+    fn fault_budget(&self, state: u32) -> FaultCounts {
+        cast(self.faults_left(state))
     }
 
-    /// Whether a node can take a step: it has not crashed, and it is not too far ahead of another
-    /// node.
-    pub fn may_step(&self, entry: u32, node: NodeId) -> bool {
-        let lead = self.entries.get(entry)[FAULTS + 2 * node.index() + 1];
-        !self.has_crashed(entry, node) && self.drift.is_none_or(|drift| lead < drift)
+    pub fn has_faults_left(&self, state: u32) -> bool {
+        self.faults_left(state).iter().any(|&count| count > 0)
     }
 
-    /// Whether a `may` rule can still be applied.
-    pub fn allows_input(&self, entry: u32, rule: usize) -> bool {
-        self.entries.get(entry)[self.inputs[0] + rule] > 0
+    #[inline]
+    fn status_range(&self) -> Range<usize> {
+        FAULT_WORDS..self.input_limits_start
     }
 
-    /// Whether some `may` rule can still be applied.
-    pub fn allows_inputs(&self, entry: u32) -> bool {
-        self.entries.get(entry)[self.inputs[0]..self.inputs[1]].iter().any(|&left| left > 0)
+    #[inline]
+    fn status(&self, state: u32, node: NodeId) -> NodeStatus {
+        let start = FAULT_WORDS + STATUS_WORDS * node.index();
+        cast_slice(&self.states.get(state)[start..start + STATUS_WORDS])[0]
     }
 
-    /// Returns a number for the inputs so far, or `None` if they are not recorded.
-    /// [`Self::entries`] has their nodes and facts under this number.
-    pub fn inputs(&mut self, entry: u32) -> Option<u32> {
-        let inputs =
-            self.records_inputs.then(|| self.entries.get(entry)[self.inputs[1]..].to_vec())?;
-        Some(self.entries.intern(&inputs))
+    /// Returns one number that encodes both whether a node has crashed and its lead.
+    pub fn node_status(&self, state: u32, node: NodeId) -> u32 {
+        let NodeStatus { crashed, lead } = self.status(state, node);
+        2 * lead + crashed
     }
 
-    /// The injections with this number.
-    pub fn injections(&self, number: u32) -> Injections {
-        Injections::from_words(self.injections.get(number))
+    pub fn has_crashed(&self, state: u32, node: NodeId) -> bool {
+        !self.status(state, node).is_running()
     }
 
-    /// Returns the number of these injections.
+    /// Whether a node can take a step: it has not crashed, and is not too far ahead of another.
+    pub fn may_step(&self, state: u32, node: NodeId) -> bool {
+        let status = self.status(state, node);
+        status.is_running() && self.drift.is_none_or(|max_lead| status.lead < max_lead)
+    }
+
+    /// For each `may` or `must` rule, how often it can still be applied.
+    #[inline]
+    fn inputs_left(&self, state: u32) -> &[u32] {
+        &self.states.get(state)[self.input_limits_start..self.input_log_start]
+    }
+
+    /// Whether the `may` or `must` rule with this index can still be applied.
+    pub fn allows_input(&self, state: u32, rule: usize) -> bool {
+        self.inputs_left(state)[rule] > 0
+    }
+
+    pub fn has_inputs_left(&self, state: u32) -> bool {
+        self.inputs_left(state).iter().any(|&count| count > 0)
+    }
+
+    /// Iterates over the number of faults left of each kind, and then of inputs left for each rule.
+    // RENAME: faults_and_inputs_left
+    pub fn left(&self, state: u32) -> impl Iterator<Item = u32> {
+        self.faults_left(state).into_iter().chain(self.inputs_left(state).iter().copied())
+    }
+
+    /// The input log of a state, which is empty if inputs are not logged.
+    pub fn inputs_taken(&self, state: u32) -> &[Addressed] {
+        cast_slice(&self.states.get(state)[self.input_log_start..])
+    }
+
+    /// Returns a number for the input log alone, or `None` if inputs are not logged.
+    pub fn intern_input_log(&mut self, state: u32) -> Option<u32> {
+        if !self.logs_inputs {
+            return None;
+        }
+        let log = self.inputs_taken(state).to_vec();
+        Some(self.states.intern(cast_slice(&log)))
+    }
+
+    /// The log for which [`Self::intern_input_log`] has returned this number.
+    pub fn input_log(&self, number: u32) -> &[Addressed] {
+        cast_slice(self.states.get(number))
+    }
+
+    // RENAME: intern_injections
     pub fn number(&mut self, injections: &Injections) -> u32 {
-        self.injections.intern(&injections.words())
+        self.injections.intern(&injections.encode())
     }
 
-    /// Returns all ways to add faults to a step of `node` that has the injections `base`. The step
-    /// sends `sent` to running nodes other than itself. Faults that affect all messages come before
-    /// those that affect a part.
-    ///
-    /// # Errors
-    /// Returns [`Bound::Transitions`] if there are too many.
-    pub fn with_faults(
-        &self,
-        entry: u32,
-        node: NodeId,
-        base: &Injections,
-        sent: &[Addressed],
-    ) -> Result<Vec<Injections>, Stop> {
-        if !self.limits.allow(node) {
-            return Ok(Vec::new());
-        }
-        let left = &self.entries.get(entry)[..FAULTS];
-        let mut all = vec![base.clone()];
-        for to_one in sent.chunk_by(|a, b| a.to == b.to) {
-            if self.limits.can_lose(node, to_one[0].to) {
-                extend(
-                    &mut all,
-                    |one| (one.counts()[0] < left[0]).then(|| to_one.to_vec()),
-                    |one| &mut one.lost,
-                )?;
-            }
-            let arriving = |one: &Injections| {
-                to_one.iter().filter(|message| !one.lost.contains(message)).copied().collect()
-            };
-            extend(
-                &mut all,
-                |one| (one.counts()[1] < left[1]).then(|| arriving(one)),
-                |one| &mut one.doubled,
-            )?;
-        }
-        if left[2] > 0 {
-            all.extend(
-                all.iter()
-                    .map(|one| Injections { restarts: true, ..one.clone() })
-                    .collect::<Vec<_>>(),
-            );
-        }
-        all.remove(0);
-        if left[3] > 0 {
-            let mut crashes = vec![Injections { crashes: true, ..base.clone() }];
-            extend(&mut crashes, |_| Some(sent.to_vec()), |one| &mut one.lost)?;
-            crashes.rotate_left(1);
-            all.extend(crashes);
-        }
-        Ok(all)
+    /// The injections for which [`Self::number`] has returned this number.
+    pub fn injections(&self, number: u32) -> Injections {
+        Injections::decode(self.injections.get(number))
     }
 
-    /// Returns the entry after a step of `node` with these injections.
-    pub fn after(&mut self, entry: u32, node: NodeId, number: u32) -> u32 {
-        if let Some(after) = self.later.get((entry, node, number)) {
-            return after;
+    /// Returns the state after a step of `node` with these injections, which `state` must allow.
+    // RENAME: state_after
+    pub fn after(&mut self, state: u32, node: NodeId, injections: u32) -> u32 {
+        let key = (state, node, injections);
+        if let Some(successor) = self.successors.get(key) {
+            return successor;
         }
-        let injections = self.injections(number);
-        let mut words = self.entries.get(entry).to_vec();
-        for (left, used) in words.iter_mut().zip(injections.counts()) {
-            *left -= used;
+        let words = self.successor_words(state, node, &self.injections(injections));
+        self.successors.put(key, self.states.intern(&words))
+    }
+
+    #[cold]
+    fn successor_words(&self, state: u32, node: NodeId, injections: &Injections) -> Vec<u32> {
+        let mut words = self.states.get(state).to_vec();
+
+        let budget: &mut FaultCounts = &mut cast_slice_mut(&mut words[..FAULT_WORDS])[0];
+        budget.omissions -= injections.omission_count();
+        budget.duplications -= injections.duplication_count();
+        if injections.restarts {
+            budget.restarts -= 1;
         }
-        if let Some(Input { rule, fact, .. }) = injections.input {
-            let left = &mut words[self.inputs[0] + rule as usize];
-            *left -= u32::from(*left != UNLIMITED);
-            // If inputs are recorded, only `must` rules have no limit, and their steps are no
-            // inputs.
-            if self.records_inputs && *left != UNLIMITED {
-                let taken: &[Addressed] = cast_slice(&words[self.inputs[1]..]);
-                let at = self.inputs[1] + 2 * taken.partition_point(|input| input.to <= node);
-                words.splice(at..at, [node.0, fact.0]);
-            }
+        if injections.crashes {
+            budget.crashes -= 1;
         }
-        let nodes = &mut words[FAULTS..self.inputs[0]];
-        nodes[2 * node.index()] |= u32::from(injections.crashes);
+
+        let statuses: &mut [NodeStatus] = cast_slice_mut(&mut words[self.status_range()]);
+        if injections.crashes {
+            statuses[node].crashed = 1;
+        }
         if self.drift.is_some() {
-            nodes[2 * node.index() + 1] += 1;
-            let live = nodes.chunks_exact(2).filter(|node| node[0] == 0).map(|node| node[1]);
-            let least = live.min().unwrap_or(0);
-            for node in nodes.chunks_exact_mut(2) {
-                node[1] = if node[0] == 0 { node[1] - least } else { 0 };
-            }
+            statuses[node].lead += 1;
+            normalize_leads(statuses);
         }
-        self.later.put((entry, node, number), self.entries.intern(&words))
+
+        if let Some(input) = injections.input {
+            self.spend_input(&mut words, node, input);
+        }
+        words
     }
 
-    /// Returns a number for what an entry says about one node.
-    pub fn node_status(&self, entry: u32, node: NodeId) -> u32 {
-        let words = &self.entries.get(entry)[FAULTS + 2 * node.index()..];
-        words[0] + 2 * words[1]
+    /// Counts an input against the limit of its rule in the words of a state, and logs it.
+    fn spend_input(&self, words: &mut Vec<u32>, node: NodeId, input: Input) {
+        let applications_left = &mut words[self.input_limits_start + input.rule as usize];
+        if *applications_left == UNLIMITED {
+            // There is nothing to log either. If inputs are logged, then only `must` rules have no
+            // limit, and their steps are part of the protocol.
+            return;
+        }
+        *applications_left -= 1;
+
+        if self.logs_inputs {
+            let log: &[Addressed] = cast_slice(&words[self.input_log_start..]);
+            let preceding = log.partition_point(|logged| logged.to <= node);
+            let position = self.input_log_start + words_in::<Addressed>() * preceding;
+            words.splice(position..position, [node.0, input.fact.0]);
+        }
     }
 
-    /// Iterates over the numbers of faults and inputs that are left.
-    pub fn left(&self, entry: u32) -> impl Iterator<Item = u32> {
-        let words = self.entries.get(entry);
-        words[..FAULTS].iter().chain(&words[self.inputs[0]..self.inputs[1]]).copied()
-    }
-
-    /// Returns the entry in which each node has its image in `nodes` as its name. `image` renames
-    /// the facts of inputs.
+    /// Returns the image of a state under a symmetry, given the images of nodes and facts.
     pub fn renamed(
         &mut self,
-        entry: u32,
-        nodes: &[NodeId],
-        image: &mut dyn FnMut(FactId) -> FactId,
+        state: u32,
+        node_images: &[NodeId],
+        fact_image: &mut dyn FnMut(FactId) -> FactId,
     ) -> u32 {
-        let old = self.entries.get(entry);
-        let mut words = self.entries.get(entry).to_vec();
-        for (from, &to) in nodes.iter().enumerate() {
-            words[FAULTS + 2 * to.index()..][..2].copy_from_slice(&old[FAULTS + 2 * from..][..2]);
-        }
-        let inputs: &mut [Addressed] = cast_slice_mut(&mut words[self.inputs[1]..]);
-        for input in inputs.iter_mut() {
-            *input = Addressed { to: nodes[input.to], fact: image(input.fact) };
-        }
-        inputs.shared_sort_by_key(|input| input.to);
-        self.entries.intern(&words)
-    }
+        let mut words = self.states.get(state).to_vec();
 
-    /// The numbers of omissions, duplications, restarts and crashes that are left.
-    pub fn faults_left(&self, entry: u32) -> [u32; FAULTS] {
-        self.entries.get(entry).as_chunks().0[0]
-    }
+        let statuses: &mut [NodeStatus] = cast_slice_mut(&mut words[self.status_range()]);
+        for (node, &image) in NodeId::enumerate(node_images) {
+            statuses[image] = self.status(state, node);
+        }
 
-    /// The inputs so far. Empty if they are not recorded.
-    pub fn inputs_taken(&self, entry: u32) -> &[Addressed] {
-        cast_slice(&self.entries.get(entry)[self.inputs[1]..])
+        let log: &mut [Addressed] = cast_slice_mut(&mut words[self.input_log_start..]);
+        for input in log.iter_mut() {
+            *input = Addressed { to: node_images[input.to], fact: fact_image(input.fact) };
+        }
+        // The sort is stable, so each node's inputs stay in their order.
+        log.shared_sort_by_key(|input| input.to);
+
+        self.states.intern(&words)
     }
 }
 
-/// For each of `all`, adds a copy with each nonempty part of its `candidates` in `list`. The
-/// greatest part comes first.
-fn extend(
-    all: &mut Vec<Injections>,
-    candidates: impl Fn(&Injections) -> Option<Vec<Addressed>>,
-    list: fn(&mut Injections) -> &mut Vec<Addressed>,
-) -> Result<(), Stop> {
-    for at in 0..all.len() {
-        let messages = candidates(&all[at]).unwrap_or_default();
-        let parts = 1u64 << messages.len().min(32);
-        if all.len() as u64 + parts > MAX_DELIVERIES / 16 {
-            return Err(Stop::Bound(Bound::Transitions));
-        }
-        for bits in (1..parts).rev() {
-            let mut more = all[at].clone();
-            list(&mut more).extend(
-                (0..messages.len()).filter(|bit| bits >> bit & 1 == 1).map(|bit| messages[bit]),
-            );
-            all.push(more);
-        }
+/// Makes all leads relative to the slowest running node again.
+fn normalize_leads(statuses: &mut [NodeStatus]) {
+    let running = statuses.iter().filter(|status| status.is_running());
+    let slowest = running.map(|status| status.lead).min().unwrap_or(0);
+    for status in statuses {
+        status.lead = if status.is_running() { status.lead - slowest } else { 0 };
     }
-    Ok(())
 }

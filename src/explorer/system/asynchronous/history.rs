@@ -1,131 +1,175 @@
-//! History (semantics §3). If a program has history, a state has the number of its facts after the
-//! snapshots.
+//! History relations (semantics §3), which play the role of history variables in TLA+.
+//!
+//! The *history* is a global set of facts that only grows, and that the protocol cannot read. After
+//! each step, the history rules are applied once. They see the earlier history, the crashes so far,
+//! and the facts of this step. Of the latter, we keep only those that they read, and pass them
+//! around as `recorded` ([`crate::system::local::Moved::recorded`]).
 
-use super::{Asynchronous, Stop};
-use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, Term, Value};
-use search::sorting::InsertAll;
+use super::Asynchronous;
+use super::layout::adversary_state;
+use dedalus::program::{Atom, Fact, NodeId, RelationId, Rule, Term, Value};
+use search::system::{Choice, Stop};
 use search::words::Slices;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::Snapshot;
 use std::collections::BTreeSet;
 
-/// All histories that the search has met.
+/// The number of the history with which every run starts.
+pub(super) const EMPTY_HISTORY: u32 = 0;
+
+/// Interns histories.
 #[derive(Debug, Clone)]
-pub struct Histories {
-    /// Each fact is its relation, its number of values, and these values. Number 0 is the empty
-    /// history.
-    pub table: Slices,
+pub(super) struct HistoryTable {
+    /// Each fact is a 64-bit header with its arity and relation, followed by its
+    /// [encoded](Value::encode) values. All of these are stored in halves.
+    pub encoded: Slices,
 }
 
-impl Histories {
-    /// Creates the table for a program, if it has history.
-    pub fn new(program: &Program) -> Option<Histories> {
-        (!program.environment.history.is_empty())
-            .then(|| Histories { table: Slices::starting_with(&[]) })
+impl HistoryTable {
+    pub fn new() -> Self {
+        HistoryTable { encoded: Slices::starting_with(&[]) }
     }
 
-    pub fn number(&mut self, facts: &BTreeSet<Fact>) -> u32 {
+    pub fn intern(&mut self, facts: &BTreeSet<Fact>) -> u32 {
         let mut words = Vec::new();
         for Fact { relation, values } in facts {
-            words.push(u64::from(relation.0) << 32 | values.len() as u64);
-            for value in values.iter() {
+            words.push(from_halves([values.len() as u32, relation.0]));
+            for value in values {
                 value.encode(&mut words);
             }
         }
-        self.table.intern(
-            &words
-                .into_iter()
-                .flat_map(|word| [word as u32, (word >> 32) as u32])
-                .collect::<Vec<_>>(),
-        )
+
+        let halves: Vec<u32> = words.into_iter().flat_map(to_halves).collect();
+        self.encoded.intern(&halves)
     }
 
-    /// Returns the facts of the history with this number.
-    pub fn facts(&self, number: u32) -> BTreeSet<Fact> {
-        let mut words = self
-            .table
-            .get(number)
-            .as_chunks()
-            .0
-            .iter()
-            .map(|&[low, high]| u64::from(high) << 32 | u64::from(low));
+    pub fn facts(&self, history: u32) -> BTreeSet<Fact> {
+        let (halves, _) = self.encoded.get(history).as_chunks();
+        let mut words = halves.iter().copied().map(from_halves);
+
         let mut facts = BTreeSet::new();
-        while let Some(word) = words.next() {
-            let values = (0..word as u32).filter_map(|_| Value::decode(&mut words)).collect();
-            facts.insert(Fact { relation: RelationId((word >> 32) as u32), values });
+        while let Some(header) = words.next() {
+            let [arity, relation] = to_halves(header);
+            let values = (0..arity).filter_map(|_| Value::decode(&mut words)).collect();
+            facts.insert(Fact { relation: RelationId(relation), values });
         }
         facts
     }
 }
 
+fn to_halves(word: u64) -> [u32; 2] {
+    [word as u32, (word >> u32::BITS) as u32]
+}
+
+fn from_halves([low, high]: [u32; 2]) -> u64 {
+    (u64::from(high) << u32::BITS) | u64::from(low)
+}
+
+/// What determines the history after a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct HistoryKey {
+    node: NodeId,
+    recorded: u32,
+    earlier_history: u32,
+    /// The adversary's state if rules read `crashed`, and otherwise 0.
+    crashes: u32,
+}
+
 impl Asynchronous<'_> {
-    /// Applies the history rules to the step of `node` that led to `next`, and has the facts
-    /// `shown`.
-    pub(super) fn record(
+    /// Applies the history rules to a step of `node`. `next` must be the state after this step,
+    /// except that it still has the earlier history.
+    pub(super) fn update_history(
         &mut self,
         node: NodeId,
-        shown: u32,
+        recorded: u32,
         next: &mut [u32],
     ) -> Result<(), Stop> {
-        let nodes = self.program.nodes.len();
-        let key = (node, shown, next[3 * nodes], self.crash_word(next));
-        next[3 * nodes] = match self.caches.recorded.get(key) {
-            Some(known) => known,
+        let reads_crashes = self.adversary.is_some() && self.program.environment.crashed.is_some();
+        let key = HistoryKey {
+            node,
+            recorded,
+            earlier_history: next[self.history_index()],
+            crashes: if reads_crashes { adversary_state(next) } else { 0 },
+        };
+
+        next[self.history_index()] = match self.caches.histories.get(key) {
+            Some(history) => history,
             None => {
-                let found = self.record_anew(node, shown, next)?;
-                self.caches.recorded.put(key, found)
+                let history = self.record_anew(node, recorded, next)?;
+                self.caches.histories.put(key, history)
             }
         };
         Ok(())
     }
 
-    /// Returns the history after a step.
+    /// Like [`Self::update_history`], but bypasses the cache and returns the new history.
     #[cold]
+    // RENAME: history_after_step
     pub(crate) fn record_anew(
         &mut self,
         node: NodeId,
-        shown: u32,
+        recorded: u32,
         next: &[u32],
     ) -> Result<u32, Stop> {
-        let program = self.program;
-        let mut history = next[3 * self.program.nodes.len()];
-        let ids = self.steps.snapshot(shown).to_vec();
-        if let Some(histories) = self.histories.as_ref().filter(|_| self.may_record(node, shown)) {
-            let facts: BTreeSet<Fact> =
-                ids.iter().map(|&id| self.steps.fact(id).clone()).insert_all();
-            let latest =
-                program.node_ids().map(|other| (other == node).then_some(&facts)).collect();
-            let snapshot = Snapshot {
-                latest,
-                crashed: self.crashed(next),
-                history: &histories.facts(history),
-            };
-            let evaluator = &mut Naive::within(program, self.budget.clone());
-            let after = snapshot.history_after(evaluator, node)?;
-            history = self.histories.as_mut().map_or(history, |histories| histories.number(&after));
-            self.observing += program.observers.len() + ids.len() + snapshot.history.len();
+        let earlier_history = next[self.history_index()];
+        if !self.may_record(node, recorded) {
+            return Ok(earlier_history);
         }
-        Ok(history)
+        let crashed = self.crashed_nodes(next);
+        let histories = self.histories.as_mut().expect("`may_record` implies a history");
+
+        // History rules see no other node than the one that takes the step.
+        let step_facts = self.steps.to_fact_set(self.steps.snapshot(recorded));
+        let mut latest = vec![None; self.program.nodes.len()];
+        latest[node] = Some(&step_facts);
+        let earlier_facts = histories.facts(earlier_history);
+        let snapshot = Snapshot { latest, crashed, history: &earlier_facts };
+
+        let mut evaluator = Naive::within(self.program, self.budget.clone());
+        let new_facts = snapshot.history_after(&mut evaluator, node)?;
+        self.observing += self.program.observers.len() + step_facts.len() + earlier_facts.len();
+        Ok(histories.intern(&new_facts))
     }
 
-    /// Whether a step of `node` with the facts `shown` adds to some history. If not, no history
-    /// rule can notice when it is taken: each of them is about another node, or needs a relation of
-    /// which the step has no fact.
-    pub(crate) fn may_record(&self, node: NodeId, shown: u32) -> bool {
+    /// Whether a history rule might apply to a step, given a suitable earlier history. If not, the
+    /// history cannot depend on when the step is taken: each rule is about another node, or needs a
+    /// relation of which the step has no fact.
+    pub(crate) fn may_record(&self, node: NodeId, recorded: u32) -> bool {
+        self.histories.is_some()
+            && self.program.history_rules().any(|rule| self.may_apply(rule, node, recorded))
+    }
+
+    fn may_apply(&self, history_rule: &Rule, node: NodeId, recorded: u32) -> bool {
+        if let Some(Term::Constant(location)) = history_rule.location
+            && location != self.program.node_value(node)
+        {
+            return false;
+        }
+
+        let step_facts = self.steps.snapshot(recorded);
+        let may_match = |atom: &Atom| {
+            let is_global = self.program.relation(atom.relation).observer;
+            is_global
+                || step_facts.iter().any(|&fact| self.steps.relation_of(fact) == atom.relation)
+        };
+        history_rule.positive.iter().all(may_match)
+    }
+
+    /// Whether a step that adds nothing to the history now might do so if it were postponed. That
+    /// takes a history rule which reads something that other nodes change: history or `crashed`.
+    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
+        if self.histories.is_none() {
+            return Ok(false);
+        }
         let program = self.program;
-        let has = |relation| {
-            self.steps
-                .snapshot(shown)
-                .iter()
-                .any(|&fact| self.steps.fact(fact).relation == relation)
+        let is_shared = |relation| {
+            program.is_history(relation) || program.environment.crashed == Some(relation)
         };
-        let may_apply = |rule: &Rule| {
-            !matches!(rule.location, Some(Term::Constant(at)) if at != program.node_value(node))
-                && rule
-                    .positive
-                    .iter()
-                    .all(|atom| program.relation(atom.relation).observer || has(atom.relation))
-        };
-        self.histories.is_some() && program.history_rules().any(may_apply)
+        if !program.history_rules().flat_map(Rule::reads).any(is_shared) {
+            return Ok(false);
+        }
+
+        let transition = self.local_step(state, choice)?;
+        Ok(self.may_record(choice.node, transition.recorded))
     }
 }

@@ -1,237 +1,256 @@
 //! The choices with inputs and faults, and the states after them (semantics §2 and §5).
 //!
-//! A fault is part of a step. Omissions and crashes drop some of what the step sends, and
-//! duplications send some of it twice. A restart changes what the node carries, and cancels its
-//! timers. After a crash, the node takes no further step, and messages to it vanish.
+//! **Inputs.** To the evaluator, `may put(X) :- value(X);` is a rule by which the node sends itself
+//! an *offer* for each `X`, and so is a `must` rule. Offers never enter a buffer. Instead, each
+//! offer of a node's idle step becomes a choice in which it is the only delivered fact, and from
+//! which the node then derives `put(X)`.
+//!
+//! **Faults** are part of a step. Omissions and crashes drop some of what the step sends, and
+//! duplications send some of it twice. A restart drops the carried facts and timers that are not
+//! durable. After a crash, the node takes no further step, and messages to it vanish.
 
-use super::adversary::{Adversary, Injections, Input};
-use super::transitions::Caches;
-use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
+use super::adversary::{Adversary, Injections, Input, NO_INJECTIONS};
+use super::layout::{adversary_index, adversary_state};
+use super::{Asynchronous, buffer, local, set_buffer, set_local};
+use crate::system::cache::Cache;
+use crate::system::local::{Moved, NOTHING_SENT};
 use crate::system::network::{Addressed, EMPTY};
-use bytemuck::cast_slice;
-use dedalus::program::{Affected, Fact, Fault, LocatedFact, NodeId};
-use search::sorting::SharedSort;
+use bytemuck::{Pod, Zeroable};
+use dedalus::program::NodeId;
+use search::system::{Choice, Stop};
+use search::words::Lists;
 
-/// What the possible faults of a step depend on, and their [`Consequences`].
+/// Results about injections that many transitions have in common.
+#[derive(Debug, Default)]
+pub(super) struct InjectionCaches {
+    /// For a set of sent facts, the number of its list in `offer_lists`.
+    offers: Cache<u32, u32>,
+    offer_lists: Lists<Offer>,
+    /// For a step without faults, the number of its list in `variant_lists`.
+    variants: Cache<InjectionKey, u32>,
+    /// Each list has the injections that add faults to one step.
+    variant_lists: Lists<u32>,
+    effects: Cache<InjectionKey, InjectionEffects>,
+}
+
+/// What it takes to turn an offer into a choice.
+#[derive(Debug, Clone, Copy, Pod, Zeroable)]
+#[repr(C)]
+struct Offer {
+    /// The index of its rule among the `may` and `must` rules.
+    rule: u32,
+    inbox: u32,
+    injections: u32,
+}
+
+/// What determines the faults that a step can have, and their effects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct FaultKey {
-    entry: u32,
+struct InjectionKey {
+    /// The adversary's state before the step.
+    adversary: u32,
     node: NodeId,
+    /// The set of facts that the step would send without faults.
     sent: u32,
     injections: u32,
 }
 
 /// What injections make of a step.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Consequences {
-    /// The numbers of the messages that arrive, and of those that arrive a second time.
-    sent: [u32; 2],
+#[derive(Debug, Clone, Copy)]
+struct InjectionEffects {
+    /// The set of sent facts that are neither lost nor addressed to a crashed node.
+    surviving: u32,
+    /// The set of those that are sent a second time.
+    duplicated: u32,
     restarts: bool,
     crashes: bool,
-    /// Whether the step has no input, and nothing that it sends arrives.
-    is_silent: bool,
+    /// Whether the node crashes, takes no input, and nothing that it sends survives.
+    is_bare_crash: bool,
 }
 
 impl Asynchronous<'_> {
-    fn adversary(&mut self) -> &mut Adversary {
+    pub(super) fn expect_adversary(&self) -> &Adversary {
+        self.adversary.as_ref().expect("internal error: injections without an adversary")
+    }
+
+    fn expect_adversary_mut(&mut self) -> &mut Adversary {
         self.adversary.as_mut().expect("internal error: injections without an adversary")
     }
 
-    /// Adds the choices with inputs and faults to the choices of a node. `first` is the index of
-    /// its first choice.
-    pub(super) fn add_injections(
+    /// Appends the choices of a node that have an input or faults. Its other choices must be
+    /// `choices[first_choice..]`, starting with the idle step.
+    pub(super) fn add_injection_choices(
         &mut self,
         state: &[u32],
-        first: usize,
+        first_choice: usize,
         choices: &mut Vec<Choice>,
     ) -> Result<(), Stop> {
-        let entry = state[state.len() - 1];
-        let node = choices[first].node;
-        if self.adversary().allows_inputs(entry) {
-            self.add_inputs(state, node, choices);
+        if self.expect_adversary().has_inputs_left(adversary_state(state)) {
+            self.add_input_choices(state, choices[first_choice].node, choices);
         }
-        if self.adversary().is_exhausted(entry) {
-            return Ok(());
-        }
-        for at in first..choices.len() {
-            let choice = choices[at];
-            // If the step fails, the search finds the error by itself.
-            let Ok(moved) = self.moved(state, choice) else { continue };
-            let key = FaultKey { entry, node, sent: moved.sent, injections: choice.injections };
-            let list = match self.caches.possible.get(key) {
-                Some(list) => list,
-                None => self.list_faults(key)?,
-            };
-            for index in 0..self.caches.lists.get(list).len() {
-                let injections = self.caches.lists.get(list)[index];
-                // If no property sees a crashed node, all crashes without an effect on others lead
-                // to the same state.
-                let is_repeated = at > first && !self.tests_snapshots && {
-                    let Consequences { crashes, is_silent, .. } =
-                        self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
-                    crashes && is_silent
-                };
-                if !is_repeated {
-                    choices.push(Choice { injections, ..choice });
-                }
-            }
+        if self.expect_adversary().has_faults_left(adversary_state(state)) {
+            self.add_fault_choices(state, first_choice, choices)?;
         }
         Ok(())
     }
 
-    /// Adds a choice for each input that the idle step of a node offers.
-    fn add_inputs(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) {
-        let Ok(idle) = self.steps.moved(node, local(state, node), 0, &[]) else { return };
-        let list = self.caches.offers.get(idle.sent).unwrap_or_else(|| self.list_offers(idle.sent));
-        for &[rule, inbox, injections] in self.caches.lists.get(list).as_chunks().0 {
-            if self.adversary.as_ref().is_some_and(|adversary| {
-                adversary.allows_input(state[state.len() - 1], rule as usize)
-            }) {
+    /// Appends a choice for each offer of the node's idle step whose rule is not used up.
+    fn add_input_choices(&mut self, state: &[u32], node: NodeId, choices: &mut Vec<Choice>) {
+        // If the idle step fails, the search finds the error when it takes that step.
+        let Ok(idle) = self.steps.idle_step(node, local(state, node)) else { return };
+        let list = match self.caches.injections.offers.get(idle.sent) {
+            Some(list) => list,
+            None => self.list_offers(idle.sent),
+        };
+
+        for &Offer { rule, inbox, injections } in self.caches.injections.offer_lists.get(list) {
+            if self.expect_adversary().allows_input(adversary_state(state), rule as usize) {
                 choices.push(Choice { node, inbox, rest: buffer(state, node), injections });
             }
         }
     }
 
-    /// Lists the offers among sent facts, each as its rule, its inbox and its injections. Returns
-    /// the number of the list.
+    /// Lists the offers in a set of sent facts. Returns and caches the number of the list.
     #[cold]
     fn list_offers(&mut self, sent: u32) -> u32 {
-        let mut words = Vec::new();
+        let mut offers = Vec::new();
         for Addressed { fact: offer, .. } in self.steps.sent(sent).to_vec() {
-            let fact = self.steps.fact(offer);
-            let Some(rule) = self.program.input_rule(fact.relation) else { continue };
-            let input = self.steps.fact_id(&self.program.input_of(fact));
-            let injections = Injections {
-                input: Some(Input { rule: rule as u32, offer, fact: input }),
-                ..Injections::default()
+            let Some(rule) = self.program.input_rule(self.steps.relation_of(offer)) else {
+                continue;
             };
-            words.extend([
-                rule as u32,
-                self.traffic.inbox_with(offer),
-                self.adversary().number(&injections),
-            ]);
+            let head = self.program.input_of(self.steps.fact(offer));
+            let input = Input { rule: rule as u32, offer, fact: self.steps.fact_id(&head) };
+            let injections = Injections { input: Some(input), ..Injections::default() };
+            offers.push(Offer {
+                rule: input.rule,
+                inbox: self.traffic.offer_inbox(offer),
+                injections: self.expect_adversary_mut().number(&injections),
+            });
         }
-        self.caches.offers.put(sent, self.caches.lists.intern(&words))
+
+        let caches = &mut self.caches.injections;
+        caches.offers.put(sent, caches.offer_lists.intern(&offers))
     }
 
-    /// Lists the injections with faults that a step can have, and returns the number of the list.
+    /// Appends the faulty variants of each of `choices[first_choice..]`.
+    fn add_fault_choices(
+        &mut self,
+        state: &[u32],
+        first_choice: usize,
+        choices: &mut Vec<Choice>,
+    ) -> Result<(), Stop> {
+        for index in first_choice..choices.len() {
+            let choice = choices[index];
+            // If the step fails, the search finds the error when it takes the step without faults.
+            let Ok(transition) = self.local_step(state, choice) else { continue };
+            let key = InjectionKey {
+                adversary: adversary_state(state),
+                node: choice.node,
+                sent: transition.sent,
+                injections: choice.injections,
+            };
+            let list = match self.caches.injections.variants.get(key) {
+                Some(list) => list,
+                None => self.list_faulty_variants(key)?,
+            };
+
+            // If no property sees a crashed node, then all its bare crashes lead to the same state,
+            // whatever it has received. So the one in its first choice is enough.
+            let skips_bare_crash = index > first_choice && !self.tests_every_snapshot;
+            for variant in 0..self.caches.injections.variant_lists.get(list).len() {
+                let injections = self.caches.injections.variant_lists.get(list)[variant];
+                let variant_key = InjectionKey { injections, ..key };
+                if skips_bare_crash && self.injection_effects(variant_key).is_bare_crash {
+                    continue;
+                }
+                choices.push(Choice { injections, ..choice });
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists the ways to add faults to a step. Returns and caches the number of the list.
     #[cold]
-    fn list_faults(&mut self, key: FaultKey) -> Result<u32, Stop> {
-        let FaultKey { entry, node, sent, injections: base } = key;
-        let exposed = self.exposed(entry, node, sent);
-        let adversary = self.adversary();
-        let all = adversary.with_faults(entry, node, &adversary.injections(base), &exposed)?;
-        let numbers: Vec<u32> = all.iter().map(|injections| adversary.number(injections)).collect();
-        let Caches { possible, lists, .. } = &mut self.caches;
-        Ok(possible.put(key, lists.intern(&numbers)))
+    fn list_faulty_variants(&mut self, key: InjectionKey) -> Result<u32, Stop> {
+        let exposed = self.messages_exposed_to_faults(key.adversary, key.node, key.sent);
+        let adversary = self.expect_adversary_mut();
+        let base = adversary.injections(key.injections);
+        let variants = adversary.with_faults(key.adversary, key.node, &base, &exposed)?;
+        let numbers: Vec<u32> = variants.iter().map(|variant| adversary.number(variant)).collect();
+
+        let caches = &mut self.caches.injections;
+        Ok(caches.variants.put(key, caches.variant_lists.intern(&numbers)))
     }
 
-    /// Returns the messages that faults can affect: those that a step sends to other running nodes.
-    fn exposed(&self, entry: u32, node: NodeId, sent: u32) -> Vec<Addressed> {
-        let is_running =
-            |to| self.adversary.as_ref().is_none_or(|adversary| !adversary.has_crashed(entry, to));
-        self.steps
-            .sent(sent)
-            .iter()
-            .filter(|&&Addressed { to, .. }| to != node && is_running(to))
-            .copied()
-            .collect()
+    /// Returns the sent facts that can be lost or duplicated: those to other running nodes.
+    pub(super) fn messages_exposed_to_faults(
+        &self,
+        adversary_state: u32,
+        sender: NodeId,
+        sent: u32,
+    ) -> Vec<Addressed> {
+        let adversary = self.expect_adversary();
+        let is_exposed = |message: &Addressed| {
+            message.to != sender && !adversary.has_crashed(adversary_state, message.to)
+        };
+        self.steps.sent(sent).iter().copied().filter(is_exposed).collect()
     }
 
-    fn consequences(&mut self, key: FaultKey) -> Consequences {
-        let FaultKey { entry, node, sent, injections: number } = key;
-        if let Some(known) = self.caches.consequences.get(key) {
-            return known;
+    fn injection_effects(&mut self, key: InjectionKey) -> InjectionEffects {
+        if let Some(effects) = self.caches.injections.effects.get(key) {
+            return effects;
         }
-        let Injections { input, lost, doubled, restarts, crashes } =
-            self.adversary().injections(number);
-        let mut arriving: Vec<Addressed> = self.steps.sent(sent).to_vec();
-        arriving.retain(|message @ &Addressed { to, .. }| {
-            !(lost.contains(message)
-                || crashes && to == node
-                || self.adversary().has_crashed(entry, to))
+
+        let adversary = self.expect_adversary();
+        let injections = adversary.injections(key.injections);
+        let is_down_afterwards = |node| {
+            let crashes_now = injections.crashes && node == key.node;
+            crashes_now || adversary.has_crashed(key.adversary, node)
+        };
+        let mut surviving = self.steps.sent(key.sent).to_vec();
+        surviving.retain(|message| {
+            !injections.lost.contains(message) && !is_down_afterwards(message.to)
         });
-        let sent = [&arriving, &doubled].map(|messages| self.steps.number_sent(messages));
-        let is_silent = input.is_none() && arriving.is_empty();
-        self.caches.consequences.put(key, Consequences { sent, restarts, crashes, is_silent })
+
+        let effects = InjectionEffects {
+            surviving: self.steps.intern_sent(&surviving),
+            duplicated: self.steps.intern_sent(&injections.doubled),
+            restarts: injections.restarts,
+            crashes: injections.crashes,
+            is_bare_crash: injections.crashes && injections.input.is_none() && surviving.is_empty(),
+        };
+        self.caches.injections.effects.put(key, effects)
     }
 
-    /// Finishes [`Self::write_successor`] for a system with an adversary. Returns whether the node
-    /// restarts.
-    pub(super) fn apply_injections(
+    /// Takes the place of [`Self::send`] in a system with an adversary: advances the adversary in
+    /// `next`, sends what survives, and applies a restart or crash. Returns whether the node has
+    /// restarted.
+    pub(super) fn send_with_injections(
         &mut self,
         node: NodeId,
-        moved: Moved,
+        transition: Moved,
         injections: u32,
         next: &mut [u32],
     ) -> bool {
-        let entry = next[next.len() - 1];
-        next[next.len() - 1] = self.adversary().after(entry, node, injections);
-        if (moved.sent, injections) == (0, 0) {
+        let before = adversary_state(next);
+        next[adversary_index(next)] = self.expect_adversary_mut().after(before, node, injections);
+        if transition.sent == NOTHING_SENT && injections == NO_INJECTIONS {
             return false;
         }
-        let Consequences { sent, restarts, crashes, .. } =
-            self.consequences(FaultKey { entry, node, sent: moved.sent, injections });
-        for sent in sent {
-            self.send(node, sent, next);
-        }
 
-        if restarts {
-            set_local(next, node, self.steps.restarted(node, moved.next));
+        let key = InjectionKey { adversary: before, node, sent: transition.sent, injections };
+        let effects = self.injection_effects(key);
+        self.send(node, effects.surviving, next);
+        self.send(node, effects.duplicated, next);
+
+        if effects.restarts {
+            set_local(next, node, self.steps.restarted(node, transition.next));
             set_buffer(next, node, self.without_volatile_timers(buffer(next, node)));
         }
-        if crashes {
-            // What a crashed node carries no longer matters.
+        if effects.crashes {
+            // What a crashed node holds no longer matters, so resetting it merges states.
             set_local(next, node, self.steps.initial(node));
             set_buffer(next, node, EMPTY);
         }
-        restarts
-    }
-
-    /// Returns the input and the faults of a choice in a state, for a schedule.
-    pub fn injections(&mut self, state: &[u32], choice: Choice) -> (Option<Fact>, Vec<Fault>) {
-        if choice.injections == 0 {
-            return (None, Vec::new());
-        }
-        let Injections { input, lost, doubled, restarts, crashes } =
-            self.adversary().injections(choice.injections);
-        let sent = self.moved(state, choice).map_or(0, |moved| moved.sent);
-        let exposed = self.exposed(state[state.len() - 1], choice.node, sent);
-        let fact = |fact| self.steps.fact(fact).clone();
-        let affected = |messages: &[Addressed], to: Option<NodeId>| {
-            if exposed.iter().filter(|message| to.is_none_or(|to| message.to == to)).eq(messages) {
-                return Affected::All;
-            }
-            let mut only: Vec<LocatedFact> = messages
-                .iter()
-                .map(|&Addressed { to, fact: id }| LocatedFact { node: to, fact: fact(id) })
-                .collect();
-            only.shared_sort();
-            Affected::Only(only)
-        };
-        let mut faults = Vec::from_iter(restarts.then_some(Fault::Restart));
-        if crashes {
-            faults.push(Fault::Crash(affected(&lost, None)));
-        } else {
-            for (messages, fault) in
-                [(&lost, Fault::Omission as fn(_, _) -> _), (&doubled, Fault::Duplication)]
-            {
-                let parts = messages.chunk_by(|a, b| a.to == b.to);
-                faults
-                    .extend(parts.map(|part| fault(part[0].to, affected(part, Some(part[0].to)))));
-            }
-        }
-        faults.shared_sort();
-        (input.map(|input| fact(input.offer)), faults)
-    }
-
-    /// Returns the inputs for which [`search::system::Outcomes::inputs`] has returned a number.
-    pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
-        let words = self.adversary().entries.get(number).to_vec();
-        let input = |&Addressed { to: node, fact }| LocatedFact {
-            node,
-            fact: self.steps.fact(fact).clone(),
-        };
-        cast_slice(&words).iter().map(input).collect()
+        effects.restarts
     }
 }

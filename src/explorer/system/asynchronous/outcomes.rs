@@ -1,33 +1,77 @@
-//! What a search for fair runs asks about states and steps: output facts, and the messages in
-//! flight.
+//! What a search needs to know about states and steps in order to find the fair runs and their
+//! outcomes. [`Outcomes`] documents most of these methods.
+//!
+//! The search sees messages and output facts only as numbers, which this file also translates back.
 
-use super::{Asynchronous, buffer, local};
-use crate::system::local::StepKey;
+use super::layout::adversary_state;
+use super::{Asynchronous, local};
+use crate::system::local::{LocalId, StepKey};
 use crate::system::network::Addressed;
-use crate::system::network::traffic::Lanes;
-use dedalus::program::{Feature, NodeId};
+use crate::system::network::lanes::{Lanes, link_addressee, link_sender, unordered_link};
+use dedalus::program::{Feature, LocatedFact, NodeId, PropertyKind};
 use search::system::{
-    Choice, Copies, Counted, Effect, Message, MessageKey, Outcomes, Output, OutputBounds,
-    OutputSet, Stop,
+    Choice, Effect, Message, MessageKey, Outcomes, Output, OutputBounds, OutputSet, Stop,
 };
+
+impl Asynchronous<'_> {
+    /// Returns the message with this number, located at its addressee.
+    pub fn message(&self, message: Message) -> LocatedFact {
+        let (_sender, message) = self.sent_message(self.message_numbers.get(message));
+        message
+    }
+
+    /// Returns the sender of a message if that is ordered, and the message at its addressee.
+    // RENAME: sender_and_message
+    pub fn sent_message(&self, (link, fact): MessageKey) -> (Option<NodeId>, LocatedFact) {
+        let node_count = self.program.nodes.len();
+        let addressee = link_addressee(link, node_count);
+        (link_sender(link, node_count), self.located(addressee, fact))
+    }
+
+    /// Returns the output fact with this number.
+    pub fn output(&self, output: Output) -> LocatedFact {
+        let (node, fact) = self.output_numbers.get(output);
+        self.located(node, fact)
+    }
+
+    /// Returns the inputs for which [`Outcomes::inputs`] has returned this number.
+    pub fn inputs_of(&mut self, number: u32) -> Vec<LocatedFact> {
+        let inputs = self.expect_adversary().input_log(number);
+        inputs.iter().map(|input| self.located(input.to, input.fact)).collect()
+    }
+
+    /// Returns the output facts that hold in an idle step from a local state.
+    ///
+    /// # Errors
+    /// Fails if a rule raises a runtime error, or at a limit.
+    pub fn idle_outputs(&mut self, node: NodeId, local: LocalId) -> Result<OutputSet, Stop> {
+        self.steps.outputs(node, local, &[])
+    }
+}
 
 impl Outcomes for Asynchronous<'_> {
     fn has_stopped(&self, state: &[u32], node: NodeId) -> bool {
-        match (&self.adversary, state.last()) {
-            (Some(adversary), Some(&entry)) => adversary.has_crashed(entry, node),
-            _ => false,
+        match &self.adversary {
+            Some(adversary) => adversary.has_crashed(adversary_state(state), node),
+            None => false,
         }
     }
 
     fn obligations(&mut self, state: &[u32]) -> Result<Vec<Message>, Stop> {
+        if !self.program.has(Feature::Must) {
+            return Ok(Vec::new());
+        }
+
+        // A `must` step is possible if the idle step of a running node offers it.
         let mut obligations = Vec::new();
         for node in self.program.node_ids() {
-            if self.program.has(Feature::Must) && !self.has_stopped(state, node) {
-                let idle = self.steps.moved(node, local(state, node), 0, &[])?;
-                for &Addressed { fact: offer, .. } in self.steps.sent(idle.sent) {
-                    if self.program.is_obligation(self.relation_of(offer)) {
-                        obligations.push(self.messages.intern((node.0, offer)));
-                    }
+            if self.has_stopped(state, node) {
+                continue;
+            }
+            let idle = self.steps.idle_step(node, local(state, node))?;
+            for sent in self.steps.sent(idle.sent) {
+                if self.program.is_obligation(self.steps.relation_of(sent.fact)) {
+                    obligations.push(self.message_numbers.intern(unordered_link(node), sent.fact));
                 }
             }
         }
@@ -35,11 +79,15 @@ impl Outcomes for Asynchronous<'_> {
     }
 
     fn is_early(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        Ok(self.program.environment.timely && self.fires_while_busy(state, choice)?)
+        if !self.program.environment.timely || !self.fires_timer(choice) {
+            return Ok(false);
+        }
+        Ok(!self.is_quiet(state)?)
     }
 
     fn is_timeout(&self, message: Message) -> bool {
-        self.is_timer(self.messages.get(message).1)
+        let (_, fact) = self.message_numbers.get(message);
+        self.is_timer(fact)
     }
 
     fn has_history(&self) -> bool {
@@ -47,36 +95,45 @@ impl Outcomes for Asynchronous<'_> {
     }
 
     fn without_observations(&self, state: &[u32]) -> Vec<u32> {
-        let entry = state.last().filter(|_| self.adversary.is_some());
-        state[..2 * self.program.nodes.len()].iter().chain(entry).copied().collect()
+        let locals_and_buffers = &state[..self.end_of_buffers()];
+        if self.adversary.is_some() {
+            [locals_and_buffers, &[adversary_state(state)]].concat()
+        } else {
+            locals_and_buffers.to_vec()
+        }
     }
 
     fn inputs(&mut self, state: &[u32]) -> Option<u32> {
-        self.adversary.as_mut()?.inputs(*state.last()?)
+        let adversary = self.adversary.as_mut()?;
+        adversary.intern_input_log(adversary_state(state))
     }
 
     fn contradicted(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        self.eventual_contradictions(state)
+        if !self.program.has(Feature::Finally) {
+            return Ok(Vec::new());
+        }
+        self.contradictions_of_kind(state, PropertyKind::is_eventual)
     }
 
     fn effect(&mut self, state: &[u32], choice: Choice, effect: &mut Effect) -> Result<(), Stop> {
         let Choice { node, inbox, .. } = choice;
-        let delivered = self.traffic.inbox(inbox);
-        let moved = self.steps.moved(node, local(state, node), inbox, delivered)?;
+        let transition = self.local_step(state, choice)?;
+
         effect.delivered.clear();
-        let Asynchronous { traffic, steps, messages, .. } = self;
-        // An obligation comes from no channel.
-        let is_obligation = |fact| self.program.is_obligation(steps.fact(fact).relation);
-        let note = |link, fact| effect.delivered.push(messages.intern((link, fact)));
-        traffic.delivered(inbox, node, is_obligation, note);
+        let is_obligation = |fact| self.program.is_obligation(self.steps.relation_of(fact));
+        self.traffic.for_each_delivered(inbox, node, is_obligation, |link, fact| {
+            effect.delivered.push(self.message_numbers.intern(link, fact));
+        });
         effect.delivered.sort_unstable();
+
         effect.sent.clear();
-        effect.sent.extend(steps.sent(moved.sent).iter().map(|&Addressed { to, fact }| {
-            let lane = |lanes: &Lanes| lanes.of(node, steps.fact(fact).relation, fact);
-            let link = traffic.link(to, lane);
-            messages.intern((link, fact))
-        }));
+        for &Addressed { to, fact } in self.steps.sent(transition.sent) {
+            let lane_of = |lanes: &Lanes| lanes.lane(node, self.steps.relation_of(fact), fact);
+            let link = self.traffic.link(to, lane_of);
+            effect.sent.push(self.message_numbers.intern(link, fact));
+        }
         effect.sent.sort_unstable();
+
         effect.outputs = self.outputs(state, choice)?;
         Ok(())
     }
@@ -84,18 +141,17 @@ impl Outcomes for Asynchronous<'_> {
     fn outputs(&mut self, state: &[u32], choice: Choice) -> Result<OutputSet, Stop> {
         let Choice { node, inbox, .. } = choice;
         let key = StepKey { node, local: local(state, node), inbox };
-        match self.caches.outputs.get(key) {
-            Some(known) => Ok(known),
-            None => Ok(self
-                .caches
-                .outputs
-                .put(key, self.steps.outputs(node, key.local, self.traffic.inbox(inbox))?)),
+        if let Some(outputs) = self.caches.outputs.get(key) {
+            return Ok(outputs);
         }
+        let outputs = self.steps.outputs(node, key.local, self.traffic.inbox(inbox))?;
+        Ok(self.caches.outputs.put(key, outputs))
     }
 
     fn members(&mut self, node: NodeId, set: OutputSet, outputs: &mut Vec<Output>) {
-        self.steps.members(node, set, &mut self.shown);
-        outputs.extend(self.shown.iter().map(|&id| self.outputs.intern((node, id))));
+        let facts = &mut self.output_scratch;
+        self.steps.members(node, set, facts);
+        outputs.extend(facts.iter().map(|&fact| self.output_numbers.intern(node, fact)));
     }
 
     fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
@@ -106,45 +162,20 @@ impl Outcomes for Asynchronous<'_> {
         self.steps.common_outputs(node, sets)
     }
 
-    fn is_below(&self, output: Output, other: Output) -> bool {
-        if output == other {
+    fn is_below(&self, lower: Output, upper: Output) -> bool {
+        if lower == upper {
             return true;
         }
-        let (node, fact) = self.outputs.get(output);
-        let (at, greater) = self.outputs.get(other);
-        node == at
-            && self.program.is_implied_output(self.steps.fact(fact), self.steps.fact(greater))
+        let (lower_node, lower_fact) = self.output_numbers.get(lower);
+        let (upper_node, upper_fact) = self.output_numbers.get(upper);
+        if lower_node != upper_node {
+            return false;
+        }
+        self.program.is_implied_output(self.steps.fact(lower_fact), self.steps.fact(upper_fact))
     }
 
     fn output_node(&self, output: Output) -> NodeId {
-        self.outputs.get(output).0
-    }
-}
-
-impl Counted for Asynchronous<'_> {
-    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
-        messages.clear();
-        for node in self.program.node_ids() {
-            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
-                messages.push((self.messages.intern((link, fact)), copies));
-            });
-        }
-        messages.sort_unstable();
-    }
-
-    fn at_rest(&self, state: &[u32]) -> bool {
-        self.program.node_ids().all(|node| buffer(state, node) == crate::system::network::EMPTY)
-    }
-
-    fn saturated(&self, state: &[u32]) -> bool {
-        self.program.node_ids().any(|node| self.traffic.saturated(buffer(state, node)))
-    }
-
-    fn grew(&self, state: &[u32], next: &[u32]) -> bool {
-        self.has_grown(state, next)
-    }
-
-    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
-        self.pumped_between(earlier, later)
+        let (node, _) = self.output_numbers.get(output);
+        node
     }
 }

@@ -1,15 +1,21 @@
-//! The parts of a state, for a search that takes states apart ([`crate::safety`]).
+//! Lets symmetry reduction ([`crate::reduction::renaming`]) inspect and rename a state word by
+//! word.
+//!
+//! A symmetry permutes the names of nodes and values, which affects a word in two ways. If it swaps
+//! the nodes `a` and `b`, then the buffer `{vote(b)}` of `a` becomes `{vote(a)}`
+//! ([`Parts::renamed`]), and moves to the position of the buffer of `b` ([`Part::moved`]).
 
-use super::{Asynchronous, Choice, Stop, buffer, local, set_buffer};
+use super::Asynchronous;
+use super::layout::WORDS_PER_NODE;
 use crate::eval::store::FactId;
-use crate::system::local::{LocalId, LocalSteps};
-use crate::system::network::EMPTY;
-use crate::system::network::traffic::Traffic;
-use dedalus::program::{Fact, NodeId, Program, Rule};
-use search::system::{BufferId, Copies, System as _};
+use crate::system::local::{LocalId, LocalSteps, UNDEFINED_SNAPSHOT};
+use crate::system::network::lanes::link_sender;
+use dedalus::program::{Fact, NodeId, Program};
+use search::system::{BufferId, System as _};
 
-/// What a word of a state stands for.
+/// What a word of a state stands for. See [`super::layout`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: StatePart
 pub(crate) enum Part {
     /// The local state of this node.
     Local(NodeId),
@@ -22,49 +28,58 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    /// Returns the index in a renamed state for this part at the index `at`. `nodes` has the image
-    /// of each node.
-    pub fn moved(self, at: usize, nodes: &[NodeId]) -> usize {
-        match self {
-            Part::Local(node) | Part::Buffer(node) => {
-                at - 2 * node.index() + 2 * nodes[node].index()
-            }
-            Part::Snapshot(node) => at - node.index() + nodes[node].index(),
-            Part::History | Part::Adversary => at,
-        }
+    /// Given the position of this part in a state, returns its position after each node has been
+    /// replaced by its image.
+    // RENAME: renamed_position
+    pub fn moved(self, position: usize, node_images: &[NodeId]) -> usize {
+        let (node, stride) = match self {
+            Self::Local(node) | Self::Buffer(node) => (node, WORDS_PER_NODE),
+            Self::Snapshot(node) => (node, 1),
+            Self::History | Self::Adversary => return position,
+        };
+        let position_for_first_node = position - stride * node.index();
+        position_for_first_node + stride * node_images[node].index()
     }
 }
 
-/// Something that a part of a state contains.
+/// One thing in a part of a state, such as a carried fact, a message or a clock. All have the same
+/// form, so that symmetry reduction can see where each name occurs.
 #[derive(Debug, Clone, Copy)]
+// RENAME: StateItem
 pub(crate) struct Item<'f> {
-    /// The node at which it is.
+    /// The node that it belongs to, or `None` for history.
     pub node: Option<NodeId>,
-    /// The sender, on an ordered channel.
+    /// The sender of an ordered message.
     pub sender: Option<NodeId>,
     pub fact: Option<&'f Fact>,
-    /// The number of copies, a clock or the like.
+    /// A number that no renaming changes, such as a count of copies or a clock. Otherwise 0.
     pub amount: u32,
 }
 
-/// A system whose states can be renamed word by word.
+impl Item<'_> {
+    /// An item that says nothing but its node.
+    fn at_node(node: NodeId) -> Self {
+        Self { node: Some(node), sender: None, fact: None, amount: 0 }
+    }
+}
+
+/// A system whose states can be inspected and renamed word by word.
 pub(crate) trait Parts {
     fn program(&self) -> &Program;
 
     /// Returns what each word of a state stands for.
     fn parts(&self) -> Vec<Part>;
 
-    /// Calls `each` with the contents of a word.
-    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>));
+    /// Calls `visitor` with each item in `word`, which is a value of `part`.
+    fn visit(&self, part: Part, word: u32, visitor: &mut dyn FnMut(Item<'_>));
 
-    /// Returns the word for the image of a part under a symmetry. `nodes` has the image of each
-    /// node.
+    /// Returns the image of `word` under a symmetry, given the images of nodes and facts.
     fn renamed(
         &mut self,
         part: Part,
         word: u32,
-        nodes: &[NodeId],
-        image: &dyn Fn(&Fact) -> Fact,
+        node_images: &[NodeId],
+        fact_image: &dyn Fn(&Fact) -> Fact,
     ) -> u32;
 }
 
@@ -74,55 +89,60 @@ impl Parts for Asynchronous<'_> {
     }
 
     fn parts(&self) -> Vec<Part> {
-        let nodes = || NodeId::range(self.nodes());
-        let own = nodes().flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
-        let shared = [
-            self.histories.as_ref().map(|_| Part::History),
-            self.adversary.as_ref().map(|_| Part::Adversary),
-        ];
-        own.chain(nodes().filter(|_| self.observers).map(Part::Snapshot))
-            .chain(shared.into_iter().flatten())
-            .collect()
+        let mut parts = Vec::with_capacity(self.width());
+        for node in self.program.node_ids() {
+            parts.extend([Part::Local(node), Part::Buffer(node)]);
+        }
+        if self.observers {
+            parts.extend(self.program.node_ids().map(Part::Snapshot));
+        }
+        if self.histories.is_some() {
+            parts.push(Part::History);
+        }
+        if self.adversary.is_some() {
+            parts.push(Part::Adversary);
+        }
+        parts
     }
 
-    fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
-        let fact = |id: FactId| Some(self.steps.fact(id));
-        let at = |node| Item { node: Some(node), sender: None, fact: None, amount: 0 };
-        match (part, &self.histories, &self.adversary) {
-            (Part::Local(node), ..) => {
-                let (clock, carried) = self.steps.carried(node, LocalId(word));
-                each(Item { amount: clock, ..at(node) });
-                for id in carried {
-                    each(Item { fact: fact(id), ..at(node) });
+    fn visit(&self, part: Part, word: u32, visitor: &mut dyn FnMut(Item<'_>)) {
+        let fact_item =
+            |node, fact| Item { fact: Some(self.steps.fact(fact)), ..Item::at_node(node) };
+        match part {
+            Part::Local(node) => {
+                let (clock, facts) = self.steps.carried(node, LocalId(word));
+                visitor(Item { amount: clock, ..Item::at_node(node) });
+                for fact in facts {
+                    visitor(fact_item(node, fact));
                 }
             }
-            (Part::Buffer(node), ..) => {
-                self.traffic.messages(BufferId(word), node, |link, id, amount| {
-                    each(Item {
-                        sender: self.traffic.ends(self.nodes(), link).0,
-                        fact: fact(id),
-                        amount,
-                        ..at(node)
-                    });
-                })
+            Part::Buffer(node) => {
+                self.traffic.messages(BufferId(word), node, |link, fact, copies| {
+                    let sender = link_sender(link, self.nodes());
+                    visitor(Item { sender, amount: copies, ..fact_item(node, fact) });
+                });
             }
-            (Part::Snapshot(node), ..) if word > 0 => {
-                each(at(node));
-                for &id in self.steps.snapshot(word - 1).iter() {
-                    each(Item { fact: fact(id), ..at(node) });
+            Part::Snapshot(_) if word == UNDEFINED_SNAPSHOT => {}
+            Part::Snapshot(node) => {
+                // This item distinguishes an empty snapshot from an undefined one.
+                visitor(Item::at_node(node));
+                for &fact in self.steps.snapshot_facts(word) {
+                    visitor(fact_item(node, fact));
                 }
             }
-            (Part::History, Some(histories), _) => {
-                for fact in histories.facts(word).iter() {
-                    each(Item { node: None, sender: None, fact: Some(fact), amount: 0 });
+            Part::History => {
+                let Some(histories) = &self.histories else { return };
+                for fact in &histories.facts(word) {
+                    visitor(Item { node: None, sender: None, fact: Some(fact), amount: 0 });
                 }
             }
-            (Part::Adversary, _, Some(adversary)) => {
-                for node in NodeId::range(self.nodes()) {
-                    each(Item { amount: adversary.node_status(word, node), ..at(node) });
+            Part::Adversary => {
+                let Some(adversary) = &self.adversary else { return };
+                for node in self.program.node_ids() {
+                    let status = adversary.node_status(word, node);
+                    visitor(Item { amount: status, ..Item::at_node(node) });
                 }
             }
-            _ => {}
         }
     }
 
@@ -130,107 +150,44 @@ impl Parts for Asynchronous<'_> {
         &mut self,
         part: Part,
         word: u32,
-        nodes: &[NodeId],
-        image: &dyn Fn(&Fact) -> Fact,
+        node_images: &[NodeId],
+        fact_image: &dyn Fn(&Fact) -> Fact,
     ) -> u32 {
         let steps = &mut self.steps;
-        let rename = |steps: &mut LocalSteps, id: FactId| {
-            let fact = image(steps.fact(id));
-            steps.fact_id(&fact)
+        let rename = |steps: &mut LocalSteps, fact: FactId| {
+            let image = fact_image(steps.fact(fact));
+            steps.fact_id(&image)
         };
-        match (part, &mut self.histories, &mut self.adversary) {
-            (Part::Local(node), ..) => {
-                let (clock, carried) = steps.carried(node, LocalId(word));
-                let carried: Vec<FactId> =
-                    carried.into_iter().map(|id| rename(steps, id)).collect();
-                steps.local_with(nodes[node], clock, &carried).0
+
+        match part {
+            Part::Local(node) => {
+                let (clock, mut facts) = steps.carried(node, LocalId(word));
+                for fact in &mut facts {
+                    *fact = rename(steps, *fact);
+                }
+                steps.local_with(node_images[node], clock, &facts).0
             }
-            (Part::Buffer(_), ..) => {
-                self.traffic.renamed(BufferId(word), nodes, |id| rename(steps, id)).0
+            Part::Buffer(_) => {
+                self.traffic.renamed(BufferId(word), node_images, |fact| rename(steps, fact)).0
             }
-            (Part::Snapshot(_), ..) if word > 0 => {
-                let mut facts = steps.snapshot(word - 1).to_vec();
-                for id in facts.iter_mut() {
-                    *id = rename(steps, *id);
+            Part::Snapshot(_) if word == UNDEFINED_SNAPSHOT => word,
+            Part::Snapshot(_) => {
+                let mut facts = steps.snapshot_facts(word).to_vec();
+                for fact in &mut facts {
+                    *fact = rename(steps, *fact);
                 }
                 facts.sort_unstable();
-                steps.snapshot_of(&facts) + 1
+                steps.intern_snapshot(&facts)
             }
-            (Part::History, Some(histories), _) => {
-                histories.number(&histories.facts(word).iter().map(image).collect())
+            Part::History => {
+                let Some(histories) = &mut self.histories else { return word };
+                let facts = histories.facts(word).iter().map(fact_image).collect();
+                histories.intern(&facts)
             }
-            (Part::Adversary, _, Some(adversary)) => {
-                adversary.renamed(word, nodes, &mut |id| rename(steps, id))
+            Part::Adversary => {
+                let Some(adversary) = &mut self.adversary else { return word };
+                adversary.renamed(word, node_images, &mut |fact| rename(steps, fact))
             }
-            _ => word,
         }
-    }
-}
-
-impl<'p> Asynchronous<'p> {
-    pub(crate) fn program(&self) -> &'p Program {
-        self.program
-    }
-
-    pub(crate) fn local_steps(&self) -> &LocalSteps {
-        &self.steps
-    }
-
-    pub(crate) fn traffic(&self) -> &Traffic {
-        &self.traffic
-    }
-
-    pub(crate) fn tables_mut(&mut self) -> (&mut LocalSteps, &mut Traffic) {
-        (&mut self.steps, &mut self.traffic)
-    }
-
-    /// Whether it matters for history when a step is taken, even if the step adds nothing to it
-    /// now.
-    pub(crate) fn may_record_later(&mut self, state: &[u32], choice: Choice) -> Result<bool, Stop> {
-        let program = self.program;
-        let is_shared = |relation| {
-            program.is_history(relation) || program.environment.crashed == Some(relation)
-        };
-        if self.histories.is_none() || !program.history_rules().flat_map(Rule::reads).any(is_shared)
-        {
-            return Ok(false);
-        }
-        let facts = self.moved(state, choice)?.recorded;
-        Ok(self.may_record(choice.node, facts))
-    }
-
-    /// Returns the messages that a step puts in flight, each with its addressee and once for each
-    /// copy.
-    pub(crate) fn posted(
-        &mut self,
-        state: &[u32],
-        choice: Choice,
-    ) -> Result<Vec<(NodeId, Fact)>, Stop> {
-        let mut alone = state.to_vec();
-        for node in self.program.node_ids() {
-            set_buffer(&mut alone, node, EMPTY);
-        }
-        let mut next = alone.clone();
-        let moved = self.moved(state, choice)?;
-        if self.adversary.is_some() {
-            self.apply_injections(choice.node, moved, choice.injections, &mut next);
-        } else {
-            self.send(choice.node, moved.sent, &mut next);
-        }
-        let mut posted = Vec::new();
-        for node in self.program.node_ids() {
-            self.traffic.messages(buffer(&next, node), node, |_, fact, copies: Copies| {
-                posted.extend((0..copies).map(|_| (node, self.steps.fact(fact).clone())));
-            });
-        }
-        Ok(posted)
-    }
-
-    /// Whether a step delivers something, and has the same result as the idle step.
-    pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: Choice) -> bool {
-        let idle = self.steps.moved(choice.node, local(state, choice.node), 0, &[]);
-        choice.inbox != 0
-            && idle.is_ok_and(|idle| !idle.violates_invariant)
-            && self.moved(state, choice) == idle
     }
 }

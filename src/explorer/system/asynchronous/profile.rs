@@ -1,211 +1,287 @@
-//! What made a search large: the nodes, relations and messages that have the most variants in a
-//! sample of its states.
+//! Explains why a state space is large, for the advice that comes with an inconclusive answer.
+//!
+//! We look at evenly spaced states of a search, and count the *variants* of each relation, that is,
+//! the distinct sets of facts that it has in them. We also look for columns that behave like
+//! unbounded counters, because they reach a new minimum or maximum late in the search. All of this
+//! is heuristic, and no verdict depends on it.
 
 use super::{Asynchronous, buffer, local};
 use crate::eval::store::FactId;
-use crate::system::local::LocalId;
-use dedalus::program::{NodeId, RelationId, RuleKind, Value};
+use crate::system::local::{LocalId, LocalSteps};
+use dedalus::program::{NodeId, Program, RelationId, RuleKind, Value};
 use search::sorting::{InsertAll, SharedSort};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of states in the sample.
-const MAX_STATES: usize = 1 << 11;
+const MAX_SAMPLES: usize = 1 << 11;
 
-/// The maximum number of facts that are read from local states.
+/// After this many facts, further local states are only counted, and not evaluated.
 const MAX_FACTS: usize = 1 << 19;
 
-/// A column with fewer values has not grown, unless the search has hardly more states than that.
+/// A growing column has at least this many values, unless there are very few samples.
 const MANY_VALUES: usize = 12;
 
-/// A column has settled if the search went on to this many times as many states without finding a
-/// new extreme.
+/// A column has stopped growing if the search went on to this many times as many states without
+/// finding a new extreme.
+const GROWTH_ENDS_AFTER: usize = 4;
+
+/// Likewise, a column has settled after this many times as many states.
 const SETTLED_AFTER: usize = 32;
 
-/// The numbers of variants in a sample of states. Each list starts with the greatest number, and
-/// has none below 2.
+/// What varies most in a sample of states. Each list starts with the greatest count, and has no
+/// count below 2. A column is given by its relation and its index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StateProfile {
     /// The number of states in the sample.
     pub states: usize,
-    /// For each node, the number of its local states.
+    /// For each node, the number of its distinct local states.
     pub nodes: Vec<(NodeId, usize)>,
-    /// For each relation that nodes carry, the number of its contents at the node where it has the
-    /// most.
+    /// For each relation with an `@next` rule, the number of distinct sets of facts that it has, at
+    /// the node where it has the most.
     pub relations: Vec<(RelationId, usize)>,
-    /// For each relation of messages, the number of combinations of them that are in flight.
+    /// For each relation of messages, the number of distinct combinations of them in flight.
     pub messages: Vec<(RelationId, usize)>,
-    /// The relations and columns that have many values, and had not reached their extremes in the
-    /// first quarter of the search.
+    /// The columns that have many values, and reached a new minimum or maximum after the first
+    /// quarter of the search.
     pub growing: BTreeSet<(RelationId, usize)>,
     /// The columns that may still be growing, each with its number of values. A wide search is too
-    /// shallow for a counter to get far, so it is enough that a column has changed twice, and did
-    /// not reach its extremes at the very start.
+    /// shallow for a counter to get far, so here it is enough that a column has three values, and
+    /// did not reach its extremes at the very start.
     pub unsettled: BTreeMap<(RelationId, usize), usize>,
 }
 
-/// A fact in a local state or in flight.
+/// A fact at a node or in flight. `route` and `amount` only serve to tell variants apart, so each
+/// search can encode them in its own way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: SampledFact
 pub(crate) struct Occurrence {
-    /// A number for the route of a message, or 0.
+    /// Identifies where a message is going. 0 for a fact at a node.
     pub route: u32,
     pub fact: FactId,
-    /// A number for its copies.
+    /// Stands for the copies of a message. 1 for a fact at a node.
     pub amount: u32,
 }
 
-/// What is examined of one state.
+/// What a profile needs to know about one state.
 #[derive(Debug, Default)]
+// RENAME: SampledState
 pub(crate) struct Sample {
-    /// The local state of each node that has one.
+    /// The local state of each node, or `None` to ignore the node, for example after a crash.
     pub locals: Vec<Option<LocalId>>,
     pub in_flight: Vec<Occurrence>,
 }
 
-/// For each thing, its distinct contents, each with the number of samples that have it.
-type Contents<K> = BTreeMap<K, BTreeMap<Vec<Occurrence>, usize>>;
-
-/// For each column, its values, each with the first sample that has it.
-type Columns = BTreeMap<(RelationId, usize), BTreeMap<Value, usize>>;
-
-/// Returns the numbers of the states that are examined, of a search with this many.
-pub(crate) fn samples(count: usize) -> impl Iterator<Item = usize> {
-    let states = count.min(MAX_STATES) as u64;
-    (1..=states).map(move |sample| (sample * count as u64 / states) as usize - 1)
+/// Returns evenly spaced indices below `state_count`, which end with the last state.
+// RENAME: sample_indices
+pub(crate) fn samples(state_count: usize) -> impl Iterator<Item = usize> {
+    let sample_count = state_count.min(MAX_SAMPLES) as u64;
+    (1..=sample_count).map(move |sample| (sample * state_count as u64 / sample_count) as usize - 1)
 }
 
 impl Asynchronous<'_> {
-    /// Examines some of the `count` states of a search. `state` returns them by their numbers, in
-    /// the order in which the search has found them. Only the local states and the buffers are
-    /// read. Local states are left out if their idle step fails, or once a limit is reached.
+    /// Profiles a search that has found `state_count` states. `state_at` returns them by index, in
+    /// the order of discovery. Only local states and buffers are read, and a local state
+    /// contributes no facts if its idle step fails or reaches a limit.
     pub fn profile<'s>(
         &mut self,
-        count: usize,
-        state: &dyn Fn(usize) -> &'s [u32],
+        state_count: usize,
+        state_at: &dyn Fn(usize) -> &'s [u32],
     ) -> StateProfile {
-        let sample = |state: &[u32]| {
-            let mut sample = Sample::default();
-            for node in self.program.node_ids() {
-                sample.locals.push(Some(local(state, node)));
-                self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
-                    sample.in_flight.push(Occurrence { route: link, fact, amount: copies })
-                });
-            }
-            sample
-        };
-        self.profile_of(&samples(count).map(state).map(sample).collect::<Vec<_>>())
+        let states: Vec<Sample> =
+            samples(state_count).map(|index| self.sample(state_at(index))).collect();
+        self.profile_of(&states)
     }
 
-    /// Like [`Self::profile`], for the states that [`samples`] names.
-    pub(crate) fn profile_of(&mut self, samples: &[Sample]) -> StateProfile {
-        let program = self.program;
-        let states = samples.len();
-        let carried: BTreeSet<RelationId> = program
-            .rules
-            .iter()
-            .filter(|rule| rule.kind == RuleKind::Inductive)
-            .map(|rule| rule.head.relation)
-            .insert_all();
-        let mut locals = vec![BTreeSet::new(); program.nodes.len()];
-        let mut relations = Contents::new();
-        let mut messages = Contents::new();
-        let mut columns = Columns::new();
-        let mut facts_left = MAX_FACTS;
-        for (sample, state) in samples.iter().enumerate() {
-            let mut in_flight: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();
-            for &message @ Occurrence { fact, .. } in &state.in_flight {
-                in_flight
-                    .entry(self.note_values(fact, sample, &mut columns))
-                    .or_default()
-                    .push(message);
-            }
-            for (node, local) in NodeId::enumerate(&state.locals) {
-                let Some(local) =
-                    local.filter(|&local| locals[node].insert(local) && facts_left > 0)
-                else {
-                    continue;
-                };
-                let facts = self.steps.derived(node, local, &[]).unwrap_or_default();
-                facts_left = facts_left.saturating_sub(facts.len());
-                let mut held: BTreeMap<(RelationId, NodeId), Vec<Occurrence>> = BTreeMap::new();
-                for fact in facts {
-                    let relation = self.note_values(fact, sample, &mut columns);
-                    held.entry((relation, node)).or_default().push(Occurrence {
-                        route: 0,
-                        fact,
-                        amount: 1,
-                    });
-                }
-                held.retain(|(relation, _), _| carried.contains(relation));
-                add(&mut relations, held);
-            }
-            add(&mut messages, in_flight);
+    fn sample(&self, state: &[u32]) -> Sample {
+        let mut sample = Sample::default();
+        for node in self.program.node_ids() {
+            sample.locals.push(Some(local(state, node)));
+            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
+                sample.in_flight.push(Occurrence { route: link, fact, amount: copies });
+            });
         }
-        let mut most: BTreeMap<RelationId, usize> = BTreeMap::new();
-        for (&(relation, node), contents) in &relations {
-            let most = most.entry(relation).or_default();
-            *most = variants(contents, locals[node].len()).max(*most);
+        sample
+    }
+
+    /// Like [`Self::profile`], for a search that has already picked its states with [`samples`].
+    // RENAME: profile_samples
+    pub(crate) fn profile_of(&mut self, states: &[Sample]) -> StateProfile {
+        let mut profiler = Profiler::new(self.program, &mut self.steps);
+        for state in states {
+            profiler.add_sample(state);
+        }
+        profiler.finish()
+    }
+
+    /// Returns the first node with the most distinct messages in flight to it, and their number.
+    /// Returns `None` if no message is in flight.
+    pub fn fullest_buffer(&self, state: &[u32]) -> Option<(NodeId, usize)> {
+        let mut fullest = None;
+        let mut max_count = 0;
+        for node in self.program.node_ids() {
+            let mut count = 0;
+            self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
+            if count > max_count {
+                max_count = count;
+                fullest = Some((node, count));
+            }
+        }
+        fullest
+    }
+}
+
+/// Accumulates a [`StateProfile`], one sample at a time.
+struct Profiler<'a> {
+    steps: &'a mut LocalSteps,
+    /// The relations with an `@next` rule.
+    carried_relations: BTreeSet<RelationId>,
+    /// The number of samples that are complete, which is also the index of the current one.
+    sample_count: usize,
+    facts_left: usize,
+    /// The distinct local states of each node.
+    locals: Vec<BTreeSet<LocalId>>,
+    carried_variants: BTreeMap<(RelationId, NodeId), Variants>,
+    message_variants: BTreeMap<RelationId, Variants>,
+    /// For each column, its values, each with the index of the first sample that has it.
+    columns: BTreeMap<(RelationId, usize), BTreeMap<Value, usize>>,
+}
+
+impl<'a> Profiler<'a> {
+    fn new(program: &Program, steps: &'a mut LocalSteps) -> Self {
+        let inductive_rules = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
+        Profiler {
+            steps,
+            carried_relations: inductive_rules.map(|rule| rule.head.relation).insert_all(),
+            sample_count: 0,
+            facts_left: MAX_FACTS,
+            locals: vec![BTreeSet::new(); program.nodes.len()],
+            carried_variants: BTreeMap::new(),
+            message_variants: BTreeMap::new(),
+            columns: BTreeMap::new(),
+        }
+    }
+
+    fn add_sample(&mut self, sample: &Sample) {
+        self.add_column_values(&sample.in_flight);
+        for (relation, messages) in self.group_by_relation(&sample.in_flight) {
+            self.message_variants.entry(relation).or_default().add(messages);
         }
 
-        let mut growing = BTreeSet::new();
-        let mut unsettled = BTreeMap::new();
-        for (&column, values) in &columns {
-            let extremes = values.first_key_value().into_iter().chain(values.last_key_value());
-            let latest_extreme = extremes.map(|(_, &sample)| sample).max().unwrap_or(0);
-            if values.len() >= MANY_VALUES.min(states / 2).max(2) && latest_extreme > states / 4 {
-                growing.insert(column);
-            }
-            if values.len() > 2 && latest_extreme > states / SETTLED_AFTER {
-                unsettled.insert(column, values.len());
+        for (node, &local) in NodeId::enumerate(&sample.locals) {
+            if let Some(local) = local {
+                self.add_local_state(node, local);
             }
         }
+        self.sample_count += 1;
+    }
+
+    /// Adds the facts of the idle step from a local state, unless that state was seen before.
+    fn add_local_state(&mut self, node: NodeId, local: LocalId) {
+        let is_new = self.locals[node].insert(local);
+        if !is_new || self.facts_left == 0 {
+            return;
+        }
+
+        let derived = self.steps.derived(node, local, &[]).unwrap_or_default();
+        self.facts_left = self.facts_left.saturating_sub(derived.len());
+        let facts: Vec<Occurrence> =
+            derived.into_iter().map(|fact| Occurrence { route: 0, fact, amount: 1 }).collect();
+
+        self.add_column_values(&facts);
+        for (relation, facts) in self.group_by_relation(&facts) {
+            if self.carried_relations.contains(&relation) {
+                self.carried_variants.entry((relation, node)).or_default().add(facts);
+            }
+        }
+    }
+
+    fn add_column_values(&mut self, facts: &[Occurrence]) {
+        for sampled in facts {
+            let fact = self.steps.fact(sampled.fact);
+            for (column, &value) in fact.values.iter().enumerate() {
+                let first_seen = self.columns.entry((fact.relation, column)).or_default();
+                first_seen.entry(value).or_insert(self.sample_count);
+            }
+        }
+    }
+
+    fn group_by_relation(&self, facts: &[Occurrence]) -> BTreeMap<RelationId, Vec<Occurrence>> {
+        let mut groups: BTreeMap<RelationId, Vec<Occurrence>> = BTreeMap::new();
+        for &sampled in facts {
+            groups.entry(self.steps.relation_of(sampled.fact)).or_default().push(sampled);
+        }
+        groups
+    }
+
+    fn finish(self) -> StateProfile {
+        let states = self.sample_count;
+
+        let mut max_variants: BTreeMap<RelationId, usize> = BTreeMap::new();
+        for (&(relation, node), variants) in &self.carried_variants {
+            let count = variants.count(self.locals[node].len());
+            let max = max_variants.entry(relation).or_default();
+            *max = count.max(*max);
+        }
+        let message_counts = self
+            .message_variants
+            .iter()
+            .map(|(&relation, variants)| (relation, variants.count(states)));
+
+        let many_values = (states / 2).clamp(2, MANY_VALUES);
+        let mut growing = BTreeSet::new();
+        let mut unsettled = BTreeMap::new();
+        for (&column, first_seen) in &self.columns {
+            let value_count = first_seen.len();
+            let latest_extreme = latest_extreme(first_seen);
+            if value_count >= many_values && latest_extreme > states / GROWTH_ENDS_AFTER {
+                growing.insert(column);
+            }
+            if value_count > 2 && latest_extreme > states / SETTLED_AFTER {
+                unsettled.insert(column, value_count);
+            }
+        }
+
         StateProfile {
             states,
-            nodes: ranked(program.node_ids().zip(locals.iter().map(BTreeSet::len))),
-            relations: ranked(most.into_iter()),
-            messages: ranked(
-                messages.iter().map(|(&relation, contents)| (relation, variants(contents, states))),
-            ),
+            nodes: ranked(NodeId::enumerate(self.locals.iter().map(BTreeSet::len))),
+            relations: ranked(max_variants.into_iter()),
+            messages: ranked(message_counts),
             growing,
             unsettled,
         }
     }
-
-    /// Returns the node with the most messages in flight to it, and their number. Returns `None` if
-    /// no message is in flight.
-    pub fn fullest_buffer(&self, state: &[u32]) -> Option<(NodeId, usize)> {
-        let count = |node: NodeId| {
-            let mut count = 0;
-            self.traffic.messages(buffer(state, node), node, |_, _, _| count += 1);
-            count
-        };
-        let counted =
-            self.program.node_ids().map(|node| (node, count(node))).filter(|&(_, count)| count > 0);
-        counted.min_by_key(|&(_, count)| Reverse(count))
-    }
-
-    /// Adds the values of a fact to its columns, and returns its relation.
-    fn note_values(&self, fact: FactId, sample: usize, columns: &mut Columns) -> RelationId {
-        let fact = self.steps.fact(fact);
-        for (column, &value) in fact.values.iter().enumerate() {
-            columns.entry((fact.relation, column)).or_default().entry(value).or_insert(sample);
-        }
-        fact.relation
-    }
 }
 
-fn add<K: Ord>(all: &mut Contents<K>, sample: BTreeMap<K, Vec<Occurrence>>) {
-    for (thing, mut content) in sample {
-        content.shared_sort();
-        *all.entry(thing).or_default().entry(content).or_default() += 1;
+/// The distinct sets of facts that one relation has had.
+#[derive(Default)]
+struct Variants {
+    nonempty: BTreeSet<Vec<Occurrence>>,
+    /// In how many states the relation had any facts.
+    states_with_facts: usize,
+}
+
+impl Variants {
+    fn add(&mut self, mut facts: Vec<Occurrence>) {
+        facts.shared_sort();
+        self.nonempty.insert(facts);
+        self.states_with_facts += 1;
+    }
+
+    /// The number of variants in `state_count` states, including the empty one.
+    fn count(&self, state_count: usize) -> usize {
+        let is_sometimes_empty = self.states_with_facts < state_count;
+        if is_sometimes_empty { self.nonempty.len() + 1 } else { self.nonempty.len() }
     }
 }
 
-/// Returns the number of contents in `samples` samples. The empty content is not listed.
-fn variants(contents: &BTreeMap<Vec<Occurrence>, usize>, samples: usize) -> usize {
-    contents.len() + usize::from(contents.values().sum::<usize>() < samples)
+/// Returns the index of the sample by which a column had reached both its minimum and its maximum.
+fn latest_extreme(first_seen: &BTreeMap<Value, usize>) -> usize {
+    let minimum_seen = first_seen.first_key_value().map_or(0, |(_, &sample)| sample);
+    let maximum_seen = first_seen.last_key_value().map_or(0, |(_, &sample)| sample);
+    minimum_seen.max(maximum_seen)
 }
 
+/// Drops whatever does not vary, and sorts the rest by descending count.
 fn ranked<T>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     let mut counts: Vec<(T, usize)> = counts.filter(|&(_, count)| count > 1).collect();
     counts.shared_sort_by_key(|&(_, count)| Reverse(count));

@@ -1,67 +1,96 @@
-//! Finds the messages of which a loop adds copies ([`crate::system::network`]).
+//! Detects *pumped* messages: those of which a loop leaves more copies in flight than it found.
+//!
+//! If `a` sends `ping` to `b` in every step, then a step of `a` leads from a state with one ping to
+//! the same local states with two. The reference search looks for such a pair on the path to a new
+//! state, and then starts over with a [`Counting`] that caps these messages.
+//! [`crate::system::network::unordered`] explains why that loses no runs.
 
+use super::layout::adversary_state;
 use super::{Asynchronous, buffer, local};
 use crate::system::network::EMPTY;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
-use search::system::{Copies, MessageKey};
+use search::system::{Copies, Counted, Message, MessageKey};
 use std::collections::BTreeSet;
 
-/// How copies of messages are counted ([`crate::system::network`]).
+/// How the copies of messages in flight are counted. By default, all counts are exact.
 #[derive(Debug, Clone, Default)]
+// RENAME: CopyCounting
 pub struct Counting {
-    /// The messages that were found to be pumped. They are counted up to `cap`. On ordered
-    /// channels, each one comes with its sender.
+    /// The messages that are counted only up to `cap`, each with its sender if it is ordered.
     pub pumped: BTreeSet<(Option<NodeId>, LocatedFact)>,
-    /// The greatest count of a pumped message that is not ω.
+    /// The greatest exact count of a pumped message. Greater counts become ω.
     pub cap: Copies,
 }
 
 impl Counting {
-    /// Returns whether all copies are counted.
+    /// Returns whether no count can become ω.
     pub fn is_exact(&self) -> bool {
         self.pumped.is_empty()
     }
 }
 
 impl Asynchronous<'_> {
-    /// Whether the copies of a message are counted only up to the cap.
-    pub(super) fn is_pumped(&self, message: MessageKey) -> bool {
-        self.pumped.contains(&message)
-    }
-
-    /// Returns the relations of the messages that were found to be pumped.
+    /// Returns the relations of the messages that are counted only up to the cap.
     pub fn pumped_relations(&self) -> BTreeSet<RelationId> {
-        self.pumped.iter().map(|&(_, fact)| self.relation_of(fact)).collect()
+        self.pumped.iter().map(|&(_, fact)| self.steps.relation_of(fact)).collect()
+    }
+}
+
+impl Counted for Asynchronous<'_> {
+    fn in_flight(&mut self, state: &[u32], messages: &mut Vec<(Message, Copies)>) {
+        messages.clear();
+        for node in self.program.node_ids() {
+            self.traffic.messages(buffer(state, node), node, |link, fact, copies| {
+                messages.push((self.message_numbers.intern(link, fact), copies));
+            });
+        }
+        messages.sort_unstable();
     }
 
-    /// See [`search::system::Counted::grew`].
-    pub(super) fn has_grown(&self, state: &[u32], next: &[u32]) -> bool {
-        self.program
-            .node_ids()
-            .filter(|&node| ![EMPTY, buffer(state, node)].contains(&buffer(next, node)))
-            .any(|node| {
-                let most = self.traffic.most(buffer(next, node));
-                most >= 2 && most.is_power_of_two() && most > self.traffic.most(buffer(state, node))
-            })
+    fn at_rest(&self, state: &[u32]) -> bool {
+        self.program.node_ids().all(|node| buffer(state, node) == EMPTY)
     }
 
-    /// See [`search::system::Counted::pumped`].
-    pub(super) fn pumped_between(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
-        let mut more = Vec::new();
-        if self.adversary.is_some() && earlier.last() != later.last() {
+    fn saturated(&self, state: &[u32]) -> bool {
+        self.program.node_ids().any(|node| self.traffic.is_saturated(buffer(state, node)))
+    }
+
+    fn grew(&self, state: &[u32], next: &[u32]) -> bool {
+        for node in self.program.node_ids() {
+            let before = buffer(state, node);
+            let after = buffer(next, node);
+            if after == EMPTY || after == before {
+                continue;
+            }
+
+            // Looking for a loop is costly, so ask for it only when a count reaches 2, 4, 8, ….
+            let count = self.traffic.most(after);
+            let is_milestone = count >= 2 && count.is_power_of_two();
+            if is_milestone && count > self.traffic.most(before) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn pumped(&self, earlier: &[u32], later: &[u32]) -> Option<Vec<MessageKey>> {
+        if self.adversary.is_some() && adversary_state(earlier) != adversary_state(later) {
             return None;
         }
         if self.program.node_ids().any(|node| local(earlier, node) != local(later, node)) {
             return None;
         }
+
+        let mut newly_pumped = Vec::new();
         for node in self.program.node_ids() {
-            let before = buffer(earlier, node);
-            let after = buffer(later, node);
-            let grown = self.traffic.covered(before, after, node)?;
-            more.extend(
-                grown.into_iter().filter(|&pair| !self.is_pumped(pair) && !self.is_timer(pair.1)),
-            );
+            let surplus = self.traffic.surplus(buffer(earlier, node), buffer(later, node), node)?;
+            for (link, fact) in surplus {
+                // A timer has at most one copy, so it cannot pile up.
+                if !self.pumped.contains(&(link, fact)) && !self.is_timer(fact) {
+                    newly_pumped.push((link, fact));
+                }
+            }
         }
-        (!more.is_empty()).then_some(more)
+        if newly_pumped.is_empty() { None } else { Some(newly_pumped) }
     }
 }

@@ -1,186 +1,215 @@
-//! Global snapshots: what each node shows after its latest step, and the properties that this
-//! contradicts.
+//! Evaluates global properties on snapshots (semantics §3).
+//!
+//! A *snapshot* shows each node after its latest step, together with the history and the crashes so
+//! far. It *contradicts* `never r` and `finally never r` if it has a fact of `r`, and `finally r`
+//! if it has none. For `never`, that is a violation. The other two are violated only if such
+//! snapshots recur forever in a fair run, which is for the search to find out.
+//!
+//! Observer rules run on the slow reference evaluator, so the result for each snapshot is memoized.
+//! Properties are identified by their indices in [`Program::properties`].
 
 use super::Asynchronous;
+use super::layout::adversary_index;
+use crate::system::local::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::sorting::InsertAll;
-use search::system::{Outcomes as _, Stop, System as _};
+use search::system::{Outcomes as _, Stop};
 use search::words::equal;
 use semantics::eval::naive::Naive;
 use semantics::snapshot::{Snapshot, contradicts};
 use std::collections::BTreeSet;
 
-/// The properties that snapshots contradict.
+/// The properties that each snapshot contradicts, by [`Asynchronous::snapshot_key`].
 #[derive(Debug, Clone, Default)]
-pub struct Contradictions {
-    numbers: FxHashMap<Box<[u32]>, usize>,
-    /// For each numbered key, the properties as sorted indices.
-    properties: Vec<Vec<u32>>,
-    /// The latest key with its number. A key is the part of a state after the buffers, which most
-    /// steps leave as it is.
-    latest: (Vec<u32>, usize),
+pub(super) struct ContradictionMemo {
+    /// For each key, its position in `results`.
+    positions: FxHashMap<Box<[u32]>, usize>,
+    results: Vec<Vec<u32>>,
+    /// The key of the latest lookup, or empty before the first. Most steps leave the snapshot as it
+    /// is, so comparing with this key saves hashing.
+    latest_key: Vec<u32>,
+    latest_position: usize,
 }
 
-/// Returns whether snapshots matter although they do not recur: for `never`, for history, or
-/// because a rule may fail in one.
-pub fn are_always_needed(program: &Program) -> bool {
+/// Whether a snapshot matters even if it does not recur: for `never`, for history, or because an
+/// observer rule may raise an error in it.
+pub(super) fn every_snapshot_matters(program: &Program) -> bool {
     program.has(Feature::GlobalNever)
         || program.has(Feature::History)
         || program.observers.iter().any(|rule| rule.can_err)
 }
 
 impl Asynchronous<'_> {
-    /// See [`search::system::Outcomes::contradicted`].
-    pub(super) fn eventual_contradictions(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let program = self.program;
-        if !program.has(Feature::Finally) {
-            return Ok(Vec::new());
-        }
-        let is_eventual = |&&index: &&u32| program.properties[index as usize].kind.is_eventual();
-        Ok(self.contradictions(state)?.iter().filter(is_eventual).copied().collect())
+    /// Returns the global `never` properties that the snapshot of a state violates, as sorted
+    /// indices into the program's properties.
+    ///
+    /// # Errors
+    /// Fails if an observer rule raises a runtime error, or at a limit.
+    pub fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        self.contradictions_of_kind(state, |kind| kind == PropertyKind::Never)
     }
 
-    /// For each node, the number of its part of the snapshot plus 1, or 0 if that is undefined.
-    pub(super) fn snapshots<'s>(&self, state: &'s [u32]) -> &'s [u32] {
-        let nodes = self.program.nodes.len();
-        if self.observers { &state[2 * nodes..3 * nodes] } else { &[] }
+    /// Whether [`Self::observed_violations`] would find any. This is cheap enough for every step.
+    #[inline(always)]
+    pub(super) fn snapshot_violates_invariant(&mut self, state: &[u32]) -> Result<bool, Stop> {
+        if !self.tests_every_snapshot {
+            return Ok(false);
+        }
+        // Only observer rules and the built-in `crashed` can make a global `never` relation true.
+        let program = self.program;
+        if program.observers.is_empty() && program.environment.crashed.is_none() {
+            return Ok(false);
+        }
+
+        let is_never =
+            |&index: &u32| program.properties[index as usize].kind == PropertyKind::Never;
+        Ok(self.contradictions(state)?.iter().any(is_never))
+    }
+
+    pub(super) fn contradictions_of_kind(
+        &mut self,
+        state: &[u32],
+        is_wanted: impl Fn(PropertyKind) -> bool,
+    ) -> Result<Vec<u32>, Stop> {
+        let properties = &self.program.properties;
+        let contradicted = self.contradictions(state)?.iter().copied();
+        Ok(contradicted.filter(|&index| is_wanted(properties[index as usize].kind)).collect())
+    }
+
+    /// Returns the properties that the snapshot of a state contradicts, sorted.
+    #[inline]
+    pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
+        let key = self.snapshot_key(state);
+        let is_latest = equal(&self.contradiction_memo.latest_key, key) && !key.is_empty();
+        let position = if is_latest {
+            self.contradiction_memo.latest_position
+        } else {
+            self.look_up_contradictions(state, key)?
+        };
+        Ok(&self.contradiction_memo.results[position])
+    }
+
+    /// Returns the words of a state that determine its snapshot. The adversary is among them only
+    /// if it is needed to tell which nodes have crashed.
+    #[inline]
+    fn snapshot_key<'s>(&self, state: &'s [u32]) -> &'s [u32] {
+        let omits_adversary = self.adversary.is_some() && self.program.faults.crashes == 0;
+        let end = if omits_adversary { adversary_index(state) } else { state.len() };
+        &state[self.end_of_buffers()..end]
+    }
+
+    /// Returns the position of a state's result in the memo, and computes it if it is missing.
+    #[inline(never)]
+    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<usize, Stop> {
+        let position = match self.contradiction_memo.positions.get(key) {
+            Some(&position) => position,
+            None => {
+                let contradicted = self.evaluate_properties(state)?;
+                self.count_observer_work(state);
+
+                let memo = &mut self.contradiction_memo;
+                let position = memo.results.len();
+                memo.positions.insert(key.into(), position);
+                memo.results.push(contradicted);
+                position
+            }
+        };
+
+        key.clone_into(&mut self.contradiction_memo.latest_key);
+        self.contradiction_memo.latest_position = position;
+        Ok(position)
+    }
+
+    fn count_observer_work(&mut self, state: &[u32]) {
+        self.observing += self.program.observers.len();
+        for &word in &state[self.snapshot_range()] {
+            self.observing += self.steps.snapshot_facts(word).len();
+        }
+    }
+
+    /// Computes [`Self::contradictions`] without the memo.
+    fn evaluate_properties(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
+        let words = &state[self.snapshot_range()];
+        if words.is_empty() || words.contains(&UNDEFINED_SNAPSHOT) {
+            return Ok(Vec::new());
+        }
+
+        let facts_by_node = self.decode_snapshot_words(words);
+        let history = match &self.histories {
+            Some(histories) => histories.facts(state[self.history_index()]),
+            None => BTreeSet::new(),
+        };
+        let snapshot = Snapshot {
+            latest: facts_by_node.iter().map(Some).collect(),
+            crashed: self.crashed_nodes(state),
+            history: &history,
+        };
+
+        // `never` sees crashed nodes too, whereas `finally` and `finally never` do not. Each of the
+        // two views is evaluated when the first property needs it.
+        let mut evaluator = Naive::within(self.program, self.budget.clone());
+        let mut view_of_all = None;
+        let mut view_of_running = None;
+        let mut contradicted = Vec::new();
+        for (index, property) in (0..).zip(&self.program.properties) {
+            if !self.program.is_global(property) {
+                continue;
+            }
+
+            let running_only = property.kind.is_eventual() && snapshot.crashed.contains(&true);
+            let view = if running_only { &mut view_of_running } else { &mut view_of_all };
+            let facts = match view {
+                Some(facts) => facts,
+                None => view.insert(snapshot.facts(&mut evaluator, running_only)?),
+            };
+            if facts.as_ref().is_some_and(|facts| contradicts(facts, property)) {
+                contradicted.push(index);
+            }
+        }
+        Ok(contradicted)
+    }
+
+    fn decode_snapshot_words(&self, words: &[u32]) -> Vec<BTreeSet<Fact>> {
+        words.iter().map(|&word| self.steps.to_fact_set(self.steps.snapshot_facts(word))).collect()
     }
 
     /// Returns for each node whether it has crashed.
-    pub(super) fn crashed(&self, state: &[u32]) -> Vec<bool> {
+    pub(super) fn crashed_nodes(&self, state: &[u32]) -> Vec<bool> {
         self.program.node_ids().map(|node| self.has_stopped(state, node)).collect()
     }
 
-    /// Returns a word that determines the facts of `crashed` in a state.
-    pub(super) fn crash_word(&self, state: &[u32]) -> u32 {
-        if self.adversary.is_some() && self.program.environment.crashed.is_some() {
-            state[state.len() - 1]
-        } else {
-            0
-        }
-    }
-
-    /// Empties the snapshot of a node that has crashed, unless a `never` property may read it.
-    pub(super) fn forget_if_crashed(&self, node: NodeId, state: &mut [u32]) {
+    /// Empties the snapshot of a crashed node, so that states which differ only there are merged.
+    /// It is kept if there is a global `never` property, the only kind that could read it.
+    pub(super) fn clear_snapshot_if_crashed(&self, node: NodeId, state: &mut [u32]) {
         let program = self.program;
-        let is_read = program.nevers().any(|relation| program.relation(relation).observer);
-        if !is_read && self.has_stopped(state, node) {
-            state[2 * program.nodes.len() + node.index()] = 1;
+        let has_global_never = program.nevers().any(|relation| program.relation(relation).observer);
+        if !has_global_never && self.has_stopped(state, node) {
+            state[self.snapshot_index(node)] = EMPTY_SNAPSHOT;
         }
     }
 
-    /// Returns the properties that the snapshot of a state contradicts, as sorted indices. Results
-    /// are stored for reuse.
-    #[inline]
-    pub(crate) fn contradictions(&mut self, state: &[u32]) -> Result<&[u32], Stop> {
-        // The adversary matters only because it says which nodes have crashed.
-        let unseen = usize::from(self.adversary.is_some() && self.program.faults.crashes == 0);
-        let key = &state[2 * self.program.nodes.len()..state.len() - unseen];
-        if equal(&self.contradictions.latest.0, key) && !key.is_empty() {
-            return Ok(&self.contradictions.properties[self.contradictions.latest.1]);
-        }
-        self.look_up_contradictions(state, key)
-    }
-
-    #[inline(never)]
-    fn look_up_contradictions(&mut self, state: &[u32], key: &[u32]) -> Result<&[u32], Stop> {
-        let number = match self.contradictions.numbers.get(key) {
-            Some(&number) => number,
-            None => {
-                let found = self.observe(state)?;
-                let facts = self
-                    .snapshots(state)
-                    .iter()
-                    .map(|shown| self.steps.snapshot(shown.saturating_sub(1)).len());
-                self.observing += self.program.observers.len() + facts.sum::<usize>();
-                let Contradictions { numbers, properties, .. } = &mut self.contradictions;
-                numbers.insert(key.into(), properties.len());
-                properties.push(found);
-                properties.len() - 1
-            }
-        };
-        self.contradictions.latest.0.clear();
-        self.contradictions.latest.0.extend_from_slice(key);
-        self.contradictions.latest.1 = number;
-        Ok(&self.contradictions.properties[number])
-    }
-
-    /// Returns the `never` relations of observers that hold in the snapshot of a state, as sorted
-    /// indices into the properties.
-    ///
-    /// # Errors
-    /// Fails if an observer rule does, or at a limit.
-    pub fn observed_violations(&mut self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let program = self.program;
-        let is_never =
-            |&&index: &&u32| program.properties[index as usize].kind == PropertyKind::Never;
-        Ok(self.contradictions(state)?.iter().filter(is_never).copied().collect())
-    }
-
-    /// Returns all snapshots in which observers have looked for violations: the facts of each node,
-    /// and then the history. Tests compare them between searches.
+    /// Returns all snapshots on which properties have been evaluated, so that tests can compare
+    /// searches. Each lists the facts of every node, and then the history.
     pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
-        let nodes = self.program.nodes.len();
-        let facts = |&shown: &u32| {
-            self.steps
-                .snapshot(shown - 1)
-                .iter()
-                .map(|&id| self.steps.fact(id).clone())
-                .insert_all()
-        };
-        let history = |key: &[u32]| {
-            self.histories.as_ref().map(|histories| histories.facts(key[nodes])).unwrap_or_default()
-        };
-        let keys = self
-            .contradictions
-            .numbers
-            .keys()
-            .filter(|key| self.observers && !key[..nodes].contains(&0));
-        keys.map(|key| key[..nodes].iter().map(facts).chain([history(key)]).collect()).insert_all()
+        if !self.observers {
+            return BTreeSet::new();
+        }
+        self.contradiction_memo.positions.keys().filter_map(|key| self.decode_key(key)).insert_all()
     }
 
-    /// Computes what [`Self::contradictions`] returns.
-    fn observe(&self, state: &[u32]) -> Result<Vec<u32>, Stop> {
-        let program = self.program;
-        let snapshots = &state[2 * self.nodes()..3 * self.nodes()];
-        if snapshots.is_empty() || snapshots.contains(&0) {
-            return Ok(Vec::new());
+    /// Returns a member of [`Self::tested_snapshots`], or `None` if the snapshot is undefined.
+    fn decode_key(&self, key: &[u32]) -> Option<Vec<BTreeSet<Fact>>> {
+        let (snapshot_words, later_words) = key.split_at(self.program.nodes.len());
+        if snapshot_words.contains(&UNDEFINED_SNAPSHOT) {
+            return None;
         }
-        let facts = |&shown: &u32| -> BTreeSet<Fact> {
-            self.steps
-                .snapshot(shown - 1)
-                .iter()
-                .map(|&id| self.steps.fact(id).clone())
-                .insert_all()
-        };
-        let latest: Vec<BTreeSet<Fact>> = snapshots.iter().map(facts).collect();
-        let history = self
-            .histories
-            .as_ref()
-            .map(|histories| histories.facts(state[3 * snapshots.len()]))
-            .unwrap_or_default();
-        let snapshot = Snapshot {
-            latest: latest.iter().map(Some).collect(),
-            crashed: self.crashed(state),
-            history: &history,
-        };
-        let evaluator = &mut Naive::within(program, self.budget.clone());
-        // What properties see of all nodes, and of the running ones.
-        let mut views = [None, None];
-        let mut found = Vec::new();
-        for (index, property) in
-            (0u32..).zip(&program.properties).filter(|(_, property)| program.is_global(property))
-        {
-            let running_only = property.kind.is_eventual() && snapshot.crashed.contains(&true);
-            let view = match &mut views[usize::from(running_only)] {
-                Some(view) => view,
-                unknown => unknown.insert(snapshot.facts(evaluator, running_only)?),
-            };
-            found.extend(
-                view.as_ref().is_some_and(|facts| contradicts(facts, property)).then_some(index),
-            );
-        }
-        Ok(found)
+
+        let mut fact_sets = self.decode_snapshot_words(snapshot_words);
+        fact_sets.push(match &self.histories {
+            Some(histories) => histories.facts(later_words[0]),
+            None => BTreeSet::new(),
+        });
+        Some(fact_sets)
     }
 }

@@ -1,109 +1,198 @@
-//! The state after a step.
+//! The choices in a state, and the state after each.
+//!
+//! This is the innermost loop of the reference search. Once its caches are warm, a transition
+//! evaluates no rule and allocates nothing.
 
-use super::injections::{Consequences, FaultKey};
-use super::{Asynchronous, Choice, Moved, Stop, buffer, local, set_buffer, set_local};
+use super::adversary::NO_INJECTIONS;
+use super::history::HistoryKey;
+use super::injections::InjectionCaches;
+use super::layout::adversary_state;
+use super::{Asynchronous, buffer, local, set_buffer, set_local};
 use crate::eval::store::FactId;
 use crate::system::cache::Cache;
-use crate::system::local::StepKey;
-use dedalus::program::{NodeId, Program, PropertyKind};
-use search::system::BufferId;
-use search::words::Slices;
+use crate::system::local::{LocalId, Moved, NOTHING_SENT, StepKey};
+use crate::system::network::EMPTY_INBOX;
+use crate::system::network::deliveries::BufferDelivery;
+use crate::system::network::lanes::{Lanes, unordered_link};
+use dedalus::program::{NodeId, PropertyKind};
+use search::system::{BufferId, Choice, OutputSet, Stop};
 
-/// Results that many transitions have in common. With them, a transition allocates nothing.
+/// Results that many transitions have in common.
 #[derive(Debug, Default)]
-pub struct Caches {
-    /// The results of [`Asynchronous::receive`], by its arguments.
-    received: Cache<(NodeId, u32, NodeId, BufferId), BufferId>,
-    /// The number in `lists` of the injections with faults that a step can have, by adversary
-    /// entry, node, sent facts and its other injections.
-    pub possible: Cache<FaultKey, u32>,
-    /// The number in `lists` of the offers among sent facts.
-    pub offers: Cache<u32, u32>,
-    pub lists: Slices,
-    /// What injections make of a step, with the same key as `possible`.
-    pub consequences: Cache<FaultKey, Consequences>,
-    /// The results of [`Asynchronous::record`].
-    pub recorded: Cache<(NodeId, u32, u32, u32), u32>,
-    /// The output facts of a step, by node, local state and inbox.
-    pub outputs: Cache<StepKey, u32>,
+pub(super) struct TransitionCaches {
+    /// The results of [`Asynchronous::enqueue`].
+    enqueued: Cache<EnqueueKey, BufferId>,
+    /// The history after a step.
+    pub histories: Cache<HistoryKey, u32>,
+    /// The output facts of a step.
+    pub outputs: Cache<StepKey, OutputSet>,
+    pub injections: InjectionCaches,
+}
+
+/// What determines the buffer of one addressee after a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct EnqueueKey {
+    sender: NodeId,
+    /// The set of facts that the step sends, to all addressees.
+    sent: u32,
+    addressee: NodeId,
+    buffer: BufferId,
 }
 
 impl Asynchronous<'_> {
-    /// Writes the state after `choice` into `next`, which is cleared first. `moved` is the result
-    /// of its local step. See [`System::step`](super::System::step).
+    /// Appends the choices of one node. Returns `false` if they are unknown, because its buffer has
+    /// overflowed.
+    #[inline(always)]
+    pub(crate) fn add_choices(
+        &mut self,
+        state: &[u32],
+        node: NodeId,
+        choices: &mut Vec<Choice>,
+    ) -> Result<bool, Stop> {
+        if let Some(adversary) = &self.adversary
+            && !adversary.may_step(adversary_state(state), node)
+        {
+            return Ok(true);
+        }
+
+        let deliveries = self.traffic.deliveries(buffer(state, node), node)?;
+        let has_overflowed = deliveries.is_empty();
+        if has_overflowed {
+            return Ok(false);
+        }
+
+        let first_choice = choices.len();
+        let to_choice = |&BufferDelivery { inbox, rest }| Choice {
+            node,
+            inbox,
+            rest,
+            injections: NO_INJECTIONS,
+        };
+        choices.extend(deliveries.iter().map(to_choice));
+        if self.adversary.is_some() {
+            self.add_injection_choices(state, first_choice, choices)?;
+        }
+        Ok(true)
+    }
+
+    /// Takes the local step of a choice. Its faults play no role yet.
+    #[inline(always)]
+    pub(super) fn local_step(&mut self, state: &[u32], choice: Choice) -> Result<Moved, Stop> {
+        let Choice { node, inbox, .. } = choice;
+        self.steps.moved(node, local(state, node), inbox, self.traffic.inbox(inbox))
+    }
+
+    /// Whether a choice delivers something, and yet its local step has the same effects as the idle
+    /// step, which neither fails nor violates an invariant.
+    pub(crate) fn is_like_idle(&mut self, state: &[u32], choice: Choice) -> bool {
+        let Ok(idle) = self.steps.idle_step(choice.node, local(state, choice.node)) else {
+            return false;
+        };
+        if choice.inbox == EMPTY_INBOX || idle.violates_invariant {
+            return false;
+        }
+        self.local_step(state, choice) == Ok(idle)
+    }
+
+    /// Overwrites `next` with the state after `choice`, whose local step is `transition`. Returns
+    /// whether this step or the new snapshot violates an invariant.
     #[inline(always)]
     pub(crate) fn write_successor(
         &mut self,
         state: &[u32],
         choice: Choice,
-        moved: Moved,
+        transition: Moved,
         next: &mut Vec<u32>,
     ) -> Result<bool, Stop> {
         let Choice { node, rest, injections, .. } = choice;
         next.clear();
         next.extend_from_slice(state);
-        set_local(next, node, moved.next);
+        set_local(next, node, transition.next);
         set_buffer(next, node, rest);
-        let mut restarts = false;
+
+        let mut has_restarted = false;
         if self.adversary.is_some() {
-            restarts = self.apply_injections(node, moved, injections, next);
-        } else if moved.sent != 0 {
-            self.send(node, moved.sent, next);
+            has_restarted = self.send_with_injections(node, transition, injections, next);
+        } else if transition.sent != NOTHING_SENT {
+            self.send(node, transition.sent, next);
         }
+
         if self.observers {
-            next[2 * self.program.nodes.len() + node.index()] = if restarts {
+            next[self.snapshot_index(node)] = if has_restarted {
                 self.steps.idle_snapshot(node, local(next, node))?
             } else {
-                moved.snapshot
+                transition.snapshot
             };
             if self.histories.is_some() {
-                self.record(node, moved.recorded, next)?;
+                self.update_history(node, transition.recorded, next)?;
             }
-            if injections != 0 {
-                self.forget_if_crashed(node, next);
+            if injections != NO_INJECTIONS {
+                self.clear_snapshot_if_crashed(node, next);
             }
         }
-        Ok(moved.violates_invariant | self.observers_violate(next)?)
+
+        // The snapshot is tested in any case, because an observer rule may raise an error.
+        let is_bad_snapshot = self.snapshot_violates_invariant(next)?;
+        Ok(transition.violates_invariant || is_bad_snapshot)
     }
 
-    /// Whether a `never` relation of the observers holds in a state.
-    #[inline(always)]
-    pub(super) fn observers_violate(&mut self, state: &[u32]) -> Result<bool, Stop> {
-        let Program { observers, properties, environment, .. } = self.program;
-        if !self.tests_snapshots || observers.is_empty() && environment.crashed.is_none() {
-            return Ok(false);
-        }
-        let is_never = |&index: &u32| properties[index as usize].kind == PropertyKind::Never;
-        Ok(self.contradictions(state)?.iter().any(is_never))
-    }
-
-    /// Adds what a step of `node` sends to the buffers in `next`.
-    pub(super) fn send(&mut self, node: NodeId, sent: u32, next: &mut [u32]) {
-        let mut previous = None;
-        for at in 0..self.steps.sent(sent).len() {
-            let to = self.steps.sent(sent)[at].to;
-            if previous.replace(to) == Some(to) {
+    /// Adds a set of sent facts to the buffers of their addressees in `state`.
+    pub(super) fn send(&mut self, sender: NodeId, sent: u32, state: &mut [u32]) {
+        // The facts are sorted by addressee, and all those for one addressee are enqueued at once.
+        let mut previous_addressee = None;
+        for position in 0..self.steps.sent(sent).len() {
+            let addressee = self.steps.sent(sent)[position].to;
+            if previous_addressee == Some(addressee) {
                 continue;
             }
-            let before = buffer(next, to);
-            let known = self.caches.received.get((node, sent, to, before));
-            set_buffer(next, to, known.unwrap_or_else(|| self.receive(node, sent, to, before)));
+            previous_addressee = Some(addressee);
+
+            let key = EnqueueKey { sender, sent, addressee, buffer: buffer(state, addressee) };
+            let new_buffer = self.caches.enqueued.get(key).unwrap_or_else(|| self.enqueue(key));
+            set_buffer(state, addressee, new_buffer);
         }
     }
 
-    /// Returns the buffer of node `to` with one more copy of what `node` has sent to it.
+    /// Returns and caches the addressee's buffer with one more copy of each fact sent to it.
     #[cold]
-    fn receive(&mut self, node: NodeId, sent: u32, to: NodeId, buffer: BufferId) -> BufferId {
-        let key = (node, sent, to, buffer);
-        let addressed = self.steps.sent(sent).iter().filter(|message| message.to == to);
-        let mut facts: Vec<FactId> = addressed.map(|message| message.fact).collect();
-        let is_plain = facts.iter().all(|&fact| self.program.is_message(self.relation_of(fact)));
-        let buffer = if is_plain { buffer } else { self.set_timers(buffer, &mut facts) };
-        let relation = |fact| self.steps.fact(fact).relation;
-        let is_pumped = |fact| self.pumped.contains(&(to.0, fact));
-        let after = self.traffic.send(buffer, to, &facts, is_pumped, |lanes, fact| {
-            lanes.of(node, relation(fact), fact)
-        });
-        self.caches.received.put(key, after)
+    fn enqueue(&mut self, key: EnqueueKey) -> BufferId {
+        let EnqueueKey { sender, sent, addressee, mut buffer } = key;
+        let messages = self.steps.sent(sent).iter().filter(|message| message.to == addressee);
+        let mut facts: Vec<FactId> = messages.map(|message| message.fact).collect();
+
+        // What a node sends to itself can also be a timer, a cancellation or an offer.
+        if !facts.iter().all(|&fact| self.is_message(fact)) {
+            buffer = self.without_superseded_timers(buffer, &facts);
+            facts = self.messages_and_new_timers(&facts);
+        }
+
+        let is_pumped = |fact| self.pumped.contains(&(unordered_link(addressee), fact));
+        let lane_of = |lanes: &Lanes, fact| lanes.lane(sender, self.steps.relation_of(fact), fact);
+        let new_buffer = self.traffic.send(buffer, addressee, &facts, is_pumped, lane_of);
+        self.caches.enqueued.put(key, new_buffer)
+    }
+
+    /// Returns the `never` properties of single nodes that a local step violates, as sorted indices
+    /// into the program's properties.
+    // RENAME: local_violations
+    pub(crate) fn own_violated_invariants(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<Vec<u32>, Stop> {
+        let derived = self.steps.derived(node, local, delivered)?;
+        let has_fact =
+            |relation| derived.iter().any(|&fact| self.steps.relation_of(fact) == relation);
+
+        let mut violated = Vec::new();
+        for (index, property) in (0..).zip(&self.program.properties) {
+            let is_local_invariant = property.kind == PropertyKind::Never
+                && !self.program.relation(property.relation).observer;
+            if is_local_invariant && has_fact(property.relation) {
+                violated.push(index);
+            }
+        }
+        Ok(violated)
     }
 }

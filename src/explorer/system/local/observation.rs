@@ -1,170 +1,236 @@
-//! What properties and history rules read of a local step (semantics §3, *Snapshots*).
+//! What global properties and history rules read of a local step (semantics §3, *Snapshots*).
 //!
-//! A node's part of a snapshot is a *snapshot word*: the number of its set of facts plus 1, or 0 if
-//! an idle step fails and the facts are undefined. A search that meets such a word also takes the
-//! failing step, and reports its error.
+//! A *snapshot* shows the state that each node's latest step left behind, together with whatever
+//! arrived in that step. A node's part is computed from three sets of facts:
 //!
-//! If properties read only tables and their views, the word is a function of the node's local
-//! state, so it adds no states.
+//! - *during*: those of the latest step,
+//! - *before*: those that this step would have had if it had been idle,
+//! - *after*: those that the next step will have if it is idle.
+//!
+//! The snapshot shows *after*, except that *during* decides about event relations, and about the
+//! facts on which it disagrees with *before*. So if `put(1)` arrives and is stored by
+//! `stored(X)@next :- put(X);`, the snapshot shows both `put(1)` and `stored(1)`.
+//!
+//! A global state stores a node's part as a *snapshot word*, which is [`UNDEFINED_SNAPSHOT`], or
+//! the number of the set of facts plus 1. If properties read only tables and their views, the word
+//! is a function of the node's local state, so it adds no states.
 
-use super::{LocalId, LocalSteps, Taken};
+use super::{EvaluatedStep, LocalId, LocalSteps};
 use crate::eval::store::FactId;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Fact, NodeId, Program, RelationId, RuleKind, Visibility};
+use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleKind, Visibility};
+use search::sorting::InsertAll;
 use search::system::Stop;
 use semantics::budget::Bound;
+use std::collections::BTreeSet;
 
-/// The number of idle steps that wait to be reused.
-const MAX_IDLE_STEPS: usize = 1 << 10;
+/// The snapshot word if one of the idle steps fails. A search that meets this word also takes the
+/// failing step, and reports its error.
+pub(crate) const UNDEFINED_SNAPSHOT: u32 = 0;
 
-/// The relations of nodes that properties and history rules read. All lists are indexed by
-/// relation.
+/// The snapshot word of a node that shows no facts.
+pub(crate) const EMPTY_SNAPSHOT: u32 = EMPTY_SET + 1;
+
+/// The number of the empty set in [`LocalSteps::observed_sets`].
+const EMPTY_SET: u32 = 0;
+
+const MAX_PREFETCHED_IDLE_STEPS: usize = 1 << 10;
+
+/// The relations that global properties and history rules read. To evaluate those, it is enough to
+/// remember the facts of these relations from each step.
 #[derive(Debug, Clone, Default)]
+// RENAME: ObservedRelations
 pub struct Observation {
-    /// How snapshots read each relation, or `None` if no property needs it.
-    shown: Vec<Option<Visibility>>,
-    /// Whether history rules read it.
-    recorded: Vec<bool>,
+    /// For each relation, the moment at which snapshots read it, or `None` if they do not need it.
+    visibility: Vec<Option<Visibility>>,
+    /// For each relation, whether history rules read it.
+    is_recorded: Vec<bool>,
+    /// For each relation, the lattice of its last column.
     lattices: Vec<Option<Lattice>>,
-    /// Whether a snapshot depends on the latest step, and not only on the state that this step left
-    /// behind.
-    needs_step: bool,
+    /// Whether a snapshot always equals *after*, so that it depends on the local state alone.
+    shows_only_state: bool,
 }
 
 impl Observation {
-    /// Returns what a program reads, or `None` if none of its properties is about snapshots.
-    pub fn of(program: &Program) -> Option<Observation> {
-        let mut global =
-            program.properties.iter().filter(|property| program.is_global(property)).peekable();
-        global.peek()?;
-        let rules = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
-        let visibility = program.visibility();
-        let mut shown = vec![None; program.relations.len()];
-        for RelationId(read) in
-            global.map(|property| property.relation).chain(rules.flat_map(|rule| rule.reads()))
-        {
-            shown[read as usize] = Some(visibility[read as usize]);
+    /// Returns what a program observes, or `None` if it has no [global](Program::is_global)
+    /// property.
+    // RENAME: for_program
+    pub fn of(program: &Program) -> Option<Self> {
+        let mut shown: Vec<RelationId> = program
+            .properties
+            .iter()
+            .filter(|property| program.is_global(property))
+            .map(|property| property.relation)
+            .collect();
+        if shown.is_empty() {
+            return None;
         }
-        let mut recorded = vec![false; program.relations.len()];
-        for RelationId(read) in program.history_rules().flat_map(|rule| rule.reads()) {
-            recorded[read as usize] = true;
+        for rule in &program.observers {
+            if rule.kind == RuleKind::Deductive {
+                shown.extend(rule.reads());
+            }
         }
-        let needs_step = shown.iter().flatten().any(|&visibility| visibility != Visibility::After);
+
+        let moments = program.visibility();
+        let mut visibility = vec![None; program.relations.len()];
+        for relation in shown {
+            visibility[relation.0 as usize] = Some(moments[relation.0 as usize]);
+        }
+        let shows_only_state =
+            visibility.iter().flatten().all(|&moment| moment == Visibility::After);
+
+        let mut is_recorded = vec![false; program.relations.len()];
+        for relation in program.history_rules().flat_map(Rule::reads) {
+            is_recorded[relation.0 as usize] = true;
+        }
+
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone()).collect();
-        Some(Observation { shown, recorded, lattices, needs_step })
+        Some(Self { visibility, is_recorded, lattices, shows_only_state })
     }
 
-    /// Returns for each relation whether a property or a history rule reads it.
+    /// Returns for each relation of the program whether a global property, an observer rule or a
+    /// history rule reads it.
     pub fn relations(&self) -> Vec<bool> {
-        self.shown
-            .iter()
-            .zip(&self.recorded)
-            .map(|(shown, &recorded)| shown.is_some() || recorded)
+        std::iter::zip(&self.visibility, &self.is_recorded)
+            .map(|(visibility, &is_recorded)| visibility.is_some() || is_recorded)
             .collect()
+    }
+
+    /// Whether this is the default value, which observes nothing.
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.visibility.is_empty()
     }
 }
 
 impl LocalSteps {
-    fn relation_index(&self, fact: FactId) -> usize {
-        self.fact(fact).relation.0 as usize
+    /// The set of observed facts with this number, sorted. For a snapshot word, use
+    /// [`Self::snapshot_facts`].
+    // RENAME: observed_set
+    pub fn snapshot(&self, set: u32) -> &[FactId] {
+        self.observed_sets.get(set)
     }
 
-    fn visibility(&self, fact: FactId) -> Option<Visibility> {
-        self.observation.shown[self.relation_index(fact)]
+    /// The facts that a snapshot word shows, sorted. An undefined snapshot has none.
+    pub fn snapshot_facts(&self, word: u32) -> &[FactId] {
+        if word == UNDEFINED_SNAPSHOT { &[] } else { self.observed_sets.get(word - 1) }
+    }
+
+    /// Returns the snapshot word that shows these facts.
+    pub fn intern_snapshot(&mut self, sorted_facts: &[FactId]) -> u32 {
+        self.observed_sets.intern(sorted_facts) + 1
+    }
+
+    /// Returns facts in the form that the reference evaluator needs.
+    pub fn to_fact_set(&self, facts: &[FactId]) -> BTreeSet<Fact> {
+        facts.iter().map(|&fact| self.fact(fact).clone()).insert_all()
     }
 
     /// Returns the snapshot word for the facts of an idle step from a local state. A node shows
     /// these before its first step and after a restart.
     ///
     /// # Errors
-    /// Fails at a limit on time or memory, and at an interrupt.
+    /// Fails at a limit on time or memory, and at an interrupt. If the step itself is at fault, the
+    /// result is [`UNDEFINED_SNAPSHOT`] instead.
     pub fn idle_snapshot(&mut self, node: NodeId, local: LocalId) -> Result<u32, Stop> {
         if let Some(word) = self.idle_snapshots.get((node, local)) {
             return Ok(word);
         }
-        let mut idle = Taken::default();
-        let word = match self.steps.take(node, local, &[], &mut idle) {
-            Ok(()) => {
-                let shown: Vec<FactId> = idle
-                    .observed
-                    .iter()
-                    .copied()
-                    .filter(|&fact| self.visibility(fact).is_some())
-                    .collect();
-                if self.idle_steps.len() == MAX_IDLE_STEPS {
-                    self.idle_steps.clear();
-                }
-                self.idle_steps.insert((node, local), idle);
-                self.snapshot_of(&shown) + 1
+
+        let word = match self.evaluate(node, local, &[], EvaluatedStep::default()) {
+            Ok(idle_step) => {
+                let mut shown = idle_step.observed.clone();
+                shown.retain(|&fact| self.visibility(fact).is_some());
+                self.keep_idle_step(node, local, idle_step);
+                self.intern_snapshot(&shown)
             }
-            Err(
-                Stop::RuntimeError { .. }
-                | Stop::Bound(Bound::Facts | Bound::Integer | Bound::Value),
-            ) => 0,
+            Err(Stop::RuntimeError { .. }) => UNDEFINED_SNAPSHOT,
+            Err(Stop::Bound(Bound::Facts | Bound::Integer | Bound::Value)) => UNDEFINED_SNAPSHOT,
             Err(stop) => return Err(stop),
         };
         Ok(self.idle_snapshots.put((node, local), word))
     }
 
-    /// Returns the number of the set of facts that history rules read in the step `self.taken`.
-    pub(super) fn recorded_facts(&mut self) -> u32 {
-        let is_read = |&fact: &FactId| self.observation.recorded[self.relation_index(fact)];
-        let facts: Vec<FactId> = self.taken.observed.iter().copied().filter(is_read).collect();
-        if facts.is_empty() { 0 } else { self.snapshot_of(&facts) }
+    fn keep_idle_step(&mut self, node: NodeId, local: LocalId, step: EvaluatedStep) {
+        if self.prefetched_idle_steps.len() == MAX_PREFETCHED_IDLE_STEPS {
+            self.prefetched_idle_steps.clear();
+        }
+        self.prefetched_idle_steps.insert((node, local), step);
     }
 
-    /// Returns the snapshot word after the step `self.taken`, which started in `local`. This is
-    /// [`semantics::snapshot::shown`] on numbered facts.
-    pub(super) fn snapshot_after(&mut self, node: NodeId, local: LocalId) -> Result<u32, Stop> {
+    /// Returns the number of the set of facts that history rules read in the latest step.
+    pub(super) fn intern_recorded_facts(&mut self) -> u32 {
+        let is_recorded =
+            |&fact: &FactId| self.observation.is_recorded[self.relation_of(fact).0 as usize];
+        let recorded: Vec<FactId> =
+            self.latest_step.observed.iter().copied().filter(is_recorded).collect();
+        if recorded.is_empty() { EMPTY_SET } else { self.observed_sets.intern(&recorded) }
+    }
+
+    /// Returns the snapshot word after the latest step, which `node` took from `local`. This is
+    /// [`semantics::snapshot::shown`] on interned facts.
+    pub(super) fn snapshot_after_latest_step(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+    ) -> Result<u32, Stop> {
         let before = self.idle_snapshot(node, local)?;
-        let after = self.idle_snapshot(node, self.taken.next)?;
-        if before == 0 || after == 0 {
-            return Ok(0);
+        let after = self.idle_snapshot(node, self.latest_step.next)?;
+        if before == UNDEFINED_SNAPSHOT || after == UNDEFINED_SNAPSHOT {
+            return Ok(UNDEFINED_SNAPSHOT);
         }
-        if !self.observation.needs_step {
+        if self.observation.shows_only_state {
             return Ok(after);
         }
-        let [before, after] = [before, after].map(|word| self.snapshot(word - 1));
-        let during = &self.taken.observed;
-        let has_happened = |fact: &FactId| match self.visibility(*fact) {
+
+        let before = self.snapshot_facts(before);
+        let during = &self.latest_step.observed;
+        let after = self.snapshot_facts(after);
+        let is_read_during = |fact: &FactId| match self.visibility(*fact) {
             Some(Visibility::During) => true,
             Some(Visibility::Mixed) => {
-                before.binary_search(fact).is_ok() != during.binary_search(fact).is_ok()
+                let holds_before = before.binary_search(fact).is_ok();
+                let holds_during = during.binary_search(fact).is_ok();
+                holds_before != holds_during
             }
             Some(Visibility::After) | None => false,
         };
-        let happened: Vec<FactId> = during.iter().copied().filter(has_happened).collect();
+
+        let from_during: Vec<FactId> = during.iter().copied().filter(is_read_during).collect();
         let mut shown: Vec<FactId> =
-            after.iter().copied().filter(|fact| !has_happened(fact)).collect();
-        for fact in happened {
+            after.iter().copied().filter(|fact| !is_read_during(fact)).collect();
+        for fact in from_during {
             self.merge_into(&mut shown, fact);
         }
         shown.sort_unstable();
-        Ok(self.snapshot_of(&shown) + 1)
+        Ok(self.intern_snapshot(&shown))
     }
 
-    /// Adds a fact to others. If its last column merges, it is joined with the value that its cell
-    /// has among them.
-    fn merge_into(&mut self, facts: &mut Vec<FactId>, id: FactId) {
-        let Some(lattice) = &self.observation.lattices[self.relation_index(id)] else {
-            return facts.push(id);
-        };
-        let fact = self.fact(id);
-        let joined = facts.iter().enumerate().find_map(|(index, &other)| {
-            let other = Some(self.fact(other)).filter(|other| other.relation == fact.relation)?;
-            let (&value, cell) = fact.values.split_last()?;
-            let value = lattice.join(value, *other.values.strip_prefix(cell)?.first()?).ok()?;
-            Some((
-                index,
-                Fact {
-                    relation: fact.relation,
-                    values: cell.iter().copied().chain([value]).collect(),
-                },
-            ))
-        });
-        match joined {
-            Some((index, joined)) => facts[index] = self.fact_id(&joined),
-            None => facts.push(id),
-        }
+    fn visibility(&self, fact: FactId) -> Option<Visibility> {
+        self.observation.visibility[self.relation_of(fact).0 as usize]
     }
+
+    /// Adds a fact to `facts`, or joins it with one that differs only in its lattice column.
+    fn merge_into(&mut self, facts: &mut Vec<FactId>, added: FactId) {
+        if let Some(lattice) = &self.observation.lattices[self.relation_of(added).0 as usize] {
+            for existing in facts.iter_mut() {
+                if let Some(joined) = join_facts(lattice, self.fact(added), self.fact(*existing)) {
+                    *existing = self.fact_id(&joined);
+                    return;
+                }
+            }
+        }
+        facts.push(added);
+    }
+}
+
+/// Joins the last columns of two facts. Returns `None` if they differ elsewhere, or the join fails.
+fn join_facts(lattice: &Lattice, left: &Fact, right: &Fact) -> Option<Fact> {
+    if left.relation != right.relation {
+        return None;
+    }
+    let (&left_value, key) = left.values.split_last()?;
+    let &right_value = right.values.strip_prefix(key)?.first()?;
+    let joined = lattice.join(left_value, right_value).ok()?;
+    Some(Fact { relation: left.relation, values: [key, &[joined]].concat().into() })
 }

@@ -1,102 +1,128 @@
-//! The messages in flight to all nodes, on an unordered network or on ordered channels, behind one
-//! interface.
+//! One interface for the buffers of [unordered](super::unordered) and [ordered](super::fifo)
+//! networks. The [parent module](super) defines the terms.
+//!
+//! Buffers are interned and never change, so an operation on one returns another [`BufferId`].
 
-use super::fifo::{FifoBuffers, Lane, OVERFLOW};
-use super::{Buffers, Delivery};
+use super::deliveries::BufferDelivery;
+use super::fifo::{FifoBuffers, LaneMessage, OVERFLOW};
+use super::lanes::{Lane, Lanes, Link, unordered_link};
+use super::unordered::UnorderedBuffers;
 use crate::eval::store::FactId;
-use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::program::NodeId;
 use search::checkpoint::{Reader, Writer};
 use search::sorting::SharedSort;
-use search::system::{BufferId, Copies, OMEGA, Stop};
+use search::system::{BufferId, Copies, Stop};
 use std::collections::BTreeMap;
 use std::io;
 
-/// The buffers of a network.
+/// Interns the buffers and inboxes of all nodes.
 #[derive(Debug, Clone)]
 pub enum Traffic {
-    /// The network is unordered: copies may overtake each other.
-    Any(Buffers),
-    /// The channels are ordered: copies from one sender arrive in the order sent.
+    /// Any message may overtake any other.
+    // RENAME: Unordered
+    Any(UnorderedBuffers),
+    /// The messages on one lane arrive in the order in which they were sent.
     Fifo(FifoBuffers, Lanes),
 }
 
-/// The route of a message. Messages are numbered by their link and fact.
-///
-/// On an unordered network, a link is an addressee. On ordered channels, it is a lane and an
-/// addressee, except for messages without an order: those of relations without a connection. Their
-/// senders are not distinguished, so their link is an addressee.
-pub type Link = u32;
-
-/// A set of facts that occurs `copies` times in a row on a lane.
+/// A piece of a buffer in a form that is easy to edit: a set of facts that occurs `copies` times in
+/// a row on a lane. On an unordered network, the set has one fact, whose number serves as the lane.
 #[derive(Debug, Clone)]
-pub(super) struct Entry {
+pub(super) struct BufferEntry {
     pub lane: Lane,
     pub copies: Copies,
     pub facts: Vec<FactId>,
 }
 
-/// Maps messages to lanes. Messages on one lane to the same addressee keep their order.
-///
-/// There is a lane for each connection and sender. The messages of other relations have no order,
-/// so each fact has a lane of its own.
-#[derive(Debug, Clone, Default)]
-pub struct Lanes {
-    nodes: u32,
-    /// For each relation, the number of its connection.
-    connections: Vec<Option<u32>>,
-    /// The number of connections.
-    count: u32,
-}
-
-impl Lanes {
-    /// Returns the lanes of a program.
-    pub fn new(program: &Program) -> Lanes {
-        let relations = (0..program.relations.len() as u32).map(RelationId);
-        let connections: Vec<Option<u32>> =
-            relations.map(|relation| program.connection(relation)).collect();
-        let count = connections.iter().flatten().max().map_or(0, |last| last + 1);
-        Lanes { nodes: program.nodes.len() as u32, connections, count }
-    }
-
-    /// Returns the lane of a fact of this relation.
-    pub fn of(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
-        match self.connections.get(relation.0 as usize).copied().flatten() {
-            Some(connection) => connection * self.nodes + sender.0,
-            None => (self.count + fact.0) * self.nodes,
-        }
-    }
-
-    /// Returns the sender of a lane, if the messages on the lane have an order.
-    pub fn sender(&self, lane: Lane) -> Option<NodeId> {
-        (lane < self.count * self.nodes).then(|| NodeId(lane % self.nodes))
-    }
-
-    fn link(&self, lane: Lane, addressee: NodeId) -> Link {
-        if self.sender(lane).is_some() {
-            (lane + 1) * self.nodes + addressee.0
-        } else {
-            addressee.0
-        }
-    }
+/// The copies of one message that a delivery takes from a buffer.
+pub struct TakenCopies {
+    /// Known only for ordered messages.
+    pub sender: Option<NodeId>,
+    pub fact: FactId,
+    /// 1 if the buffer had ω copies.
+    pub copies: Copies,
 }
 
 impl Traffic {
-    /// Returns the link of a message. `lane` returns its lane.
-    pub fn link(&self, addressee: NodeId, lane: impl FnOnce(&Lanes) -> Lane) -> Link {
+    /// Returns the link of a message. `lane_of` is called only if the network has lanes.
+    pub fn link(&self, addressee: NodeId, lane_of: impl FnOnce(&Lanes) -> Lane) -> Link {
         match self {
-            Traffic::Any(_) => addressee.0,
-            Traffic::Fifo(_, lanes) => lanes.link(lane(lanes), addressee),
+            Traffic::Any(_) => unordered_link(addressee),
+            Traffic::Fifo(_, lanes) => lanes.link(lane_of(lanes), addressee),
         }
     }
 
-    /// Returns the sender of a link in a network of `nodes` nodes, if senders are distinguished,
-    /// and the addressee.
-    pub fn ends(&self, nodes: usize, link: Link) -> (Option<NodeId>, NodeId) {
-        let nodes = nodes as u32;
-        ((link / nodes).checked_sub(1).map(|lane| NodeId(lane % nodes)), NodeId(link % nodes))
+    /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted.
+    /// Only an unordered network calls `is_pumped`, and only an ordered one `lane_of`.
+    pub fn send(
+        &mut self,
+        mut buffer: BufferId,
+        addressee: NodeId,
+        facts: &[FactId],
+        is_pumped: impl Fn(FactId) -> bool,
+        lane_of: impl Fn(&Lanes, FactId) -> Lane,
+    ) -> BufferId {
+        match self {
+            Traffic::Any(buffers) => buffers.send(buffer, facts, is_pumped),
+            Traffic::Fifo(buffers, lanes) => {
+                let mut facts_by_lane: BTreeMap<Lane, Vec<FactId>> = BTreeMap::new();
+                for &fact in facts {
+                    facts_by_lane.entry(lane_of(lanes, fact)).or_default().push(fact);
+                }
+                for (lane, facts) in facts_by_lane {
+                    buffer = buffers.send(buffer, lane, addressee, &facts);
+                }
+                buffer
+            }
+        }
     }
 
-    /// The delivered facts, sorted.
+    /// Returns all deliveries from the buffer of `addressee`, starting with the empty one. Only
+    /// [`OVERFLOW`] has none.
+    ///
+    /// # Errors
+    /// Fails if there are too many deliveries to list, or if the budget runs out.
+    #[inline(always)]
+    pub fn deliveries(
+        &mut self,
+        buffer: BufferId,
+        addressee: NodeId,
+    ) -> Result<&[BufferDelivery], Stop> {
+        match self {
+            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee),
+            Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
+        }
+    }
+
+    /// Sets how many deliveries [`Self::deliveries`] may list for a buffer that is new to it.
+    pub fn limit_deliveries(&mut self, max: u64) {
+        match self {
+            Traffic::Any(buffers) => buffers.deliveries.max_per_buffer = max,
+            Traffic::Fifo(buffers, _) => buffers.deliveries.max_per_buffer = max,
+        }
+    }
+
+    /// Returns what a delivery takes from the buffer `before`.
+    pub fn taken_copies(&self, before: BufferId, delivery: BufferDelivery) -> Vec<TakenCopies> {
+        let mut taken = Vec::new();
+        match self {
+            Traffic::Any(buffers) => {
+                for &fact in buffers.inbox(delivery.inbox) {
+                    let copies = buffers.copies_taken(before, delivery, fact);
+                    taken.push(TakenCopies { sender: None, fact, copies });
+                }
+            }
+            Traffic::Fifo(buffers, lanes) => {
+                for (lane, fact) in buffers.origins(delivery.inbox) {
+                    let copies = buffers.copies_taken(before, delivery, lane, fact);
+                    taken.push(TakenCopies { sender: lanes.sender(lane), fact, copies });
+                }
+            }
+        }
+        taken
+    }
+
+    /// The facts of an inbox, sorted.
     #[inline]
     pub fn inbox(&self, inbox: u32) -> &[FactId] {
         match self {
@@ -105,72 +131,66 @@ impl Traffic {
         }
     }
 
-    /// Returns the number of a set of delivered facts that has only this fact, which does not come
-    /// from a buffer.
-    pub fn inbox_with(&mut self, fact: FactId) -> u32 {
+    /// Returns the inbox of a step that takes the offer of a `may` or `must` rule. The offer is its
+    /// only fact, and comes from no buffer.
+    pub fn offer_inbox(&mut self, offer: FactId) -> u32 {
         match self {
-            Traffic::Any(buffers) => buffers.inbox_of(&[fact]),
-            Traffic::Fifo(buffers, _) => buffers.inbox_with(fact),
+            Traffic::Any(buffers) => buffers.singleton_inbox(offer),
+            Traffic::Fifo(buffers, _) => buffers.singleton_inbox(offer, None),
         }
     }
 
-    /// Returns a buffer with only the facts for which `stays` is true. The others must not be on an
-    /// ordered channel.
-    pub fn retain(&mut self, buffer: BufferId, stays: impl Fn(FactId) -> bool) -> BufferId {
+    /// Calls `visit` with each message in an inbox of `addressee`. For fairness, that includes the
+    /// offers of `must` rules, which `is_obligation` recognizes, although they come from no lane.
+    pub fn for_each_delivered(
+        &self,
+        inbox: u32,
+        addressee: NodeId,
+        is_obligation: impl Fn(FactId) -> bool,
+        mut visit: impl FnMut(Link, FactId),
+    ) {
         match self {
             Traffic::Any(buffers) => {
-                let contents = buffers.contents(buffer).filter(|&(fact, _)| stays(fact));
-                buffers.number_of(contents.collect())
+                for &fact in buffers.inbox(inbox) {
+                    visit(unordered_link(addressee), fact);
+                }
             }
-            Traffic::Fifo(buffers, _) => buffers.retain(buffer, stays),
+            Traffic::Fifo(buffers, lanes) => {
+                for &fact in buffers.inbox(inbox) {
+                    if is_obligation(fact) {
+                        visit(unordered_link(addressee), fact);
+                    }
+                }
+                for (lane, fact) in buffers.origins(inbox) {
+                    visit(lanes.link(lane, addressee), fact);
+                }
+            }
         }
     }
 
-    /// The limit at which [`Self::deliveries`] fails instead of listing new ones.
-    pub(crate) fn max_deliveries(&mut self) -> &mut u64 {
-        match self {
-            Traffic::Any(buffers) => &mut buffers.max_deliveries,
-            Traffic::Fifo(buffers, _) => &mut buffers.max_deliveries,
-        }
-    }
-
-    /// Returns all deliveries from the buffer of `addressee`.
-    ///
-    /// # Errors
-    /// Returns an error if there are too many deliveries to list, or if another limit is reached.
-    #[inline(always)]
-    pub fn deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<&[Delivery], Stop> {
-        match self {
-            Traffic::Any(buffers) => buffers.deliveries(buffer, addressee),
-            Traffic::Fifo(buffers, _) => buffers.deliveries(buffer, addressee),
-        }
-    }
-
-    /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted.
-    /// `is_pumped` is for an unordered network, and `lane` for ordered channels.
-    pub fn send(
-        &mut self,
+    /// Calls `visit` with each message in a buffer of `addressee`, and its number of copies.
+    // RENAME: for_each_message
+    pub fn messages(
+        &self,
         buffer: BufferId,
         addressee: NodeId,
-        facts: &[FactId],
-        is_pumped: impl Fn(FactId) -> bool,
-        lane: impl Fn(&Lanes, FactId) -> Lane,
-    ) -> BufferId {
+        mut visit: impl FnMut(Link, FactId, Copies),
+    ) {
         match self {
-            Traffic::Any(buffers) => buffers.add(buffer, facts, is_pumped),
-            Traffic::Fifo(buffers, lanes) => {
-                let mut by_lane: BTreeMap<Lane, Vec<FactId>> = BTreeMap::new();
-                for &fact in facts.iter() {
-                    by_lane.entry(lane(lanes, fact)).or_default().push(fact);
+            Traffic::Any(buffers) => {
+                for (fact, copies) in buffers.contents(buffer) {
+                    visit(unordered_link(addressee), fact, copies);
                 }
-                by_lane.into_iter().fold(buffer, |buffer, (lane, facts)| {
-                    buffers.send(buffer, lane, addressee, &facts)
-                })
+            }
+            Traffic::Fifo(buffers, lanes) => {
+                for LaneMessage { lane, fact, copies } in buffers.contents(buffer) {
+                    visit(lanes.link(lane, addressee), fact, copies);
+                }
             }
         }
     }
 
-    /// Returns all facts in flight, sorted.
+    /// Returns the distinct facts in a buffer, sorted.
     pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         match self {
             Traffic::Any(buffers) => buffers.contents(buffer).map(|(fact, _)| fact).collect(),
@@ -178,119 +198,118 @@ impl Traffic {
         }
     }
 
-    /// Calls `found` with the link, the fact and the number of copies of each message in flight to
-    /// `addressee`.
-    pub fn messages(
-        &self,
-        buffer: BufferId,
-        addressee: NodeId,
-        mut found: impl FnMut(Link, FactId, Copies),
-    ) {
-        match self {
-            Traffic::Any(buffers) => {
-                for (fact, copies) in buffers.contents(buffer) {
-                    found(addressee.0, fact, copies);
-                }
-            }
-            Traffic::Fifo(buffers, lanes) => {
-                for (lane, fact, copies) in buffers.contents(buffer) {
-                    found(lanes.link(lane, addressee), fact, copies);
-                }
-            }
-        }
-    }
-
-    /// Calls `found` with the link and the fact of each message delivered to `addressee`.
-    /// `is_obligation` says which facts come from `must` rules.
-    pub fn delivered(
-        &self,
-        inbox: u32,
-        addressee: NodeId,
-        is_obligation: impl Fn(FactId) -> bool,
-        mut found: impl FnMut(Link, FactId),
-    ) {
-        match self {
-            Traffic::Any(buffers) => {
-                for &fact in buffers.inbox(inbox).iter() {
-                    found(addressee.0, fact);
-                }
-            }
-            Traffic::Fifo(buffers, lanes) => {
-                let obligations = buffers.inbox(inbox).iter().filter(|&&fact| is_obligation(fact));
-                for &fact in obligations {
-                    found(addressee.0, fact);
-                }
-                for (lane, fact) in buffers.drawn(inbox) {
-                    found(lanes.link(lane, addressee), fact);
-                }
-            }
-        }
-    }
-
-    /// Returns what a delivery takes from the buffer `before`: the sender if senders are
-    /// distinguished, the fact and the number of copies. If a count is ω, the number is 1.
-    pub fn taken(
-        &self,
-        before: BufferId,
-        delivery: Delivery,
-    ) -> Vec<(Option<NodeId>, FactId, Copies)> {
-        let difference =
-            |before: Copies, after: Copies| if before == OMEGA { 1 } else { before - after };
-        match self {
-            Traffic::Any(buffers) => {
-                let count = |buffer: BufferId, fact: FactId| {
-                    buffers.contents(buffer).find(|&(f, _)| f == fact).map_or(0, |c| c.1)
-                };
-                let taken = |&fact: &FactId| {
-                    (None, fact, difference(count(before, fact), count(delivery.rest, fact)))
-                };
-                buffers.inbox(delivery.inbox).iter().map(taken).collect()
-            }
-            Traffic::Fifo(buffers, lanes) => {
-                let taken = |(lane, fact)| {
-                    (lanes.sender(lane), fact, buffers.taken(before, delivery, lane, fact))
-                };
-                buffers.drawn(delivery.inbox).map(taken).collect()
-            }
-        }
-    }
-
-    /// The greatest count in a buffer, apart from ω. The search uses it to notice that counts grow.
+    /// The greatest count in a buffer, apart from ω. Searches use it to notice that copies pile up.
+    // RENAME: max_finite_count
     pub fn most(&self, buffer: BufferId) -> Copies {
         match self {
-            Traffic::Any(buffers) => buffers.most(buffer),
-            Traffic::Fifo(buffers, _) => buffers.most(buffer),
+            Traffic::Any(buffers) => buffers.max_finite_count(buffer),
+            Traffic::Fifo(buffers, _) => buffers.max_finite_count(buffer),
         }
     }
 
-    /// Whether the buffer contains ω, or is the overflow buffer.
-    pub fn saturated(&self, buffer: BufferId) -> bool {
+    /// Whether the buffer contains ω, or has overflowed.
+    pub fn is_saturated(&self, buffer: BufferId) -> bool {
         match self {
-            Traffic::Any(buffers) => buffers.saturated(buffer),
-            Traffic::Fifo(buffers, _) => buffers.saturated(buffer),
+            Traffic::Any(buffers) => buffers.is_saturated(buffer),
+            Traffic::Fifo(buffers, _) => buffers.is_saturated(buffer),
         }
     }
 
-    /// Whether this is the overflow buffer. What happens after it is unknown.
+    /// Whether an ordered channel has overflowed, so that the contents of the buffer are unknown.
     pub fn is_overflow(&self, buffer: BufferId) -> bool {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
-    /// Returns the entries of a buffer. On an unordered network, each fact has an entry, and is its
-    /// own lane.
-    fn entries(&self, buffer: BufferId) -> Vec<Entry> {
+    /// Compares two buffers of `addressee`. If `later` contains all of `earlier`, returns the
+    /// messages of which it has more copies.
+    pub fn surplus(
+        &self,
+        earlier: BufferId,
+        later: BufferId,
+        addressee: NodeId,
+    ) -> Option<Vec<(Link, FactId)>> {
+        match self {
+            Traffic::Any(buffers) => {
+                let surplus = buffers.covered(earlier, later)?.into_iter();
+                Some(surplus.map(|fact| (unordered_link(addressee), fact)).collect())
+            }
+            Traffic::Fifo(buffers, lanes) => {
+                let surplus = buffers.surplus(earlier, later)?.into_iter();
+                Some(surplus.map(|(lane, fact)| (lanes.link(lane, addressee), fact)).collect())
+            }
+        }
+    }
+
+    /// Returns a buffer with only the facts that satisfy `keeps`. All others must be unordered, as
+    /// timers are. To remove ordered messages, use [`Self::without`].
+    pub fn retain(&mut self, buffer: BufferId, keeps: impl Fn(FactId) -> bool) -> BufferId {
+        match self {
+            Traffic::Any(buffers) => {
+                let kept = buffers.contents(buffer).filter(|&(fact, _)| keeps(fact)).collect();
+                buffers.number_of(kept)
+            }
+            Traffic::Fifo(buffers, _) => buffers.retain_channels(buffer, keeps),
+        }
+    }
+
+    /// Returns a buffer without any copy of these facts.
+    pub fn without(&mut self, buffer: BufferId, removed: &[FactId]) -> BufferId {
+        if let Traffic::Any(_) = self {
+            return self.retain(buffer, |fact| !removed.contains(&fact));
+        }
+
+        let mut entries = self.entries(buffer);
+        for entry in &mut entries {
+            entry.facts.retain(|fact| !removed.contains(fact));
+        }
+        entries.retain(|entry| !entry.facts.is_empty());
+        self.intern_entries(entries)
+    }
+
+    /// Returns a buffer with the messages of `earlier`, followed by those of `later`.
+    pub fn append(&mut self, earlier: BufferId, later: BufferId) -> BufferId {
+        let mut entries = self.entries(earlier);
+        entries.extend(self.entries(later));
+        self.intern_entries(entries)
+    }
+
+    /// Returns the image of a buffer under a symmetry, given the images of nodes and facts.
+    pub fn renamed(
+        &mut self,
+        buffer: BufferId,
+        node_images: &[NodeId],
+        mut fact_image: impl FnMut(FactId) -> FactId,
+    ) -> BufferId {
+        let mut entries = self.entries(buffer);
+        for entry in &mut entries {
+            for fact in &mut entry.facts {
+                *fact = fact_image(*fact);
+            }
+            entry.facts.sort_unstable();
+
+            let first_fact = entry.facts[0];
+            entry.lane = match self {
+                Traffic::Any(_) => first_fact.0,
+                Traffic::Fifo(_, lanes) => lanes.renamed(entry.lane, node_images, first_fact),
+            };
+        }
+        self.intern_entries(entries)
+    }
+
+    fn entries(&self, buffer: BufferId) -> Vec<BufferEntry> {
         match self {
             Traffic::Any(buffers) => buffers
                 .contents(buffer)
-                .map(|(fact, copies)| Entry { lane: fact.0, copies, facts: vec![fact] })
+                .map(|(fact, copies)| BufferEntry { lane: fact.0, copies, facts: vec![fact] })
                 .collect(),
             Traffic::Fifo(buffers, _) => buffers.entries(buffer),
         }
     }
 
-    /// Returns the buffer with these entries ([`Self::entries`]). Those of one lane are in their
-    /// order.
-    fn with_entries(&mut self, mut entries: Vec<Entry>) -> BufferId {
+    /// Returns the buffer with these entries. Lanes may be interleaved, but within each, the oldest
+    /// entry must come first.
+    fn intern_entries(&mut self, mut entries: Vec<BufferEntry>) -> BufferId {
+        // Group the entries by lane with a stable sort, and merge neighbors with the same facts.
         entries.shared_sort_by_key(|entry| entry.lane);
         entries.dedup_by(|later, earlier| {
             let is_same = later.lane == earlier.lane && later.facts == earlier.facts;
@@ -299,100 +318,13 @@ impl Traffic {
             }
             is_same
         });
-        match self {
-            Traffic::Any(buffers) => buffers
-                .number_of(entries.iter().map(|entry| (entry.facts[0], entry.copies)).collect()),
-            Traffic::Fifo(buffers, _) => buffers.with_entries(&entries),
-        }
-    }
 
-    /// Returns a buffer without these facts.
-    pub(crate) fn without(&mut self, buffer: BufferId, facts: &[FactId]) -> BufferId {
-        if let Traffic::Any(_) = self {
-            return self.retain(buffer, |fact| !facts.contains(&fact));
-        }
-        let mut entries = self.entries(buffer);
-        entries.retain_mut(|Entry { facts: set, .. }| {
-            set.retain(|fact| !facts.contains(fact));
-            !set.is_empty()
-        });
-        self.with_entries(entries)
-    }
-
-    /// Returns a buffer with the messages of `later` sent after its own.
-    pub(crate) fn append(&mut self, buffer: BufferId, later: BufferId) -> BufferId {
-        self.with_entries([self.entries(buffer), self.entries(later)].concat())
-    }
-
-    /// Returns the image of a buffer under a symmetry. `nodes` has the image of each node.
-    pub(crate) fn renamed(
-        &mut self,
-        buffer: BufferId,
-        nodes: &[NodeId],
-        mut image: impl FnMut(FactId) -> FactId,
-    ) -> BufferId {
-        let mut entries = self.entries(buffer);
-        for Entry { lane, facts, .. } in &mut entries {
-            for fact in facts.iter_mut() {
-                *fact = image(*fact);
-            }
-            facts.sort_unstable();
-            *lane = match self {
-                Traffic::Any(_) => facts[0].0,
-                Traffic::Fifo(_, lanes) => match lanes.sender(*lane) {
-                    Some(sender) => *lane - sender.0 + nodes[sender].0,
-                    None => (lanes.count + facts[0].0) * lanes.nodes,
-                },
-            };
-        }
-        self.with_entries(entries)
-    }
-
-    /// If the buffer `later` of `addressee` covers `earlier`, returns the links and facts of which
-    /// `later` has more copies.
-    pub fn covered(
-        &self,
-        earlier: BufferId,
-        later: BufferId,
-        addressee: NodeId,
-    ) -> Option<Vec<(Link, FactId)>> {
         match self {
             Traffic::Any(buffers) => {
-                let grown = buffers.covered(earlier, later)?;
-                Some(grown.into_iter().map(|fact| (addressee.0, fact)).collect())
+                let contents = entries.iter().map(|entry| (entry.facts[0], entry.copies));
+                buffers.number_of(contents.collect())
             }
-            Traffic::Fifo(buffers, lanes) => {
-                let grown = buffers.covered(earlier, later)?;
-                Some(
-                    grown
-                        .into_iter()
-                        .map(|(lane, fact)| (lanes.link(lane, addressee), fact))
-                        .collect(),
-                )
-            }
-        }
-    }
-
-    /// Saves all buffers.
-    ///
-    /// # Errors
-    /// Returns an error if writing fails.
-    pub fn save(&self, to: &mut Writer) -> io::Result<()> {
-        match self {
-            Traffic::Any(buffers) => buffers.save(to),
-            Traffic::Fifo(buffers, _) => buffers.save(to),
-        }
-    }
-
-    /// Restores what [`Self::save`] wrote. These buffers must be new, and created with the same
-    /// arguments.
-    ///
-    /// # Errors
-    /// Returns an error if reading fails.
-    pub fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        match self {
-            Traffic::Any(buffers) => buffers.restore(from),
-            Traffic::Fifo(buffers, _) => buffers.restore(from),
+            Traffic::Fifo(buffers, _) => buffers.intern_entries(&entries),
         }
     }
 
@@ -401,6 +333,22 @@ impl Traffic {
         match self {
             Traffic::Any(buffers) => buffers.growth(),
             Traffic::Fifo(buffers, _) => buffers.growth(),
+        }
+    }
+
+    /// Writes all buffers into a checkpoint.
+    pub fn save(&self, writer: &mut Writer) -> io::Result<()> {
+        match self {
+            Traffic::Any(buffers) => buffers.save(writer),
+            Traffic::Fifo(buffers, _) => buffers.save(writer),
+        }
+    }
+
+    /// Restores what [`Self::save`] wrote. `self` must be new, and created with the same arguments.
+    pub fn restore(&mut self, reader: &mut Reader) -> io::Result<()> {
+        match self {
+            Traffic::Any(buffers) => buffers.restore(reader),
+            Traffic::Fifo(buffers, _) => buffers.restore(reader),
         }
     }
 }

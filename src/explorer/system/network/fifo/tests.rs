@@ -1,55 +1,82 @@
-//! Buffers for ordered channels, compared with the definition.
+//! Compares the buffers of ordered channels with the definition. Facts are plain numbers here, and
+//! a channel is written as the list of its sets, oldest first.
 
 use super::*;
+use crate::system::network::{EMPTY, EMPTY_INBOX};
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
-const TO: NodeId = NodeId(1);
+const LANE: Lane = 0;
+const ADDRESSEE: NodeId = NodeId(1);
 
-fn exact() -> FifoBuffers {
-    FifoBuffers::new(9, FxHashSet::default(), &Budget::default())
+/// A delivery from one channel, without interning or run-length encoding.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct PlainDelivery {
+    facts: Vec<u32>,
+    rest: Vec<Vec<u32>>,
 }
 
-fn sent(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> BufferId {
-    sets.iter().fold(crate::system::network::EMPTY, |buffer, set| {
-        buffers.send(buffer, 0, TO, cast_slice(set))
-    })
+fn capped_buffers(cap: Copies, pumped: &[u32]) -> FifoBuffers {
+    let pumped = pumped.iter().map(|&fact| (LANE, ADDRESSEE, FactId(fact))).collect();
+    FifoBuffers::new(cap, pumped, &[], &Budget::default())
 }
 
-/// Lists the deliveries and the remaining sets by definition: all subsets of the copies in which no
-/// copy overtakes another.
-fn by_definition(sets: &[&[u32]]) -> BTreeSet<(Vec<u32>, Vec<Vec<u32>>)> {
-    let copies: Vec<(usize, u32)> = sets
-        .iter()
-        .enumerate()
-        .flat_map(|(at, set)| set.iter().map(move |&fact| (at, fact)))
-        .collect();
-    let mut found = BTreeSet::new();
-    for choice in 0..1u32 << copies.len() {
-        let (taken, left): (Vec<_>, Vec<_>) =
-            (0..copies.len()).partition(|at| choice >> at & 1 > 0);
-        if taken.iter().any(|&at| left.iter().any(|&other| copies[other].0 < copies[at].0)) {
+fn exact_buffers() -> FifoBuffers {
+    capped_buffers(9, &[])
+}
+
+fn send_all(buffers: &mut FifoBuffers, sets: &[&[u32]]) -> BufferId {
+    sets.iter().fold(EMPTY, |buffer, set| buffers.send(buffer, LANE, ADDRESSEE, cast_slice(set)))
+}
+
+fn list_deliveries(buffers: &mut FifoBuffers, buffer: BufferId) -> Vec<BufferDelivery> {
+    buffers.deliveries(buffer, ADDRESSEE).expect("few deliveries").to_vec()
+}
+
+/// Tries all subsets of the copies, and keeps those in which no copy overtakes another.
+fn deliveries_by_definition(sets: &[&[u32]]) -> BTreeSet<PlainDelivery> {
+    #[derive(PartialEq)]
+    struct SentCopy {
+        step: usize,
+        fact: u32,
+    }
+
+    let mut copies = Vec::new();
+    for (step, set) in sets.iter().enumerate() {
+        copies.extend(set.iter().map(|&fact| SentCopy { step, fact }));
+    }
+
+    let mut deliveries = BTreeSet::new();
+    for delivered in copies.iter().powerset() {
+        let waiting: Vec<_> = copies.iter().filter(|copy| !delivered.contains(copy)).collect();
+        let overtakes = |copy: &&SentCopy| waiting.iter().any(|older| older.step < copy.step);
+        if delivered.iter().any(overtakes) {
             continue;
         }
-        let facts: BTreeSet<u32> = taken.iter().map(|&at| copies[at].1).collect();
-        let rest = (0..sets.len())
-            .map(|set| left.iter().map(|&at| copies[at]).filter(move |c| c.0 == set).map(|c| c.1));
-        let rest: Vec<Vec<u32>> =
-            rest.map(Iterator::collect).filter(|set: &Vec<u32>| !set.is_empty()).collect();
-        found.insert((facts.into_iter().collect(), rest));
+
+        let facts = delivered.iter().map(|copy| copy.fact).sorted().dedup().collect();
+        let rest = waiting
+            .chunk_by(|a, b| a.step == b.step)
+            .map(|set| set.iter().map(|copy| copy.fact).collect())
+            .collect();
+        deliveries.insert(PlainDelivery { facts, rest });
     }
-    found
+    deliveries
 }
 
-fn unrolled(buffers: &FifoBuffers, buffer: BufferId) -> Vec<Vec<u32>> {
-    let runs = buffers.parts(buffer).into_iter().flat_map(|(_, runs)| runs);
-    runs.flat_map(|(set, copies)| (0..copies).map(move |_| set))
-        .map(|set| cast_slice(buffers.sets.get(set)).to_vec())
-        .collect()
+fn to_plain(buffers: &FifoBuffers, delivery: BufferDelivery) -> PlainDelivery {
+    let mut rest = Vec::new();
+    for entry in buffers.entries(delivery.rest) {
+        for _ in 0..entry.copies {
+            rest.push(cast_slice(&entry.facts).to_vec());
+        }
+    }
+    PlainDelivery { facts: cast_slice(buffers.inbox(delivery.inbox)).to_vec(), rest }
 }
 
 #[test]
 fn deliveries_are_those_that_overtake_nothing() {
-    let cases: [&[&[u32]]; 7] = [
+    let channels: [&[&[u32]]; 7] = [
         &[],
         &[&[1]],
         &[&[1], &[1], &[1]],
@@ -58,96 +85,102 @@ fn deliveries_are_those_that_overtake_nothing() {
         &[&[1, 2, 3], &[1, 2], &[1, 2]],
         &[&[1, 2], &[1, 2], &[2], &[2], &[1, 3]],
     ];
-    for sets in cases {
-        let mut buffers = exact();
-        let buffer = sent(&mut buffers, sets);
-        let listed = buffers.deliveries(buffer, TO).expect("few").to_vec();
-        let found: BTreeSet<_> = listed
-            .iter()
-            .map(|d| (cast_slice(buffers.inbox(d.inbox)).to_vec(), unrolled(&buffers, d.rest)))
-            .collect();
-        assert_eq!(found, by_definition(sets), "{sets:?}");
-        assert_eq!(found.len(), listed.len(), "{sets:?}: nothing is listed twice");
-        assert_eq!((listed[0].inbox, listed[0].rest), (0, buffer), "nothing first");
+    for sets in channels {
+        let mut buffers = exact_buffers();
+        let buffer = send_all(&mut buffers, sets);
+        let listed = list_deliveries(&mut buffers, buffer);
+        let distinct: BTreeSet<_> =
+            listed.iter().map(|&delivery| to_plain(&buffers, delivery)).collect();
+
+        assert_eq!(distinct, deliveries_by_definition(sets), "{sets:?}");
+        assert_eq!(distinct.len(), listed.len(), "{sets:?}: a delivery is listed twice");
+        assert_eq!(listed[0], BufferDelivery { inbox: EMPTY_INBOX, rest: buffer });
     }
 }
 
 #[test]
-fn channels_of_different_senders_have_no_order() {
-    let mut buffers = exact();
-    let one = buffers.send(crate::system::network::EMPTY, 2, TO, &[FactId(7)]);
-    let both = buffers.send(one, 0, TO, &[FactId(7)]);
-    let again = buffers.send(crate::system::network::EMPTY, 0, TO, &[FactId(7)]);
-    assert_eq!(buffers.send(again, 2, TO, &[FactId(7)]), both);
-    let listed = buffers.deliveries(both, TO).expect("few").to_vec();
-    let drawn: Vec<Vec<(u32, u32)>> = listed
+fn different_lanes_have_no_order() {
+    let mut buffers = exact_buffers();
+    let fact = FactId(7);
+    let on_lane_0 = buffers.send(EMPTY, 0, ADDRESSEE, &[fact]);
+    let on_lane_2 = buffers.send(EMPTY, 2, ADDRESSEE, &[fact]);
+    let on_both = buffers.send(on_lane_2, 0, ADDRESSEE, &[fact]);
+    assert_eq!(buffers.send(on_lane_0, 2, ADDRESSEE, &[fact]), on_both);
+
+    let origins: Vec<Vec<(Lane, FactId)>> = list_deliveries(&mut buffers, on_both)
         .iter()
-        .map(|d| buffers.drawn(d.inbox).map(|(lane, fact)| (lane, fact.0)).collect())
+        .map(|delivery| buffers.origins(delivery.inbox).collect())
         .collect();
-    assert_eq!(drawn, [vec![], vec![(0, 7)], vec![(2, 7)], vec![(0, 7), (2, 7)]]);
+    assert_eq!(origins, [vec![], vec![(0, fact)], vec![(2, fact)], vec![(0, fact), (2, fact)]]);
 }
 
-/// For every exact delivery from a long channel, the α-image is offered by the α-image of the
-/// channel.
+/// If an exact delivery leads from B to B', then one with the same facts leads from α(B) to α(B').
 #[test]
-fn what_is_saturated_offers_what_the_exact_buffers_do() {
-    let pumped: FxHashSet<_> = [(0, TO, FactId(1)), (0, TO, FactId(2))].into_iter().collect();
+fn the_abstraction_simulates_every_exact_delivery() {
     for cap in 1..3 {
         for copies in 1..6 {
-            let sets: Vec<&[u32]> = std::iter::once(&[3u32][..])
-                .chain(vec![&[1, 2][..]; copies])
-                .chain([&[2][..]])
-                .collect();
-            let mut buffers = FifoBuffers::new(cap, pumped.clone(), &Budget::default());
-            let buffer = sent(&mut buffers, &sets);
-            assert_eq!(buffers.saturated(buffer), copies > cap as usize);
-            let listed = buffers.deliveries(buffer, TO).expect("few").to_vec();
-            let offered: BTreeSet<(Vec<u32>, BufferId)> = listed
-                .iter()
-                .map(|d| (cast_slice(buffers.inbox(d.inbox)).to_vec(), d.rest))
-                .collect();
-            for (facts, rest) in by_definition(&sets) {
-                let rest: Vec<&[u32]> = rest.iter().map(Vec::as_slice).collect();
-                let rest = sent(&mut buffers, &rest);
-                assert!(offered.contains(&(facts.clone(), rest)), "{cap} {copies} {facts:?}");
+            let mut sets: Vec<&[u32]> = vec![&[3]];
+            for _ in 0..copies {
+                sets.push(&[1, 2]);
+            }
+            sets.push(&[2]);
+
+            let mut buffers = capped_buffers(cap, &[1, 2]);
+            let buffer = send_all(&mut buffers, &sets);
+            assert_eq!(buffers.is_saturated(buffer), copies > cap);
+
+            let listed = list_deliveries(&mut buffers, buffer);
+            for exact in deliveries_by_definition(&sets) {
+                let facts: &[FactId] = cast_slice(&exact.facts);
+                let rest: Vec<&[u32]> = exact.rest.iter().map(Vec::as_slice).collect();
+                let abstract_rest = send_all(&mut buffers, &rest);
+                let is_simulated = listed.iter().any(|delivery| {
+                    buffers.inbox(delivery.inbox) == facts && delivery.rest == abstract_rest
+                });
+                assert!(is_simulated, "cap {cap}, {copies} copies: {exact:?}");
             }
         }
     }
 }
 
 #[test]
-fn alternating_pumped_messages_overflow_and_others_do_not() {
-    let alternating: Vec<&[u32]> = std::iter::repeat_n([&[1u32][..], &[2]], 4).flatten().collect();
-    let mut buffers = exact();
-    let long = sent(&mut buffers, &alternating);
-    assert!(long != OVERFLOW && buffers.most(long) == 4);
-    let pumped = [(0, TO, FactId(1)), (0, TO, FactId(2))].into_iter().collect();
-    let mut buffers = FifoBuffers::new(1, pumped, &Budget::default());
-    assert_eq!(sent(&mut buffers, &alternating), OVERFLOW);
-    assert!(buffers.saturated(OVERFLOW));
-    assert_eq!(buffers.deliveries(OVERFLOW, TO), Ok(&[][..]));
+fn alternating_messages_overflow_only_if_they_are_pumped() {
+    let period: [&[u32]; 2] = [&[1], &[2]];
+    let alternating = period.repeat(4);
+
+    let mut buffers = exact_buffers();
+    let buffer = send_all(&mut buffers, &alternating);
+    assert_ne!(buffer, OVERFLOW);
+    assert_eq!(buffers.max_finite_count(buffer), 4);
+
+    let mut buffers = capped_buffers(1, &[1, 2]);
+    assert_eq!(send_all(&mut buffers, &alternating), OVERFLOW);
+    assert!(buffers.is_saturated(OVERFLOW));
+    assert!(list_deliveries(&mut buffers, OVERFLOW).is_empty());
 }
 
 #[test]
-fn covering_strikes_out_sets() {
-    let mut buffers = exact();
-    let old = sent(&mut buffers, &[&[1], &[2]]);
-    let new = sent(&mut buffers, &[&[1], &[3], &[2], &[2]]);
-    assert_eq!(buffers.covered(old, new), Some(vec![(0, FactId(2)), (0, FactId(3))]));
-    assert_eq!(buffers.covered(new, old), None);
-    assert_eq!(buffers.covered(old, old), Some(vec![]));
-    let other = sent(&mut buffers, &[&[2], &[1]]);
-    assert_eq!(buffers.covered(old, other), None);
+fn a_channel_has_a_surplus_only_over_its_subsequences() {
+    let mut buffers = exact_buffers();
+    let short = send_all(&mut buffers, &[&[1], &[2]]);
+    let long = send_all(&mut buffers, &[&[1], &[3], &[2], &[2]]);
+    let reversed = send_all(&mut buffers, &[&[2], &[1]]);
+
+    assert_eq!(buffers.surplus(short, long), Some(vec![(LANE, FactId(2)), (LANE, FactId(3))]));
+    assert_eq!(buffers.surplus(long, short), None);
+    assert_eq!(buffers.surplus(short, short), Some(vec![]));
+    assert_eq!(buffers.surplus(short, reversed), None);
 }
 
 #[test]
 fn a_delivery_that_leads_above_the_cap_is_counted_exactly() {
-    let mut buffers =
-        FifoBuffers::new(1, FxHashSet::from_iter([(0, TO, FactId(7))]), &Budget::default());
-    let before = sent(&mut buffers, &[&[7, 8], &[7, 8], &[7, 8], &[7]]);
-    let deliveries = buffers.deliveries(before, TO).expect("few deliveries").to_vec();
-    let above = deliveries.into_iter().filter(|delivery| buffers.saturated(delivery.rest));
-    let taken =
-        above.map(|delivery| [7, 8].map(|fact| buffers.taken(before, delivery, 0, FactId(fact))));
-    assert_eq!(Vec::from_iter(taken), [[2, 3]]);
+    let mut buffers = capped_buffers(1, &[7]);
+    let before = send_all(&mut buffers, &[&[7, 8], &[7, 8], &[7, 8], &[7]]);
+
+    // Taking two whole sets and the third 8 leaves {7} twice, which is ω.
+    let mut saturating = list_deliveries(&mut buffers, before);
+    saturating.retain(|delivery| buffers.is_saturated(delivery.rest));
+    assert_eq!(saturating.len(), 1);
+    assert_eq!(buffers.copies_taken(before, saturating[0], LANE, FactId(7)), 2);
+    assert_eq!(buffers.copies_taken(before, saturating[0], LANE, FactId(8)), 3);
 }

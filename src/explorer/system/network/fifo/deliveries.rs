@@ -1,0 +1,209 @@
+//! Lists the deliveries in which no message overtakes another on its channel.
+//!
+//! Channels are independent, so a delivery picks one *cut* of each, which divides it into a
+//! delivered prefix and the rest. For example, `{p, q}×1 {r}×1` has five cuts, which deliver `{}`,
+//! `{p}`, `{q}`, `{p, q}` and `{p, q, r}`. The [parent module](super) explains the cases with ω.
+
+use super::{Channel, EMPTY_SET, FifoBuffers, OVERFLOW, Segment, SetId};
+use crate::eval::store::FactId;
+use crate::system::network::EMPTY_INBOX;
+use crate::system::network::deliveries::{
+    BufferDelivery, counts_after_taking_at_least, counts_after_taking_one, for_each_combination,
+};
+use dedalus::program::NodeId;
+use search::system::{BufferId, Copies, OMEGA, Stop};
+use std::ops::Range;
+
+/// One way to deliver messages from a channel.
+struct Cut {
+    delivered: SetId,
+    rest: Channel,
+}
+
+/// Where in a channel a delivery ends.
+struct CutPoint {
+    /// The position of the last segment from which something is delivered.
+    position: usize,
+    /// The rest of a partly delivered set, or else the empty set.
+    leftover: SetId,
+    /// How many whole sets of the segment stay in flight.
+    remaining: Copies,
+}
+
+impl FifoBuffers {
+    /// Returns all deliveries from a buffer, in a fixed order that starts with the empty delivery.
+    /// [`OVERFLOW`] has none, not even that one.
+    ///
+    /// # Errors
+    /// Fails if there may be too many deliveries, or if the budget runs out.
+    pub fn deliveries(
+        &mut self,
+        buffer: BufferId,
+        addressee: NodeId,
+    ) -> Result<&[BufferDelivery], Stop> {
+        let range = match self.deliveries.find(buffer, addressee) {
+            Some(range) => range,
+            None => self.list_deliveries(buffer, addressee)?,
+        };
+        Ok(&self.deliveries.all[range])
+    }
+
+    #[cold]
+    fn list_deliveries(
+        &mut self,
+        buffer: BufferId,
+        addressee: NodeId,
+    ) -> Result<Range<usize>, Stop> {
+        let start = self.deliveries.all.len();
+        if buffer != OVERFLOW {
+            if self.deliveries.is_serial(addressee) {
+                self.push_serial_deliveries(buffer, addressee);
+            } else {
+                self.push_batch_deliveries(buffer, addressee)?;
+            }
+        }
+        Ok(self.deliveries.finish_list(buffer, addressee, start))
+    }
+
+    /// Appends the empty delivery, and those of a single fact from the first set of a channel.
+    fn push_serial_deliveries(&mut self, buffer: BufferId, addressee: NodeId) {
+        self.deliveries.all.push(BufferDelivery { inbox: EMPTY_INBOX, rest: buffer });
+
+        let channels = self.channels(buffer);
+        for (index, channel) in channels.iter().enumerate() {
+            let Segment { set, copies } = channel.segments[0];
+            let remaining_counts = counts_after_taking_one(copies, self.cap);
+            for fact in self.sets.get(set).to_vec() {
+                let inbox = self.singleton_inbox(fact, Some(channel.lane));
+                let delivered = self.sets.intern(&[fact]);
+                let leftover = self.difference(set, delivered);
+
+                for &remaining in &remaining_counts {
+                    let point = CutPoint { position: 0, leftover, remaining };
+                    let mut rest = channels.clone();
+                    rest[index] = self.rest_after(channel, addressee, point);
+                    let rest = self.intern(&rest);
+                    self.deliveries.all.push(BufferDelivery { inbox, rest });
+                }
+            }
+        }
+    }
+
+    /// Appends a delivery for each combination of cuts.
+    fn push_batch_deliveries(&mut self, buffer: BufferId, addressee: NodeId) -> Result<(), Stop> {
+        let channels = self.channels(buffer);
+        self.deliveries
+            .check_combinations(channels.iter().map(|channel| self.max_cuts(channel)))?;
+
+        let cuts_by_channel: Vec<Vec<Cut>> =
+            channels.iter().map(|channel| self.cuts(channel, addressee)).collect();
+        for_each_combination(&cuts_by_channel, |cuts| {
+            let inbox = self.intern_inbox(cuts.iter().map(|cut| (cut.rest.lane, cut.delivered)));
+            let rest: Vec<Channel> = cuts.iter().map(|cut| cut.rest.clone()).collect();
+            let rest = self.intern(&rest);
+            self.deliveries.push_within_budget(BufferDelivery { inbox, rest })
+        })
+    }
+
+    /// An upper bound on the length of [`Self::cuts`].
+    fn max_cuts(&self, channel: &Channel) -> u64 {
+        // With ω, the three cases in `cuts` can leave 2, K + 2 and K + 2 different counts.
+        let counts_after_omega = 2 * u64::from(self.cap) + 6;
+
+        let mut total: u64 = 1;
+        for &Segment { set, copies } in &channel.segments {
+            let subsets = 2u64.saturating_pow(self.sets.get(set).len() as u32);
+            let counts = if copies == OMEGA { counts_after_omega } else { u64::from(copies) };
+            total = total.saturating_add(subsets.saturating_mul(counts));
+        }
+        total
+    }
+
+    /// Lists all cuts of a channel. The first one delivers nothing.
+    fn cuts(&mut self, channel: &Channel, addressee: NodeId) -> Vec<Cut> {
+        let mut cuts = vec![Cut { delivered: EMPTY_SET, rest: channel.clone() }];
+
+        // The facts of all segments before the one in which the delivery ends.
+        let mut prefix = EMPTY_SET;
+        for (position, &Segment { set, copies }) in channel.segments.iter().enumerate() {
+            let prefix_and_set = self.union(prefix, set);
+            let counts_after_first_set = counts_after_taking_one(copies, self.cap);
+            let counts_after_later_set = counts_after_taking_at_least(2, copies, self.cap);
+
+            for part in self.nonempty_proper_subsets(set) {
+                let leftover = self.difference(set, part);
+
+                // The delivery ends within the first set of the segment.
+                let delivered = self.union(prefix, part);
+                for &remaining in &counts_after_first_set {
+                    let point = CutPoint { position, leftover, remaining };
+                    let rest = self.rest_after(channel, addressee, point);
+                    cuts.push(Cut { delivered, rest });
+                }
+
+                // It ends within a later set, so it includes all facts of the first.
+                for &remaining in &counts_after_later_set {
+                    let point = CutPoint { position, leftover, remaining };
+                    let rest = self.rest_after(channel, addressee, point);
+                    cuts.push(Cut { delivered: prefix_and_set, rest });
+                }
+            }
+
+            // It takes only whole sets.
+            for remaining in counts_after_taking_at_least(1, copies, self.cap) {
+                let point = CutPoint { position, leftover: EMPTY_SET, remaining };
+                let rest = self.rest_after(channel, addressee, point);
+                cuts.push(Cut { delivered: prefix_and_set, rest });
+            }
+            prefix = prefix_and_set;
+        }
+        cuts
+    }
+
+    /// Returns what stays in a channel if everything up to `point` is delivered.
+    fn rest_after(&self, channel: &Channel, addressee: NodeId, point: CutPoint) -> Channel {
+        let front = [
+            Segment { set: point.leftover, copies: 1 },
+            Segment { set: channel.segments[point.position].set, copies: point.remaining },
+        ];
+        let untouched = &channel.segments[point.position + 1..];
+
+        let segments = Vec::with_capacity(front.len() + untouched.len());
+        let mut rest = Channel { lane: channel.lane, segments };
+        for &segment in front.iter().chain(untouched) {
+            if segment.set != EMPTY_SET && segment.copies > 0 {
+                self.push_segment(&mut rest, addressee, segment);
+            }
+        }
+        rest
+    }
+
+    /// The set must be small, which the limit on [`Self::max_cuts`] ensures.
+    fn nonempty_proper_subsets(&mut self, set: SetId) -> Vec<SetId> {
+        let facts = self.sets.get(set).to_vec();
+        let full_mask = (1u64 << facts.len()) - 1;
+
+        let mut subsets = Vec::new();
+        for mask in 1..full_mask {
+            let is_member = |&index: &usize| mask & (1 << index) != 0;
+            let subset: Vec<FactId> =
+                (0..facts.len()).filter(is_member).map(|index| facts[index]).collect();
+            subsets.push(self.sets.intern(&subset));
+        }
+        subsets
+    }
+
+    fn union(&mut self, left: SetId, right: SetId) -> SetId {
+        let mut facts = [self.sets.get(left), self.sets.get(right)].concat();
+        facts.sort_unstable();
+        facts.dedup();
+        self.sets.intern(&facts)
+    }
+
+    fn difference(&mut self, set: SetId, removed: SetId) -> SetId {
+        let removed = self.sets.get(removed);
+        let stays = |fact: &FactId| removed.binary_search(fact).is_err();
+        let facts: Vec<FactId> = self.sets.get(set).iter().copied().filter(stays).collect();
+        self.sets.intern(&facts)
+    }
+}
