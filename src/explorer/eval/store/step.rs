@@ -219,10 +219,13 @@ impl RelationExtent {
                 let next_in_chain = &self.indexes[index as usize].next_in_chain;
                 while cursor.position != END_OF_CHAIN && cursor.position >= cursor.start {
                     let position = cursor.position;
-                    cursor.position = next_in_chain[position as usize];
                     if position < cursor.end && is_match(position) {
+                        // The cursor stays on this row, because its successor may have another key,
+                        // and would move to another chain if an inner loop made the index grow.
+                        cursor.end = position;
                         return Some(position);
                     }
+                    cursor.position = next_in_chain[position as usize];
                 }
             }
         }
