@@ -8,16 +8,20 @@ SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
-FUZZ = $(CARGO) run $(OPTIONS) --profile test --example fuzz --
+# Whole test runs use the profile for a first build. With `PROFILE=dev`, they build incrementally.
+PROFILE ?= demo
+TESTING = $(OPTIONS) --profile $(PROFILE) --config .cargo/tests.toml
+FUZZ = $(CARGO) run $(TESTING) --example fuzz --
 PEERS = benchmarks/peers/target/release
 
-.PHONY: help demo setup build install dist lint test quick browser book fuzz test-all bench
+.PHONY: help demo setup build install dist lint test quick golden browser book fuzz test-all bench
 
 help:
 	@echo "make demo      build watershed and run an example (about three minutes)"
 	@echo "make install   install the watershed command"
-	@echo "make quick     run the fast tests, for example after a change in the engine (about 2 minutes)"
+	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
 	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
+	@echo "make golden    run all golden files, including the slow ones"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
@@ -34,7 +38,7 @@ setup:
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build --locked --quiet --no-default-features $$([ -s .z3/options ] || echo --features z3)
+	@$(CARGO) build --locked --quiet --profile demo --no-default-features $$([ -s .z3/options ] || echo --features z3)
 	@docs/demo.sh
 
 build:
@@ -65,12 +69,16 @@ lint:
 
 test:
 	@.ci/setup
-	$(CARGO) test $(OPTIONS) --workspace --no-fail-fast
+	$(CARGO) test $(TESTING) --workspace --no-fail-fast
 
 quick:
 	@.ci/setup
 	$(CARGO) test $(OPTIONS) --workspace --lib --test integration
 	$(CARGO) test $(OPTIONS) --workspace --test differential -- evaluators:: corpus::
+
+golden:
+	@.ci/setup
+	WATERSHED_FULL=1 $(CARGO) test $(TESTING) --workspace --test golden
 
 browser:
 	@.ci/setup --browser
@@ -90,7 +98,7 @@ fuzz:
 test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
-	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast
+	$(RANDOMIZED) $(CARGO) test $(TESTING) --workspace --no-fail-fast
 	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
 	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)

@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/debug/watershed}
+binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/demo/watershed}
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
 program=benchmarks/store.ded
