@@ -1,4 +1,19 @@
-//! Calls external solvers. No other module of this crate names one.
+//! Formulas, and the SMT solvers that decide them. No other module of this crate calls a solver.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | [`terms`] | Terms, axioms, and the schemas from which axioms are made. |
+//! | [`instantiation`] | Refutes quantified axioms by choosing instances of them. |
+//! | [`ground`] | Z3 on a growing list of quantifier-free formulas, such as those instances. |
+//! | [`stack`] | Z3 on queries with a common prefix, for path conditions. |
+//! | [`script`] | Z3 on a whole script in SMT-LIB, for certificates and lattice laws. |
+//! | [`cvc5`] | A second opinion on certificates. |
+//!
+//! Effort is measured in *work* instead of seconds, so that answers do not depend on the machine.
+//! The unit is that of Z3's resource counter (`rlimit`), to which we add estimates for our own
+//! computations. About two million units take a second.
+//!
+//! Without the feature `z3`, the files `no_*.rs` replace the three modules that call Z3.
 
 pub(crate) mod answer;
 pub mod cvc5;

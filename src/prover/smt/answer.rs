@@ -1,12 +1,23 @@
-//! The answer of a solver to conditions.
+//! The answers of a solver, which builds with and without Z3 share.
 
-/// Whether some assertions are satisfiable.
+/// Whether some assertions have a model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Answer {
-    /// The assertions are satisfiable.
-    Possible,
-    /// The assertions are unsatisfiable.
-    Impossible,
+pub enum Satisfiability {
+    Sat,
+    #[cfg_attr(not(feature = "z3"), allow(dead_code, reason = "only Z3 gives this answer"))]
+    Unsat,
     /// The solver found no answer within its limits.
     Unknown,
+}
+
+/// The answer of a solver to a script in SMT-LIB.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ScriptAnswer
+pub enum Answer {
+    /// The assertions have no model.
+    Unsatisfiable,
+    /// The assertions have a model. The text shows it, or is empty if the solver gave none.
+    Satisfiable(String),
+    /// There is no answer, for the reason in the text.
+    Unknown(String),
 }

@@ -1,399 +1,219 @@
-//! Shows that axioms contradict each other, by finding instances of them that do.
+//! Quantifier instantiation: refutes axioms by finding instances of them that contradict each
+//! other.
 //!
-//! The solver only sees instances, which have no quantifiers. Whenever it finds a model of the
+//! The strategy is our own. It is closest to E-matching (de Moura and Bjørner, *Efficient
+//! E-Matching for SMT Solvers*, CADE 2007, <https://doi.org/10.1007/978-3-540-73595-3_13>), but
+//! matches triggers against a model, outside the solver. An *instance* of an axiom has ground terms
+//! in place of its variables, and the solver sees nothing else. Whenever it finds a model of the
 //! instances so far, a [`round`] reads this model as a part of a run, and adds the instances that
 //! the run needs or violates.
 //!
-//! **Soundness.** Each instance follows from its axiom, after bound variables have become new
-//! functions. So if the solver finds no model, the axioms have none. Everything else in this module
-//! only selects instances, and cannot make a proof wrong. Work is counted and not timed, so the
-//! same axioms always give the same instances.
+//! # Example
+//!
+//! ```text
+//! ping(#b, 1)@async :- start();
+//! bad() :- ping(2);
+//! ```
+//!
+//! To prove `never bad`, we assert that `bad()` holds at some node, and
+//! [ask](super::terms::Operator::Ask) for its causes. The solver finds a model in which b has
+//! `bad()` for no reason. This triggers the axiom that each fact has a cause, whose instance says
+//! that b has received `ping(2)`. That in turn triggers the axiom that each message was sent: some
+//! node a has applied the first rule, and therefore 1 = 2. These instances have no model.
+//!
+//! Following causes can go on forever, so each instance has a *cost*. It is 0 for the goal, and
+//! grows with each cause that is asked for and with each [`Axiom::cost`] on the way from there.
+//! Cheaper instances are tried first.
+//!
+//! # Soundness
+//!
+//! Each instance follows from its Skolemized axiom, and Skolemization preserves satisfiability. So
+//! if the instances have no model, the axioms have none. Everything else in this module only
+//! selects instances, and cannot make a proof wrong. Work is counted and not timed, so the same
+//! axioms always give the same instances.
 
 pub(crate) mod arena;
 mod compile;
+mod refutation;
 mod round;
+mod table;
 
+pub use refutation::{Refutation, definitions};
 pub use round::{Picture, Shown};
 
-use crate::smt::answer::Answer;
+use crate::smt::answer::Satisfiability;
 use crate::smt::ground::GroundSolver;
-use crate::smt::terms::{Axiom, Function, Sort, Source, Term, binders};
-use arena::{Arena, Id, Op};
-use compile::Compiled;
-use round::Round;
-use rustc_hash::{FxHashMap, FxHashSet};
+use crate::smt::terms::Axiom;
+use itertools::Itertools as _;
+use round::InstantiationRound;
 use semantics::budget::Budget;
-use std::collections::BTreeSet;
-use std::fmt::Write as _;
+use table::{InstanceIndex, InstanceTable};
 
-/// The limits of one attempt.
+/// How far each entry of a portfolio starts ahead of the next, in [`Contender::virtual_time`].
+const HEAD_START: u64 = 8_000;
+
+/// The limits of one query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: QueryLimits
 pub struct Effort {
     /// The maximum work. About two million units take a second.
     pub work: u64,
-    /// The maximum cost of an instance: the sum of the costs on the way from the goal to it.
+    /// The maximum [cost](self) of an instance, or `u32::MAX` for no limit.
+    // RENAME: max_cost
     pub depth: u32,
 }
 
 impl Effort {
-    /// Whether only the work is limited. Such a query is about a few steps, and its last model
-    /// should be a real counterexample.
-    fn is_exact(self) -> bool {
+    /// Whether instances of any cost are allowed. Such a query is about a few steps only, and its
+    /// last model should be a real counterexample, so rounds take fewer shortcuts.
+    fn wants_exact_model(self) -> bool {
         self.depth == u32::MAX
     }
 }
 
-/// How an attempt ends.
+/// The result of [`refute`].
 #[derive(Debug)]
+// RENAME: QueryResult
 pub enum Refuted {
     /// The axioms have no model.
     Unsatisfiable(Refutation),
-    /// The solver has a model that violates no instance up to the maximum cost.
+    /// This model triggers no further instance up to the maximum cost.
     Saturated(Picture),
-    /// The work is used up. This is the last model, if there was one.
+    /// A limit was reached. This is the last model, if there was one.
     Exhausted(Option<Picture>),
 }
 
-/// An instance of an axiom.
-#[derive(Debug)]
-struct Instance {
-    axiom: u32,
-    /// The values of the variables.
-    terms: Box<[Id]>,
-    formula: Id,
-    is_asserted: bool,
-    /// The latest round that has met it.
-    round: u32,
-}
+/// Tries to refute some axioms, and returns the result together with the work that it took.
+///
+/// A subset of the axioms is often quicker to refute, so `portfolio` has several subsets, of which
+/// the last must contain all axioms. They take turns, and each comes with a weight that determines
+/// its share of the work.
+pub fn refute(
+    portfolio: Vec<(Vec<Axiom>, u64)>,
+    limits: Effort,
+    budget: &Budget,
+) -> (Refuted, u64) {
+    let mut contenders = Vec::new();
+    for (rank, (axioms, weight)) in (0..).zip(portfolio) {
+        contenders.push(Contender { axioms, weight, start_time: rank * HEAD_START, attempt: None });
+    }
 
-/// Axioms, and the instances that were met so far.
-#[derive(Debug, Default)]
-struct Instances {
-    arena: Arena,
-    axioms: Vec<Compiled>,
-    all: Vec<Instance>,
-    numbers: FxHashMap<(u32, Box<[Id]>), u32>,
-    /// Those that the solver knows or is about to know.
-    asserted: Vec<u32>,
-    /// The terms in these.
-    mentioned: FxHashSet<Id>,
-    /// For each function and kind of trigger: the axiom, the alternative and the position of each
-    /// such trigger.
-    watches: FxHashMap<(u32, compile::Kind), Vec<[usize; 3]>>,
-    work: u64,
-}
+    let mut work = 0;
+    let mut best_model = None;
+    while let Some(index) = contenders.iter().position_min_by_key(|entry| entry.virtual_time()) {
+        if work >= limits.work || budget.check().is_err() {
+            break;
+        }
 
-impl Instances {
-    fn new(axioms: &[Axiom]) -> Self {
-        let mut instances = Instances::default();
-        let mut names = FxHashSet::default();
-        for (number, axiom) in axioms.iter().enumerate() {
-            // Axioms with one name would share their Skolem functions.
-            assert!(
-                names.insert(&axiom.name),
-                "internal error: two axioms are named {}",
-                axiom.name
-            );
-            let compiled = Compiled::new(axiom, &mut instances.arena);
-            for (alternative, patterns) in compiled.triggers.iter().enumerate() {
-                for (at, pattern) in patterns.iter().enumerate() {
-                    instances.watches.entry((pattern.function, pattern.kind)).or_default().push([
-                        number,
-                        alternative,
-                        at,
-                    ]);
+        let has_all_axioms = index == contenders.len() - 1;
+        let contender = contenders.remove(index);
+        let work_before = contender.work();
+        let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
+        let result = attempt.run_round(Effort { work: limits.work - work, ..limits }, budget);
+        work += attempt.work() - work_before;
+
+        match result {
+            RoundResult::Unsatisfiable => {
+                let refutation = Refutation::new(contender.axioms, attempt.table);
+                return (Refuted::Unsatisfiable(refutation), work);
+            }
+            RoundResult::Saturated(model) if has_all_axioms => {
+                return (Refuted::Saturated(model), work);
+            }
+            // This subset is too weak, so it leaves the portfolio.
+            RoundResult::Saturated(_) => {}
+            RoundResult::Unfinished(model) => {
+                if has_all_axioms || best_model.is_none() {
+                    best_model = Some(model);
                 }
+                contenders.insert(index, Contender { attempt: Some(attempt), ..contender });
             }
-            instances.axioms.push(compiled);
-        }
-        instances.work = 2 * instances.arena.len() as u64;
-        instances
-    }
-
-    /// Returns the number of an instance.
-    fn number(&mut self, axiom: usize, terms: &[Id]) -> u32 {
-        let key = (axiom as u32, Box::from(terms));
-        if let Some(&number) = self.numbers.get(&key) {
-            return number;
-        }
-        let (number, before) = (self.all.len() as u32, self.arena.len());
-        let formula = self.arena.substitute(self.axioms[axiom].formula, terms);
-        self.work += 2 + (self.arena.len() - before) as u64;
-        self.all.push(Instance {
-            axiom: key.0,
-            terms: key.1.clone(),
-            formula,
-            is_asserted: false,
-            round: 0,
-        });
-        self.numbers.insert(key, number);
-        number
-    }
-
-    /// Marks an instance for the solver. Returns whether it is new.
-    fn assert(&mut self, number: u32) -> bool {
-        let is_new = !std::mem::replace(&mut self.all[number as usize].is_asserted, true);
-        if is_new {
-            self.asserted.push(number);
-            self.mention(self.all[number as usize].formula);
-        }
-        is_new
-    }
-
-    /// Asserts the instances that wait for a term in a formula to be mentioned.
-    fn mention(&mut self, id: Id) {
-        if !self.mentioned.insert(id) {
-            return;
-        }
-        let (op, parts) = self.arena.node(id);
-        let parts = parts.to_vec();
-        parts.iter().for_each(|&part| self.mention(part));
-        let Op::Function(function) = op else { return };
-        for [axiom, alternative, _] in
-            self.watches.get(&(function, compile::Kind::Mentioned)).cloned().unwrap_or_default()
-        {
-            if let Some(terms) = self.axioms[axiom].unfolding(alternative, &parts) {
-                let number = self.number(axiom, &terms);
-                self.assert(number);
-            }
+            RoundResult::SolverGaveUp => break,
         }
     }
-
-    /// Also asserts the causes of the atoms in a formula, up to a cost. The next rounds would
-    /// probably add them one by one.
-    fn look_ahead(&mut self, formula: Id, allowance: u32) {
-        let (op, parts) = self.arena.node(formula);
-        let parts = parts.to_vec();
-        match op {
-            Op::Operator(crate::smt::terms::Operator::And | crate::smt::terms::Operator::Or) => {
-                parts.into_iter().for_each(|part| self.look_ahead(part, allowance));
-            }
-            Op::Operator(crate::smt::terms::Operator::Ask(cost)) => {
-                let (Op::Function(function), arguments) = self.arena.node(parts[0]) else { return };
-                let arguments = arguments.to_vec();
-                for [axiom, alternative, _] in
-                    self.watches.get(&(function, compile::Kind::Asked)).cloned().unwrap_or_default()
-                {
-                    let compiled = &self.axioms[axiom];
-                    let left = allowance.checked_sub(1 + u32::from(cost) + compiled.cost);
-                    if let Some((left, terms)) =
-                        left.zip(compiled.unfolding(alternative, &arguments))
-                    {
-                        let number = self.number(axiom, &terms);
-                        if self.assert(number) {
-                            self.look_ahead(self.all[number as usize].formula, left);
-                        }
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
+    (Refuted::Exhausted(best_model), work)
 }
 
-/// The search for a refutation of some axioms.
-struct Attempt {
+/// An entry of a portfolio.
+struct Contender {
     axioms: Vec<Axiom>,
-    instances: Instances,
+    weight: u64,
+    start_time: u64,
+    /// `None` until its first turn, because compiling the axioms takes work.
+    attempt: Option<Attempt>,
+}
+
+impl Contender {
+    fn work(&self) -> u64 {
+        self.attempt.as_ref().map_or(0, Attempt::work)
+    }
+
+    /// As in weighted fair queueing, the contender with the least virtual time has the next turn.
+    fn virtual_time(&self) -> u64 {
+        self.start_time + self.work() / self.weight
+    }
+}
+
+enum RoundResult {
+    Unsatisfiable,
+    /// The model needs no further instance.
+    Saturated(Picture),
+    /// The round has found new instances, or has run out of work while reading the model.
+    Unfinished(Picture),
+    SolverGaveUp,
+}
+
+/// The search for a refutation of one list of axioms.
+struct Attempt {
+    table: InstanceTable,
     solver: GroundSolver,
-    /// The instances without variables.
-    roots: Vec<u32>,
-    /// The number of instances that the solver knows, and of the rounds so far.
-    told: usize,
-    rounds: u32,
-    picture: Option<Picture>,
+    /// The instances that need no trigger, such as the goal. Each round starts from them.
+    roots: Vec<InstanceIndex>,
+    /// How many of [`InstanceTable::selected`] the solver has received.
+    asserted_count: usize,
+    round_count: u32,
 }
 
 impl Attempt {
-    fn new(axioms: Vec<Axiom>) -> Self {
-        let (mut instances, mut roots) = (Instances::new(&axioms), Vec::new());
+    fn new(axioms: &[Axiom]) -> Self {
+        let mut table = InstanceTable::new(axioms);
+        let mut roots = Vec::new();
         for axiom in 0..axioms.len() {
-            if instances.axioms[axiom].variables == 0
-                && instances.axioms[axiom].triggers.iter().any(|patterns| patterns.is_empty())
-            {
-                roots.push(instances.number(axiom, &[]));
-                instances.assert(roots[roots.len() - 1]);
+            if table.axioms[axiom].needs_no_trigger() {
+                let root = table.instantiate(axiom, &[]);
+                table.select(root);
+                roots.push(root);
             }
         }
-        Attempt {
-            axioms,
-            instances,
-            solver: GroundSolver::new(),
-            roots,
-            told: 0,
-            rounds: 0,
-            picture: None,
-        }
+        Attempt { table, solver: GroundSolver::new(), roots, asserted_count: 0, round_count: 0 }
     }
 
     fn work(&self) -> u64 {
-        self.instances.work + self.solver.work()
+        self.table.work + self.solver.work()
     }
 
-    /// Asks the solver, and reads its model. Returns `None` if there are new instances, or if this
-    /// has taken all of `effort`.
-    fn round(&mut self, effort: Effort, budget: &Budget) -> Option<Answer> {
-        let Attempt { instances, solver, .. } = self;
-        for &number in &instances.asserted[self.told..] {
-            solver.assert(&instances.arena, instances.all[number as usize].formula);
+    /// Gives the solver the newly selected instances, and selects further ones from its model.
+    fn run_round(&mut self, limits: Effort, budget: &Budget) -> RoundResult {
+        let Attempt { table, solver, .. } = self;
+        for &instance in &table.selected[self.asserted_count..] {
+            solver.assert(&table.arena, table.instances[instance].formula);
         }
-        (self.told, self.rounds) = (instances.asserted.len(), self.rounds + 1);
-        let answer = solver.check(effort.work, budget);
-        if answer != Answer::Possible {
-            return Some(answer);
-        }
-        let work = instances.work + effort.work;
-        let mut round = Round::new(instances, solver, self.rounds, Effort { work, ..effort });
-        let is_saturated = round.run(&self.roots);
-        self.picture = Some(round.picture());
-        is_saturated.then_some(answer)
-    }
-}
+        self.asserted_count = table.selected.len();
+        self.round_count += 1;
 
-/// Tries to refute one of several lists of axioms. They take turns, and each gets a share of the
-/// work in proportion to its number. The last list must have all axioms. Also returns the work that
-/// this took.
-pub fn refute(parts: Vec<(Vec<Axiom>, u64)>, effort: Effort, budget: &Budget) -> (Refuted, u64) {
-    /// The work that a list gets before the next one starts.
-    const HEAD_START: u64 = 8_000;
-    let mut parts: Vec<_> = (0..)
-        .zip(parts)
-        .map(|(at, (axioms, share))| (Err(axioms), share, at * HEAD_START))
-        .collect();
-    let (mut work, mut picture) = (0, None);
-    let turn = |(attempt, share, start): &(Result<Attempt, _>, u64, u64)| {
-        start + attempt.as_ref().map_or(0, Attempt::work) / share
-    };
-    while let Some(at) = (0..parts.len())
-        .min_by_key(|&at| turn(&parts[at]))
-        .filter(|_| work < effort.work && budget.check().is_ok())
-    {
-        let (attempt, share, start) = parts.remove(at);
-        let before = attempt.as_ref().map_or(0, Attempt::work);
-        let mut attempt = attempt.unwrap_or_else(Attempt::new);
-        let answer = attempt.round(Effort { work: effort.work - work, ..effort }, budget);
-        work += attempt.work() - before;
-        match (answer, attempt.picture.take()) {
-            (Some(Answer::Impossible), _) => {
-                return (
-                    Refuted::Unsatisfiable(Refutation::new(attempt.axioms, attempt.instances)),
-                    work,
-                );
-            }
-            (Some(Answer::Possible), Some(picture)) if at == parts.len() => {
-                return (Refuted::Saturated(picture), work);
-            }
-            (Some(Answer::Possible), _) => {}
-            (Some(Answer::Unknown), _) => break,
-            (None, latest) => {
-                picture = if at == parts.len() { latest } else { picture.or(latest) };
-                parts.insert(at, (Ok(attempt), share, start));
-            }
+        match solver.check(limits.work, budget) {
+            Satisfiability::Unsat => return RoundResult::Unsatisfiable,
+            Satisfiability::Unknown => return RoundResult::SolverGaveUp,
+            Satisfiability::Sat => {}
+        }
+
+        let cumulative_limits = Effort { work: table.work + limits.work, ..limits };
+        let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
+        round.run(&self.roots);
+        if round.is_saturated() {
+            RoundResult::Saturated(round.into_model())
+        } else {
+            RoundResult::Unfinished(round.into_model())
         }
     }
-    (Refuted::Exhausted(picture), work)
-}
-
-/// Instances of axioms that contradict each other.
-#[derive(Debug)]
-pub struct Refutation {
-    axioms: Vec<Axiom>,
-    arena: Arena,
-    instances: Vec<Instance>,
-    is_trimmed: bool,
-}
-
-impl Refutation {
-    fn new(axioms: Vec<Axiom>, Instances { arena, mut all, .. }: Instances) -> Self {
-        all.retain(|instance| instance.is_asserted);
-        Refutation { axioms, arena, instances: all, is_trimmed: false }
-    }
-
-    /// Drops the instances that the solver does not need, if it finds them within `work`. Returns
-    /// the work that this took.
-    pub fn trim(&mut self, work: u64, budget: &Budget) -> u64 {
-        if std::mem::replace(&mut self.is_trimmed, true) {
-            return 0;
-        }
-        let formulas: Vec<Id> = self.instances.iter().map(|instance| instance.formula).collect();
-        let mut solver = GroundSolver::new();
-        if let Some(core) = solver.core(&self.arena, &formulas, work, budget) {
-            let mut is_needed = core.into_iter();
-            self.instances.retain(|_| is_needed.next() == Some(true));
-        }
-        solver.work()
-    }
-
-    /// Returns the sources of the axioms of which there are instances.
-    pub fn sources(&self) -> BTreeSet<Source> {
-        self.instances.iter().map(|instance| self.axioms[instance.axiom as usize].source).collect()
-    }
-
-    /// Returns a script in SMT-LIB without quantifiers, to which a solver answers `unsat`. It
-    /// defines each axiom as a function of its variables, and each assertion applies one of them.
-    pub fn script(&self) -> String {
-        let used: BTreeSet<u32> = self.instances.iter().map(|instance| instance.axiom).collect();
-        let mut text =
-            definitions(used.into_iter().map(|axiom| &self.axioms[axiom as usize]), |declare| {
-                self.instances
-                    .iter()
-                    .flat_map(|instance| &instance.terms)
-                    .for_each(|&term| self.arena.each_function(term, declare));
-            });
-        let (mut names, mut assertions) = (FxHashMap::default(), String::new());
-        for Instance { axiom, terms, .. } in &self.instances {
-            let arguments: Vec<String> =
-                terms.iter().map(|&term| self.arena.name(term, &mut names, &mut text)).collect();
-            let name = &self.axioms[*axiom as usize].name;
-            let _ = match arguments.is_empty() {
-                true => writeln!(assertions, "(assert {name})"),
-                false => writeln!(assertions, "(assert ({name} {}))", arguments.join(" ")),
-            };
-        }
-        format!("(set-logic QF_UFLIA)\n{text}{assertions}(check-sat)\n")
-    }
-}
-
-/// Declares the sorts and functions of some axioms, and those that `more` names, and defines the
-/// axioms.
-pub fn definitions<'a>(
-    axioms: impl Iterator<Item = &'a Axiom>,
-    more: impl FnOnce(&mut dyn FnMut(&Function)),
-) -> String {
-    let (mut functions, mut sorts, mut defined) = (BTreeSet::new(), BTreeSet::new(), String::new());
-    more(&mut |function| _ = functions.insert(function.clone()));
-    for axiom in axioms {
-        let formula = axiom.premise.clone().implies(axiom.skolemized());
-        formula.visit(&mut |term: &Term| match term.head() {
-            crate::smt::terms::Head::Function(function) => {
-                _ = functions.insert((**function).clone())
-            }
-            _ => _ = sorts.insert(term.sort()),
-        });
-        sorts.extend(axiom.variables().iter().map(Term::sort));
-        if !axiom.comment.is_empty() {
-            let _ = writeln!(defined, "; {}", axiom.comment.replace(['\n', '\r'], " "));
-        }
-        let _ = writeln!(
-            defined,
-            "(define-fun {} {} Bool {formula})",
-            axiom.name,
-            binders(&axiom.variables())
-        );
-    }
-    sorts.extend(
-        functions
-            .iter()
-            .flat_map(|function| function.parameters.iter().chain([&function.result]))
-            .cloned(),
-    );
-    let sorts = sorts
-        .iter()
-        .filter(|sort| matches!(sort, Sort::Named(_)))
-        .map(|sort| format!("(declare-sort {sort} 0)\n"));
-    let declared = functions.iter().map(|Function { name, parameters, result }| {
-        let parameters: Vec<String> = parameters.iter().map(Sort::to_string).collect();
-        format!("(declare-fun {name} ({}) {result})\n", parameters.join(" "))
-    });
-    sorts.chain(declared).chain([defined]).collect()
 }

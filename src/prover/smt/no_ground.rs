@@ -1,15 +1,15 @@
-//! Replaces [`super::ground`] in builds without Z3. Every answer is unknown.
+//! Replaces `ground.rs` in builds without Z3. Every answer is unknown.
 
-use crate::smt::answer::Answer;
-use crate::smt::instantiation::arena::{Arena, Id};
+use crate::smt::answer::Satisfiability;
+use crate::smt::instantiation::arena::{TermArena, TermRef};
 use semantics::budget::Budget;
 
 /// Whether this build has a solver.
 pub const IS_AVAILABLE: bool = false;
 
-/// Calls a function.
-pub fn afresh<T: Send + Sync>(work: impl FnOnce() -> T + Send + Sync) -> T {
-    work()
+/// Just calls `body`, because there is no Z3 context to replace.
+pub fn afresh<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync) -> T {
+    body()
 }
 
 pub(crate) struct GroundSolver;
@@ -23,25 +23,31 @@ impl GroundSolver {
         0
     }
 
-    pub fn assert(&mut self, _: &Arena, _: Id) {}
+    pub fn assert(&mut self, _: &TermArena, _: TermRef) {}
 
-    pub fn knows(&self, _: Id) -> bool {
+    pub fn is_asserted(&self, _: TermRef) -> bool {
         false
     }
 
-    pub fn check(&mut self, _: u64, _: &Budget) -> Answer {
-        Answer::Unknown
+    pub fn check(&mut self, _: u64, _: &Budget) -> Satisfiability {
+        Satisfiability::Unknown
     }
 
-    pub fn check_with(&mut self, _: &Arena, _: Id, _: u64, _: &Budget) -> Answer {
-        Answer::Unknown
+    pub fn check_with(&mut self, _: &TermArena, _: TermRef, _: u64, _: &Budget) -> Satisfiability {
+        Satisfiability::Unknown
     }
 
-    pub fn value(&mut self, _: &Arena, _: Id) -> i64 {
+    pub fn value(&mut self, _: &TermArena, _: TermRef) -> i64 {
         0
     }
 
-    pub fn core(&mut self, _: &Arena, _: &[Id], _: u64, _: &Budget) -> Option<Vec<bool>> {
+    pub fn unsat_core(
+        &mut self,
+        _: &TermArena,
+        _: &[TermRef],
+        _: u64,
+        _: &Budget,
+    ) -> Option<Vec<bool>> {
         None
     }
 }

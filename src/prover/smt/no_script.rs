@@ -1,20 +1,10 @@
-//! Replaces [`super::script`] in builds without Z3. Every answer is unknown.
+//! Replaces `script.rs` in builds without Z3. Every answer is unknown.
 
+pub use crate::smt::answer::Answer;
 use semantics::budget::Budget;
 
-/// The work for one question, which nobody does.
+/// Placeholder for the default work limit of a query.
 pub const WORK: u32 = 0;
-
-/// The answer to a script.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    /// The assertions are unsatisfiable.
-    Unsatisfiable,
-    /// The assertions are satisfiable. The text is a model.
-    Satisfiable(String),
-    /// There is no answer. The text is the reason.
-    Unknown(String),
-}
 
 /// Returns [`Answer::Unknown`], because there is no solver.
 pub fn satisfiable(_script: &str, _assertions: usize, _work: u32, _budget: &Budget) -> Answer {

@@ -1,21 +1,21 @@
-//! Replaces [`super::stack`] in builds without Z3. Every answer is unknown.
+//! Replaces `stack.rs` in builds without Z3. Every answer is unknown.
 
-pub use crate::smt::answer::Answer;
+use crate::smt::answer::Satisfiability;
 use semantics::budget::Budget;
 
-/// Asks questions about integer constants.
+/// A solver that decides nothing.
 #[derive(Debug)]
-pub struct Questions;
+pub struct StackSolver;
 
-impl Questions {
+impl StackSolver {
     /// Ignores the declarations.
     pub fn new(_declarations: String) -> Self {
-        Questions
+        StackSolver
     }
 
-    /// Returns [`Answer::Unknown`], because there is no solver.
-    pub fn ask(&self, _assertions: &[String], _budget: &Budget) -> Answer {
-        Answer::Unknown
+    /// Returns [`Satisfiability::Unknown`], because there is no solver.
+    pub fn check(&self, _assertions: &[String], _budget: &Budget) -> Satisfiability {
+        Satisfiability::Unknown
     }
 
     /// Returns `None`, because there is no solver.

@@ -1,52 +1,44 @@
 //! Asks Z3 whether scripts in SMT-LIB are satisfiable.
 //!
-//! Each thread has one solver, which is reset between questions. Z3 counts its work, and stops at a
-//! maximum count. So an answer does not depend on the speed of the machine, unless the deadline of
-//! the budget passes. Only `sat` and `unsat` are answers. Everything else is unknown.
+//! Each thread has one solver, which is reset between queries. Z3 stops after a fixed amount of
+//! [work](super), so an answer depends on the speed of the machine only if time runs out first.
 
+pub use crate::smt::answer::Answer;
 use semantics::budget::Budget;
 use std::time::{Duration, Instant};
 use z3::{Params, SatResult, Solver};
 
-/// The default for the maximum work for one question, in Z3's unit (`rlimit`). It corresponds to a
-/// few seconds.
+/// The default work limit of a query, in Z3's unit (`rlimit`). It corresponds to a few seconds.
+// RENAME: DEFAULT_WORK_LIMIT
 pub const WORK: u32 = 20_000_000;
 
-/// The maximum time for one question.
-const LONGEST: Duration = Duration::from_secs(20);
+const MAX_QUERY_TIME: Duration = Duration::from_secs(20);
 
 thread_local! {
     static SOLVER: Solver = Solver::new();
 }
 
-/// The answer of Z3 to a script.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    /// The assertions are unsatisfiable.
-    Unsatisfiable,
-    /// The assertions are satisfiable. The text is a model from Z3.
-    Satisfiable(String),
-    /// There is no answer. The text is the reason.
-    Unknown(String),
-}
-
-/// Returns the limits for one question, or `None` if the budget is used up.
-pub(super) fn limits(work: u32, budget: &Budget) -> Option<Params> {
+/// Returns Z3's settings for one query, or `None` if the budget is used up.
+pub(super) fn query_params(work: u32, budget: &Budget) -> Option<Params> {
     budget.check().ok()?;
-    let left = budget.deadline.map_or(LONGEST, |deadline| {
-        deadline.saturating_duration_since(Instant::now()).min(LONGEST)
-    });
+    let timeout = match budget.deadline {
+        Some(deadline) => deadline.saturating_duration_since(Instant::now()).min(MAX_QUERY_TIME),
+        None => MAX_QUERY_TIME,
+    };
+
     let mut params = Params::new();
     params.set_u32("random_seed", 0);
-    // Otherwise, Z3 handles Ctrl-C itself, which ends one question instead of the command.
+    // Otherwise, Z3 handles Ctrl-C itself, which ends one query instead of the command.
     params.set_bool("ctrl_c", false);
     params.set_u32("rlimit", work);
-    params.set_u32("timeout", u32::try_from(left.as_millis()).unwrap_or(u32::MAX).max(1));
+    params.set_u32("timeout", u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX).max(1));
     Some(params)
 }
 
-/// Asks whether a script is satisfiable. The script must consist of declarations and `assertions`
-/// assertions. Z3 stops after the amount of work given by `work`.
+/// Decides whether a script is satisfiable, within `work` units of work.
+///
+/// The script must consist of declarations and assertions. `assertions` is the number of the
+/// latter, by which we notice if Z3 has failed to parse one.
 ///
 /// # Panics
 /// Panics if Z3 cannot read the whole script. This is an internal error, because scripts are
@@ -64,14 +56,17 @@ pub fn try_satisfiable(
     work: u32,
     budget: &Budget,
 ) -> Option<Answer> {
-    let Some(params) = limits(work, budget) else {
+    let Some(params) = query_params(work, budget) else {
         return Some(Answer::Unknown("a bound was hit".to_string()));
     };
     SOLVER.with(|solver| {
         solver.reset();
         solver.set_params(&params);
         solver.from_string(script);
-        (solver.get_assertions().len() == assertions).then_some(())?;
+        if solver.get_assertions().len() != assertions {
+            return None;
+        }
+
         let answer = match solver.check() {
             SatResult::Unsat => Answer::Unsatisfiable,
             SatResult::Sat => Answer::Satisfiable(
@@ -94,12 +89,12 @@ mod tests {
         (assert (forall ((x V) (y V)) (or (le x y) (le y x))))";
 
     #[test]
-    fn questions_do_not_see_each_other() {
+    fn queries_do_not_see_each_other() {
         let budget = Budget::default();
-        let not = format!("{ORDER}(declare-const a V)(assert (not (le a a)))");
-        assert_eq!(satisfiable(&not, 2, WORK, &budget), Answer::Unsatisfiable);
+        let irreflexive = format!("{ORDER}(declare-const a V)(assert (not (le a a)))");
+        assert_eq!(satisfiable(&irreflexive, 2, WORK, &budget), Answer::Unsatisfiable);
         assert!(matches!(satisfiable(ORDER, 1, WORK, &budget), Answer::Satisfiable(_)));
-        assert_eq!(satisfiable(&not, 2, WORK, &budget), Answer::Unsatisfiable);
+        assert_eq!(satisfiable(&irreflexive, 2, WORK, &budget), Answer::Unsatisfiable);
     }
 
     #[test]

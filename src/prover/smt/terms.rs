@@ -1,4 +1,7 @@
-//! Formulas as typed terms. They are printed as SMT-LIB, and can be taken apart.
+//! Terms and formulas of many-sorted first-order logic, which print as SMT-LIB.
+//!
+//! A term is a tree with a *head*, such as a function or an operator, and *parts*, which are its
+//! direct subterms. A *formula* is a term of the sort `Bool`, and an *atom* applies a predicate.
 //!
 //! ```
 //! use prover::smt::terms::{Sort, Term};
@@ -15,6 +18,7 @@ mod schema;
 pub use axiom::{Axiom, Source, Trigger};
 pub use schema::{Scope, Theory};
 
+use itertools::Itertools as _;
 use std::fmt;
 use std::rc::Rc;
 
@@ -25,12 +29,13 @@ pub enum Sort {
     Bool,
     /// Integers.
     Int,
-    /// Values that can only be tested for equality.
+    /// An uninterpreted sort, whose values can only be tested for equality.
     Named(Rc<str>),
 }
 
-/// A function, predicate or constant about which only axioms say something.
+/// An uninterpreted function, predicate or constant, which only axioms give a meaning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: FunctionSymbol
 pub struct Function {
     /// Its name, which must be a simple symbol of SMT-LIB.
     pub name: String,
@@ -40,16 +45,17 @@ pub struct Function {
     pub result: Sort,
 }
 
-/// A function of the logic itself.
+/// A function that is built into the logic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: SmtOperator
 pub enum Operator {
-    /// True without operands.
+    /// Conjunction. Without operands, it is the constant `true`.
     And,
-    /// False without operands.
+    /// Disjunction. Without operands, it is the constant `false`.
     Or,
     /// Negation.
     Not,
-    /// `=`. In an axiom, its operands are no formulas.
+    /// `=`. In an axiom, its operands must not be formulas.
     Equal,
     /// `<=`
     AtMost,
@@ -57,50 +63,59 @@ pub enum Operator {
     Add,
     /// `-`
     Subtract,
-    /// `*`. One operand is a number.
+    /// `*`. In an axiom, one operand is a literal, so that arithmetic stays linear.
     Multiply,
-    /// `div`, which rounds down. The divisor is a positive number.
+    /// `div`, which rounds down. In an axiom, the divisor is a positive literal.
     Divide,
     /// `ite`, for integers.
     IfThenElse,
-    /// Means the same as its operand. If that is true, the prover looks at its causes, at this
-    /// cost.
+    /// A hint for [quantifier instantiation](super::instantiation), which is logically equivalent
+    /// to its operand. If this atom is true in a model, the prover asks why: it instantiates the
+    /// axioms whose [`Trigger::Asked`] matches. The number is added to the cost of these instances.
     Ask(u8),
 }
 
-/// What a term is, apart from its parts.
+/// The symbol at the root of a term.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: TermHead
 pub enum Head {
     /// A variable, which an axiom or [`Head::Exists`] binds.
     Variable(String, Sort),
-    /// A number.
+    /// An integer literal.
     Integer(i64),
     /// The parts are the arguments.
     Function(Rc<Function>),
     /// The parts are the operands.
     Operator(Operator),
-    /// The last part is true for some values of the others, which are variables.
+    /// An existential quantifier. The parts are the bound variables, followed by the body.
     Exists,
 }
 
 /// A term or a formula. Clones share their parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Term(Rc<(Head, Vec<Term>)>);
+// RENAME: SmtTerm
+pub struct Term(Rc<TermNode>);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct TermNode {
+    head: Head,
+    parts: Vec<Term>,
+}
 
 impl Term {
     /// Creates a term from its head and its parts.
     pub fn new(head: Head, parts: Vec<Term>) -> Term {
-        Term(Rc::new((head, parts)))
+        Term(Rc::new(TermNode { head, parts }))
     }
 
-    /// What the term is.
+    /// Returns the symbol at the root.
     pub fn head(&self) -> &Head {
-        &self.0.0
+        &self.0.head
     }
 
-    /// The arguments or operands.
+    /// Returns the direct subterms, such as arguments or operands.
     pub fn parts(&self) -> &[Term] {
-        &self.0.1
+        &self.0.parts
     }
 
     /// Creates a variable.
@@ -108,12 +123,12 @@ impl Term {
         Term::new(Head::Variable(name.into(), sort), Vec::new())
     }
 
-    /// Creates a number.
+    /// Creates an integer literal.
     pub fn integer(value: i64) -> Term {
         Term::new(Head::Integer(value), Vec::new())
     }
 
-    /// Applies the function with this name, and with the sorts of these arguments.
+    /// Applies an uninterpreted function, whose parameter sorts are inferred from the arguments.
     pub fn apply(name: impl Into<String>, arguments: Vec<Term>, result: Sort) -> Term {
         let function = Function {
             name: name.into(),
@@ -128,13 +143,15 @@ impl Term {
         Term::new(Head::Operator(operator), operands.into())
     }
 
-    fn joined(operator: Operator, operands: impl IntoIterator<Item = Term>) -> Term {
+    /// Applies `and` or `or`, flattening nested uses of it and simplifying `true` and `false`.
+    fn connect(operator: Operator, operands: impl IntoIterator<Item = Term>) -> Term {
         let mut flat = Vec::new();
         for operand in operands {
             match operand.head() {
                 Head::Operator(inner) if *inner == operator => {
                     flat.extend_from_slice(operand.parts())
                 }
+                // This is `false` in a conjunction, or `true` in a disjunction.
                 Head::Operator(Operator::And | Operator::Or) if operand.parts().is_empty() => {
                     return operand;
                 }
@@ -146,15 +163,15 @@ impl Term {
 
     /// Returns the conjunction.
     pub fn all(formulas: impl IntoIterator<Item = Term>) -> Term {
-        Term::joined(Operator::And, formulas)
+        Term::connect(Operator::And, formulas)
     }
 
     /// Returns the disjunction.
     pub fn any(formulas: impl IntoIterator<Item = Term>) -> Term {
-        Term::joined(Operator::Or, formulas)
+        Term::connect(Operator::Or, formulas)
     }
 
-    /// Returns a truth value.
+    /// Returns the constant `true` or `false`.
     pub fn truth(value: bool) -> Term {
         if value { Term::all([]) } else { Term::any([]) }
     }
@@ -164,9 +181,8 @@ impl Term {
     pub fn negated(self) -> Term {
         match (self.head(), self.parts()) {
             (Head::Operator(Operator::Not), [inner]) => inner.clone(),
-            (Head::Operator(operator @ (Operator::And | Operator::Or)), []) => {
-                Term::truth(*operator == Operator::Or)
-            }
+            (Head::Operator(Operator::And), []) => Term::truth(false),
+            (Head::Operator(Operator::Or), []) => Term::truth(true),
             _ => Term::operation(Operator::Not, [self]),
         }
     }
@@ -187,9 +203,9 @@ impl Term {
         }
     }
 
-    /// Returns the formula that two rows are equal.
-    pub fn equal_rows(one: &[Term], other: &[Term]) -> Term {
-        Term::all(one.iter().zip(other).map(|(one, other)| one.clone().equals(other.clone())))
+    /// Returns the formula that two lists of terms are equal, position by position.
+    pub fn equal_rows(left: &[Term], right: &[Term]) -> Term {
+        Term::all(left.iter().zip(right).map(|(left, right)| left.clone().equals(right.clone())))
     }
 
     /// Returns `self <= other`.
@@ -210,13 +226,13 @@ impl Term {
         Term::operation(Operator::Add, [self, Term::integer(offset)])
     }
 
-    /// See [`Operator::Ask`].
+    /// Marks this atom as one whose causes the prover should look for ([`Operator::Ask`]).
     #[must_use]
     pub fn asked(self, cost: u8) -> Term {
         Term::operation(Operator::Ask(cost), [self])
     }
 
-    /// Returns the formula that this one is true for some values of the variables.
+    /// Returns `∃ variables. self`.
     #[must_use]
     pub fn for_some(self, mut variables: Vec<Term>) -> Term {
         if variables.is_empty() {
@@ -244,15 +260,19 @@ impl Term {
         matches!(self.head(), Head::Variable(..))
     }
 
-    /// Calls `visit` for the term and all terms in it.
+    /// Calls `visit` for the term and all its subterms, in preorder.
     pub fn visit(&self, visit: &mut impl FnMut(&Term)) {
         visit(self);
-        self.parts().iter().for_each(|part| part.visit(visit));
+        for part in self.parts() {
+            part.visit(visit);
+        }
     }
 
     /// Appends the free variables that are not in the list yet.
+    // RENAME: collect_free_variables
     pub fn add_variables(&self, variables: &mut Vec<Term>) {
         if let (Head::Exists, [bound @ .., body]) = (self.head(), self.parts()) {
+            // While the bound variables are in the list, the body does not append them.
             let start = variables.len();
             variables.extend_from_slice(bound);
             body.add_variables(variables);
@@ -260,21 +280,24 @@ impl Term {
         } else if self.is_variable() && !variables.contains(self) {
             variables.push(self.clone());
         } else {
-            self.parts().iter().for_each(|part| part.add_variables(variables));
+            for part in self.parts() {
+                part.add_variables(variables);
+            }
         }
     }
 
-    /// Replaces terms by their images. Bound variables must not occur in the pairs.
+    /// Applies a substitution, which is a list of pairs `(old, new)`. Bound variables are not
+    /// renamed, so they must not occur in it.
     #[must_use]
-    pub fn replacing(&self, images: &[(Term, Term)]) -> Term {
-        match images.iter().find(|(term, _)| term == self) {
-            Some((_, image)) => image.clone(),
-            None if self.parts().is_empty() => self.clone(),
-            None => Term::new(
-                self.head().clone(),
-                self.parts().iter().map(|part| part.replacing(images)).collect(),
-            ),
+    pub fn replacing(&self, substitution: &[(Term, Term)]) -> Term {
+        if let Some((_, new)) = substitution.iter().find(|(old, _)| old == self) {
+            return new.clone();
         }
+        if self.parts().is_empty() {
+            return self.clone();
+        }
+        let parts = self.parts().iter().map(|part| part.replacing(substitution)).collect();
+        Term::new(self.head().clone(), parts)
     }
 }
 
@@ -307,37 +330,40 @@ impl fmt::Display for Sort {
     }
 }
 
-/// Returns variables with their sorts, as SMT-LIB binds them.
+/// Formats variables as a quantifier or a definition binds them, such as `((n Node) (t Int))`.
 pub fn binders(variables: &[Term]) -> String {
-    let pairs: Vec<String> =
-        variables.iter().map(|variable| format!("({variable} {})", variable.sort())).collect();
+    let mut pairs = variables.iter().map(|variable| format!("({variable} {})", variable.sort()));
     format!("({})", pairs.join(" "))
 }
 
 impl fmt::Display for Term {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = match (self.head(), self.parts()) {
-            (Head::Integer(value), _) if *value < 0 => {
-                return write!(f, "(- {})", value.unsigned_abs());
+        match (self.head(), self.parts()) {
+            (Head::Integer(value), _) if *value < 0 => write!(f, "(- {})", value.unsigned_abs()),
+            (Head::Integer(value), _) => write!(f, "{value}"),
+            (Head::Variable(name, _), _) => f.write_str(name),
+            (Head::Function(function), arguments) => {
+                write_application(f, &function.name, arguments)
             }
-            (Head::Integer(value), _) => return write!(f, "{value}"),
-            (Head::Operator(operator), []) => return write!(f, "{}", *operator == Operator::And),
-            (Head::Exists, [bound @ .., body]) => {
-                return write!(f, "(exists {} {body})", binders(bound));
-            }
-            (Head::Variable(name, _), _) => name,
-            (Head::Function(function), _) => function.name.as_str(),
-            (Head::Operator(operator), parts) => match operator.name() {
-                Some(name) => name,
-                None => return parts[0].fmt(f),
+            (Head::Operator(Operator::And), []) => f.write_str("true"),
+            (Head::Operator(Operator::Or), []) => f.write_str("false"),
+            (Head::Operator(operator), operands) => match operator.name() {
+                Some(name) => write_application(f, name, operands),
+                None => operands[0].fmt(f),
             },
+            (Head::Exists, [bound @ .., body]) => write!(f, "(exists {} {body})", binders(bound)),
             (Head::Exists, []) => unreachable!("internal error: a quantifier without a formula"),
-        };
-        if self.parts().is_empty() {
-            return f.write_str(name);
         }
-        write!(f, "({name}")?;
-        self.parts().iter().try_for_each(|part| write!(f, " {part}"))?;
-        f.write_str(")")
     }
+}
+
+fn write_application(f: &mut fmt::Formatter<'_>, name: &str, arguments: &[Term]) -> fmt::Result {
+    if arguments.is_empty() {
+        return f.write_str(name);
+    }
+    write!(f, "({name}")?;
+    for argument in arguments {
+        write!(f, " {argument}")?;
+    }
+    f.write_str(")")
 }

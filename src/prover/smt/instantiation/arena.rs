@@ -1,145 +1,161 @@
-//! Terms as numbers. Equal terms have the same number.
+//! Hash-consed terms without quantifiers: equal terms are stored once, and have the same
+//! [`TermRef`].
+//!
+//! Variables lose their names here and become *slots*, which are numbered within each axiom.
 
 use crate::smt::terms::{Function, Head, Operator, Sort, Term};
 use rustc_hash::{FxHashMap, FxHashSet};
-use std::fmt::Write as _;
 use std::rc::Rc;
 
-/// The number of a term.
-pub type Id = u32;
+/// Identifies a term in a [`TermArena`]. Older terms compare as less.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TermRef(u32);
 
-/// What a term is, apart from its parts.
+impl TermRef {
+    fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+/// Identifies a function or a predicate in a [`TermArena`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Op {
+pub struct FunctionId(usize);
+
+/// The symbol at the root of a term in a [`TermArena`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum InternedHead {
     /// The variable with this index.
-    Slot(u32),
+    Slot(usize),
     Integer(i64),
-    Function(u32),
+    Function(FunctionId),
     Operator(Operator),
 }
 
-#[derive(Debug, Default)]
-pub struct Arena {
-    /// Each term, and whether it has variables.
-    nodes: Vec<(Op, Box<[Id]>, bool)>,
-    ids: FxHashMap<(Op, Box<[Id]>), Id>,
-    functions: Vec<Rc<Function>>,
-    numbers: FxHashMap<String, u32>,
+#[derive(Debug)]
+struct InternedTerm {
+    head: InternedHead,
+    parts: Box<[TermRef]>,
+    is_ground: bool,
 }
 
-impl Arena {
+/// Stores terms, and the functions in them.
+#[derive(Debug, Default)]
+pub struct TermArena {
+    terms: Vec<InternedTerm>,
+    term_refs: FxHashMap<(InternedHead, Box<[TermRef]>), TermRef>,
+    functions: Vec<Rc<Function>>,
+    functions_by_name: FxHashMap<String, FunctionId>,
+}
+
+impl TermArena {
+    /// Returns the number of terms, including subterms.
     pub fn len(&self) -> usize {
-        self.nodes.len()
+        self.terms.len()
     }
 
-    pub fn node(&self, id: Id) -> (Op, &[Id]) {
-        let (op, parts, _) = &self.nodes[id as usize];
-        (*op, parts)
+    pub fn head(&self, term: TermRef) -> InternedHead {
+        self.terms[term.index()].head
     }
 
-    pub fn has_slots(&self, id: Id) -> bool {
-        self.nodes[id as usize].2
+    pub fn parts(&self, term: TermRef) -> &[TermRef] {
+        &self.terms[term.index()].parts
     }
 
-    pub fn function(&self, number: u32) -> &Rc<Function> {
-        &self.functions[number as usize]
+    /// Whether a term has no variables.
+    pub fn is_ground(&self, term: TermRef) -> bool {
+        self.terms[term.index()].is_ground
     }
 
-    pub fn is_predicate(&self, function: u32) -> bool {
+    pub fn function(&self, FunctionId(index): FunctionId) -> &Rc<Function> {
+        &self.functions[index]
+    }
+
+    pub fn is_predicate(&self, function: FunctionId) -> bool {
         self.function(function).result == Sort::Bool
     }
 
-    fn intern(&mut self, op: Op, parts: Box<[Id]>) -> Id {
-        let nodes = &mut self.nodes;
-        *self.ids.entry((op, parts)).or_insert_with_key(|(_, parts)| {
-            let has_slots =
-                matches!(op, Op::Slot(_)) || parts.iter().any(|&part| nodes[part as usize].2);
-            nodes.push((op, parts.clone(), has_slots));
-            nodes.len() as Id - 1
-        })
-    }
-
-    /// Returns the number of a term without quantifiers. Variables that are not in `slots` are
-    /// appended to it.
+    /// Interns a term. Each variable becomes its index in `slots`, to which new ones are appended.
     ///
     /// # Panics
-    /// Panics if two functions have one name, which is an internal error.
-    pub fn add(&mut self, term: &Term, slots: &mut Vec<Term>) -> Id {
-        let op = match term.head() {
-            Head::Variable(..) => {
-                Op::Slot(slots.iter().position(|slot| slot == term).unwrap_or_else(|| {
-                    slots.push(term.clone());
-                    slots.len() - 1
-                }) as u32)
-            }
-            Head::Integer(value) => Op::Integer(*value),
-            Head::Operator(operator) => Op::Operator(*operator),
-            Head::Function(function) => {
-                let number = self.numbers.get(&function.name).copied().unwrap_or_else(|| {
-                    self.numbers.insert(function.name.clone(), self.functions.len() as u32);
-                    self.functions.push(function.clone());
-                    self.functions.len() as u32 - 1
-                });
-                assert!(
-                    self.function(number) == function,
-                    "internal error: two functions are named {}",
-                    function.name
-                );
-                Op::Function(number)
-            }
+    /// Panics at a quantifier, or if different functions have the same name. Both are internal
+    /// errors.
+    pub fn add(&mut self, term: &Term, slots: &mut Vec<Term>) -> TermRef {
+        let head = match term.head() {
+            Head::Variable(..) => InternedHead::Slot(assign_slot(term, slots)),
+            Head::Integer(value) => InternedHead::Integer(*value),
+            Head::Operator(operator) => InternedHead::Operator(*operator),
+            Head::Function(function) => InternedHead::Function(self.intern_function(function)),
             Head::Exists => unreachable!("internal error: a quantifier in a premise"),
         };
         let parts = term.parts().iter().map(|part| self.add(part, slots)).collect();
-        self.intern(op, parts)
+        self.intern(head, parts)
     }
 
-    /// Replaces the variables of a term.
-    pub fn substitute(&mut self, id: Id, terms: &[Id]) -> Id {
-        match self.node(id) {
-            _ if !self.has_slots(id) => id,
-            (Op::Slot(slot), _) => terms[slot as usize],
-            (op, parts) => {
-                let mut parts: Box<[Id]> = parts.into();
-                parts.iter_mut().for_each(|part| *part = self.substitute(*part, terms));
-                self.intern(op, parts)
-            }
+    /// Replaces each slot `i` in a term by `replacements[i]`.
+    pub fn substitute(&mut self, term: TermRef, replacements: &[TermRef]) -> TermRef {
+        if self.is_ground(term) {
+            return term;
         }
+        let head = self.head(term);
+        if let InternedHead::Slot(slot) = head {
+            return replacements[slot];
+        }
+
+        let mut parts: Box<[TermRef]> = self.parts(term).into();
+        for part in &mut parts {
+            *part = self.substitute(*part, replacements);
+        }
+        self.intern(head, parts)
     }
 
-    /// Calls `visit` for the functions in a term.
-    pub fn each_function(&self, id: Id, visit: &mut dyn FnMut(&Function)) {
-        let (mut open, mut seen) = (vec![id], FxHashSet::default());
-        while let Some(id) = open.pop() {
-            let (op, parts) = self.node(id);
-            if let Op::Function(function) = op {
+    /// Calls `visit` at least once for each function in a term.
+    pub fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&Function)) {
+        let mut pending = vec![term];
+        let mut seen = FxHashSet::default();
+        while let Some(term) = pending.pop() {
+            if let InternedHead::Function(function) = self.head(term) {
                 visit(self.function(function));
             }
-            open.extend(parts.iter().filter(|&&part| seen.insert(part)));
+            for &part in self.parts(term) {
+                if seen.insert(part) {
+                    pending.push(part);
+                }
+            }
         }
     }
 
-    /// Returns a short text for a term without variables. Appends the definitions of new names to
-    /// `script`.
-    pub fn name(&self, id: Id, names: &mut FxHashMap<Id, String>, script: &mut String) -> String {
-        let (op, parts) = self.node(id);
-        let (head, sort) = match op {
-            _ if names.contains_key(&id) => return names[&id].clone(),
-            Op::Integer(value) => return Term::integer(value).to_string(),
-            Op::Function(function) if parts.is_empty() => {
-                return self.function(function).name.clone();
-            }
-            Op::Function(function) => {
-                (self.function(function).name.as_str(), self.function(function).result.clone())
-            }
-            Op::Operator(operator) => {
-                (operator.name().unwrap_or("and true"), Term::operation(operator, []).sort())
-            }
-            Op::Slot(_) => unreachable!("internal error: an instance with a variable"),
-        };
-        let parts: Vec<String> = parts.iter().map(|&part| self.name(part, names, script)).collect();
-        let name = format!("${}", names.len() + 1);
-        let _ = writeln!(script, "(define-fun {name} () {sort} ({head} {}))", parts.join(" "));
-        names.insert(id, name.clone());
-        name
+    fn intern(&mut self, head: InternedHead, parts: Box<[TermRef]>) -> TermRef {
+        *self.term_refs.entry((head, parts)).or_insert_with_key(|(_, parts)| {
+            let is_variable = matches!(head, InternedHead::Slot(_));
+            let is_ground =
+                !is_variable && parts.iter().all(|part| self.terms[part.index()].is_ground);
+            let term = TermRef(self.terms.len() as u32);
+            self.terms.push(InternedTerm { head, parts: parts.clone(), is_ground });
+            term
+        })
     }
+
+    fn intern_function(&mut self, function: &Rc<Function>) -> FunctionId {
+        let name = &function.name;
+        if let Some(&id) = self.functions_by_name.get(name) {
+            assert!(
+                self.function(id) == function,
+                "internal error: two functions are named {name}"
+            );
+            return id;
+        }
+
+        let id = FunctionId(self.functions.len());
+        self.functions.push(function.clone());
+        self.functions_by_name.insert(name.clone(), id);
+        id
+    }
+}
+
+fn assign_slot(variable: &Term, slots: &mut Vec<Term>) -> usize {
+    if let Some(slot) = slots.iter().position(|known| known == variable) {
+        return slot;
+    }
+    slots.push(variable.clone());
+    slots.len() - 1
 }

@@ -1,145 +1,182 @@
-//! Axioms in the form that a round matches.
+//! Prepares axioms for matching, by Skolemizing and interning them and by flattening their
+//! triggers.
+//!
+//! Flattening gives each nested term with variables a [slot](super::arena) and a pattern of its
+//! own. The trigger `in(e, group(k))` becomes the patterns `in(e, s)` and `s = group(k)`, so that
+//! matching it is a join over facts.
 
-use super::arena::{Arena, Id, Op};
+use super::arena::{FunctionId, InternedHead, TermArena, TermRef};
 use crate::smt::terms::{Axiom, Head, Operator, Term, Trigger};
 use std::rc::Rc;
 
-/// The kind of a [`Trigger`].
+/// The variant of a [`Trigger`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Kind {
+pub enum TriggerKind {
     Present,
     Absent,
     Asked,
     Mentioned,
 }
 
-/// An argument of a pattern.
-#[derive(Debug, Clone, Copy)]
-pub enum Argument {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PatternArgument {
     Slot(usize),
-    Constant(Id),
+    Ground(TermRef),
 }
 
-/// A trigger without nested terms.
+/// A trigger whose arguments are only slots and ground terms.
 #[derive(Debug, Clone)]
-pub struct Pattern {
-    pub function: u32,
-    pub kind: Kind,
-    pub arguments: Vec<Argument>,
-    /// The slot for the term itself, if another pattern has it as an argument.
-    pub result: Option<usize>,
+pub struct FlatPattern {
+    pub function: FunctionId,
+    pub kind: TriggerKind,
+    pub arguments: Vec<PatternArgument>,
+    /// The slot for the matched term itself, if another pattern has it as an argument.
+    pub result_slot: Option<usize>,
 }
 
+/// An [`Axiom`] whose terms are in a [`TermArena`].
 #[derive(Debug)]
-pub struct Compiled {
-    /// The number of variables, and the number of slots: these variables, and those that only
-    /// triggers have.
-    pub variables: usize,
-    pub slots: usize,
-    pub premise: Id,
-    pub conclusion: Id,
-    pub formula: Id,
-    pub triggers: Vec<Rc<[Pattern]>>,
+pub struct CompiledAxiom {
+    /// The number of free variables, which occupy the first slots.
+    pub variable_count: usize,
+    /// The number of all slots, including those that occur only in patterns.
+    pub slot_count: usize,
+    pub premise: TermRef,
+    pub conclusion: TermRef,
+    /// `premise → conclusion`
+    pub formula: TermRef,
+    pub multi_patterns: Vec<Rc<[FlatPattern]>>,
+    /// The slots of [`Axiom::symmetric`].
     pub symmetric: Option<[usize; 2]>,
     pub cost: u32,
     pub is_lazy: bool,
-    /// Whether the conclusion asks for causes.
-    pub asks: bool,
+    /// Whether the conclusion contains an [`Operator::Ask`].
+    pub asks_for_causes: bool,
 }
 
-impl Compiled {
+impl CompiledAxiom {
+    /// Compiles an axiom into `arena`.
+    ///
     /// # Panics
-    /// Panics if some triggers do not bind all variables, which is an internal error.
-    pub fn new(axiom: &Axiom, arena: &mut Arena) -> Self {
-        let (mut slots, conclusion, mut asks) = (axiom.variables(), axiom.skolemized(), false);
-        let variables = slots.len();
-        conclusion
-            .visit(&mut |term| asks |= matches!(term.head(), Head::Operator(Operator::Ask(_))));
-        let formula = arena.add(&axiom.premise.clone().implies(conclusion.clone()), &mut slots);
-        let (premise, conclusion) =
-            (arena.add(&axiom.premise, &mut slots), arena.add(&conclusion, &mut slots));
-        let mut triggers = Vec::new();
-        for alternative in &axiom.triggers {
-            let mut patterns = Vec::new();
-            for trigger in alternative {
-                let kind = match trigger {
-                    Trigger::Present(_) => Kind::Present,
-                    Trigger::Absent(_) => Kind::Absent,
-                    Trigger::Asked(_) => Kind::Asked,
-                    Trigger::Mentioned(_) => Kind::Mentioned,
-                };
-                flatten(trigger.term(), (kind, None), arena, &mut slots, &mut patterns);
+    /// Panics if a multi-pattern does not bind all variables, which is an internal error.
+    pub fn new(axiom: &Axiom, arena: &mut TermArena) -> Self {
+        let mut slots = axiom.variables();
+        let variable_count = slots.len();
+        let skolemized = axiom.skolemized();
+        let formula = arena.add(&axiom.premise.clone().implies(skolemized.clone()), &mut slots);
+        let premise = arena.add(&axiom.premise, &mut slots);
+        let conclusion = arena.add(&skolemized, &mut slots);
+
+        let mut multi_patterns = Vec::new();
+        for triggers in &axiom.triggers {
+            let mut flattener = Flattener { arena, slots: &mut slots, patterns: Vec::new() };
+            for trigger in triggers {
+                flattener.add_trigger(trigger);
             }
-            let binds = |slot| {
-                patterns
-                    .iter()
-                    .flat_map(|one| &one.arguments)
-                    .any(|one| matches!(one, Argument::Slot(at) if *at == slot))
-            };
             assert!(
-                (0..variables).all(binds),
+                (0..variable_count).all(|slot| flattener.binds(slot)),
                 "internal error: the triggers of {} lack a variable",
                 axiom.name
             );
-            triggers.push(patterns.into());
+            multi_patterns.push(flattener.patterns.into());
         }
-        let slot =
+
+        let slot_of =
             |variable: &Term| slots.iter().position(|slot| slot == variable).unwrap_or_default();
-        let symmetric = axiom.symmetric.as_ref().map(|pair| pair.each_ref().map(slot));
-        let (cost, is_lazy) = (axiom.cost.into(), axiom.is_lazy);
-        Compiled {
-            variables,
-            slots: slots.len(),
+        CompiledAxiom {
+            variable_count,
+            slot_count: slots.len(),
             premise,
             conclusion,
             formula,
-            triggers,
-            symmetric,
-            cost,
-            is_lazy,
-            asks,
+            multi_patterns,
+            symmetric: axiom.symmetric.as_ref().map(|pair| pair.each_ref().map(slot_of)),
+            cost: axiom.cost.into(),
+            is_lazy: axiom.is_lazy,
+            asks_for_causes: contains_ask(&skolemized),
         }
     }
 
-    /// If an alternative is a single atom that matches all arguments, returns the values of the
-    /// variables for these.
-    pub fn unfolding(&self, alternative: usize, arguments: &[Id]) -> Option<Vec<Id>> {
-        let [pattern] = &self.triggers[alternative][..] else { return None };
-        let mut terms = vec![0; self.variables];
-        for (argument, &term) in pattern.arguments.iter().zip(arguments) {
-            let Argument::Slot(slot) = *argument else { return None };
-            *terms.get_mut(slot)? = term;
+    /// Whether the axiom is ground, and is to be asserted from the start.
+    pub fn needs_no_trigger(&self) -> bool {
+        self.variable_count == 0 && self.multi_patterns.iter().any(|patterns| patterns.is_empty())
+    }
+
+    /// Matches a multi-pattern against one application of its function, and returns the term for
+    /// each variable. This succeeds only for a single pattern such as `r(x, t)`, whose arguments
+    /// are exactly the variables, because it matches whatever the model is.
+    pub fn match_without_model(
+        &self,
+        multi_pattern: usize,
+        arguments: &[TermRef],
+    ) -> Option<Vec<TermRef>> {
+        let [pattern] = &self.multi_patterns[multi_pattern][..] else { return None };
+        if arguments.len() != self.variable_count {
+            return None;
         }
-        (arguments.len() == self.variables).then_some(terms)
+
+        let mut terms = vec![TermRef::default(); self.variable_count];
+        for (argument, &term) in pattern.arguments.iter().zip(arguments) {
+            match *argument {
+                PatternArgument::Slot(slot) if slot < self.variable_count => terms[slot] = term,
+                _ => return None,
+            }
+        }
+        Some(terms)
     }
 }
 
-/// Appends a pattern for a term, and then one for each term with variables among its arguments.
-fn flatten(
-    term: &Term,
-    (kind, result): (Kind, Option<usize>),
-    arena: &mut Arena,
-    slots: &mut Vec<Term>,
-    patterns: &mut Vec<Pattern>,
-) {
-    let whole = arena.add(term, slots);
-    let (Op::Function(function), parts) = arena.node(whole) else {
-        panic!("internal error: {term} is no trigger")
-    };
-    let (mut arguments, mut nested) = (Vec::new(), Vec::new());
-    for (&id, part) in parts.iter().zip(term.parts()) {
-        arguments.push(match arena.node(id).0 {
-            Op::Slot(slot) => Argument::Slot(slot as usize),
-            _ if !arena.has_slots(id) => Argument::Constant(id),
-            _ => {
-                nested.push((part, slots.len()));
-                slots.push(part.clone());
-                Argument::Slot(slots.len() - 1)
-            }
-        });
+fn contains_ask(term: &Term) -> bool {
+    matches!(term.head(), Head::Operator(Operator::Ask(_))) || term.parts().iter().any(contains_ask)
+}
+
+/// Flattens the triggers of one multi-pattern.
+struct Flattener<'f> {
+    arena: &'f mut TermArena,
+    slots: &'f mut Vec<Term>,
+    patterns: Vec<FlatPattern>,
+}
+
+impl Flattener<'_> {
+    fn add_trigger(&mut self, trigger: &Trigger) {
+        let kind = match trigger {
+            Trigger::Present(_) => TriggerKind::Present,
+            Trigger::Absent(_) => TriggerKind::Absent,
+            Trigger::Asked(_) => TriggerKind::Asked,
+            Trigger::Mentioned(_) => TriggerKind::Mentioned,
+        };
+        self.add_term(trigger.term(), kind, None);
     }
-    patterns.push(Pattern { function, kind, arguments, result });
-    nested.into_iter().for_each(|(part, slot)| {
-        flatten(part, (Kind::Present, Some(slot)), arena, slots, patterns)
-    });
+
+    /// Appends a pattern for a term, followed by those for its nested terms.
+    fn add_term(&mut self, term: &Term, kind: TriggerKind, result_slot: Option<usize>) {
+        let interned = self.arena.add(term, self.slots);
+        let InternedHead::Function(function) = self.arena.head(interned) else {
+            panic!("internal error: {term} is no trigger")
+        };
+
+        let mut arguments = Vec::new();
+        let mut nested = Vec::new();
+        for (&interned_part, part) in self.arena.parts(interned).iter().zip(term.parts()) {
+            if let InternedHead::Slot(slot) = self.arena.head(interned_part) {
+                arguments.push(PatternArgument::Slot(slot));
+            } else if self.arena.is_ground(interned_part) {
+                arguments.push(PatternArgument::Ground(interned_part));
+            } else {
+                let slot = self.slots.len();
+                self.slots.push(part.clone());
+                arguments.push(PatternArgument::Slot(slot));
+                nested.push((part, slot));
+            }
+        }
+
+        self.patterns.push(FlatPattern { function, kind, arguments, result_slot });
+        for (part, slot) in nested {
+            self.add_term(part, TriggerKind::Present, Some(slot));
+        }
+    }
+
+    fn binds(&self, slot: usize) -> bool {
+        self.patterns.iter().any(|pattern| pattern.arguments.contains(&PatternArgument::Slot(slot)))
+    }
 }

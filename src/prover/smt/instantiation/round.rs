@@ -1,38 +1,54 @@
-//! Reads a model of the solver, and selects further instances.
+//! One round of quantifier instantiation, which reads a model of the solver and selects further
+//! instances.
 //!
-//! Most of a model does not matter. A round starts at the axioms without variables, and notes only
-//! the facts that make them true. These facts match triggers, and the facts that make those
-//! instances true are noted in turn, cheapest first.
+//! A *fact* is the value of a function or a predicate for some arguments. Most facts of a model are
+//! arbitrary, so a round *notes* only the relevant ones, starting with those that make the goal and
+//! the other ground axioms true. Noted facts match triggers ([`matching`]), and the resulting
+//! instances are tried in the order of their [cost](super):
 //!
-//! An instance that the solver does not know is evaluated on the noted facts. If they do not make
-//! it true, the solver gets it. A lazy axiom is an exception: its conclusion is noted on trial, and
-//! the solver gets the instance only if that leads to another instance or to a conflict. So the
-//! solver sees few of the facts that rules derive.
+//! - If the solver already has the instance, the facts that make it true are noted in turn.
+//! - Otherwise it is evaluated on the noted facts ([`evaluation`]), and is selected for the solver
+//!   unless they make it true.
+//! - An instance of a lazy axiom is an exception: its conclusion is noted as a *tentative* fact,
+//!   which need not be in the model. The instance is selected only if this fact conflicts with the
+//!   model, or triggers an instance that is selected. So the solver sees few of the facts that
+//!   rules derive.
 
-use super::arena::{Id, Op};
-use super::compile::{Argument, Kind, Pattern};
-use super::{Effort, Instances};
+mod evaluation;
+mod matching;
+
+use super::Effort;
+use super::arena::{FunctionId, InternedHead, TermRef};
+use super::compile::{CompiledAxiom, TriggerKind};
+use super::table::{AxiomInstance, InstanceIndex, InstanceTable, cost_of_asking};
 use crate::smt::ground::GroundSolver;
 use crate::smt::terms::{Function, Operator};
+use evaluation::{FALSE, TRUE, World};
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-/// After the first new instance, a round goes on with those that cost at most this much more.
-const WINDOW: u32 = 2;
+/// After selecting its first instance, a round still tries those that cost at most this much more.
+const COST_WINDOW: u32 = 2;
 
-/// The cost up to which the causes of a new instance are added with it.
-const LOOKAHEAD: u32 = 2;
+/// The cost up to which the causes in a new instance are selected along with it.
+const LOOKAHEAD_COST: u32 = 2;
 
-/// Evaluating this many terms is one unit of work.
-const VISITS: u64 = 8;
+/// The extra cost of asking for the causes of a fact that blocks a rule through `notin`.
+const BLOCKER_COST: u8 = 3;
 
-/// The further cost of the causes of a fact that keeps a rule from deriving its head.
-const OBSTACLE: u8 = 3;
+/// The part of a model that a round has found relevant.
+#[derive(Debug, Clone, Default)]
+// RENAME: PartialModel
+pub struct Picture {
+    /// The facts, in the order in which they were noted.
+    pub facts: Vec<Shown>,
+}
 
-/// A fact that a round has noted: the value of a function for some arguments. Truth values are 0
-/// and 1.
+/// The value of a function for some arguments. False is 0, true is 1, and each value of an
+/// uninterpreted sort has a number of its own.
 #[derive(Debug, Clone)]
+// RENAME: ModelFact
 pub struct Shown {
     /// The function or the predicate.
     pub function: Rc<Function>,
@@ -40,216 +56,328 @@ pub struct Shown {
     pub arguments: Rc<[i64]>,
     /// Its value.
     pub value: i64,
-    /// The index of the fact whose causes have led to this one, if its own causes are wanted too.
+    /// The index of the fact that the round was explaining when it asked for the causes of this
+    /// one.
     pub effect: Option<usize>,
-    /// Whether its causes are wanted, and whether the round has looked at them.
+    /// Whether the round has asked for its causes.
     pub is_asked: bool,
-    /// See [`Self::is_asked`].
+    /// Whether the round got as far as matching it against the axioms about causes.
     pub is_explained: bool,
-    /// Whether an axiom without variables wants its causes.
+    /// Whether an instance of cost 0, such as the goal, asks for its causes without an extra cost.
     pub is_root: bool,
 }
 
-/// The part of a model that a round has read.
-#[derive(Debug, Clone, Default)]
-pub struct Picture {
-    /// The facts, in the order in which they were noted.
-    pub facts: Vec<Shown>,
-}
+/// An index into [`InstantiationRound::facts`].
+type FactIndex = usize;
 
-/// How a noted fact is known to the round.
-#[derive(Debug)]
+/// How the round came to know a fact.
 struct Origin {
-    term: Id,
-    /// If the fact is on trial: the lazy instance that derives it, and the facts that have
-    /// triggered this instance.
-    support: Option<(u32, Rc<[u32]>)>,
-    /// The least cost at which its causes are wanted.
-    asked_at: u32,
+    /// A ground term that denotes the fact. Its arguments become the terms of new instances.
+    term: TermRef,
+    /// For a tentative fact, the lazy instance that derives it, until that is selected.
+    support: Option<TriggeredInstance>,
+    /// The least cost at which its causes were asked for, or `u32::MAX`.
+    asked_at_cost: u32,
 }
 
-enum Event {
-    Fact(u32, Kind),
-    Instance(u32, Rc<[u32]>),
-}
-
-/// A value for each slot: a term, and what the model makes of it.
-type Binding = [Option<(Id, i64)>];
-
-pub struct Round<'r> {
-    instances: &'r mut Instances,
-    solver: &'r mut GroundSolver,
-    number: u32,
-    facts: Vec<Shown>,
-    origins: Vec<Origin>,
-    /// For each function, the facts by their arguments.
-    known: FxHashMap<u32, FxHashMap<Rc<[i64]>, u32>>,
-    /// The facts that have had their turn.
-    tables: FxHashMap<(u32, Kind), Vec<u32>>,
-    /// The values of terms in the model, and whether their facts are noted.
-    values: FxHashMap<Id, (i64, bool)>,
-    queue: BTreeMap<u32, VecDeque<Event>>,
-    cost: u32,
-    /// The fact whose causes are being noted.
-    effect: Option<usize>,
-    /// The cost at which the round ends, as soon as it has found a new instance.
-    horizon: Option<u32>,
-    effort: Effort,
-    visits: u64,
-}
-
-/// Applies an operator other than `and` and `or`.
-fn compute(operator: Operator, operands: &[i64]) -> i64 {
-    match (operator, operands) {
-        (Operator::Not, [one]) => 1 - one,
-        (Operator::Equal, [one, other]) => (one == other).into(),
-        (Operator::AtMost, [one, other]) => (one <= other).into(),
-        (Operator::Add, [one, other]) => one.saturating_add(*other),
-        (Operator::Subtract, [one, other]) => one.saturating_sub(*other),
-        (Operator::Multiply, [one, other]) => one.saturating_mul(*other),
-        (Operator::Divide, [one, other]) => one.div_euclid(*other),
-        (Operator::IfThenElse, [test, one, other]) => *if *test == 1 { one } else { other },
-        _ => operands[0],
+impl Origin {
+    fn new(term: TermRef, support: Option<TriggeredInstance>) -> Self {
+        Origin { term, support, asked_at_cost: u32::MAX }
     }
 }
 
-impl<'r> Round<'r> {
+/// An instance, with the facts that have matched its multi-pattern.
+#[derive(Clone)]
+struct TriggeredInstance {
+    instance: InstanceIndex,
+    matched: Rc<[FactIndex]>,
+}
+
+enum Action {
+    MatchFact(FactIndex, TriggerKind),
+    TryInstance(TriggeredInstance),
+}
+
+/// A ground term with its value. Matching compares the values, and instances are made of the terms.
+#[derive(Clone, Copy)]
+struct BoundTerm {
+    term: TermRef,
+    value: i64,
+}
+
+/// What each slot of an axiom is bound to.
+type Binding = [Option<BoundTerm>];
+
+/// The binding under which ground terms are evaluated.
+const NO_VARIABLES: &Binding = &[];
+
+/// The value of a ground term in the model.
+#[derive(Clone, Copy)]
+struct CachedValue {
+    value: i64,
+    /// Whether the term applies a function, and has been noted as a fact.
+    is_noted: bool,
+}
+
+pub struct InstantiationRound<'r> {
+    table: &'r mut InstanceTable,
+    solver: &'r mut GroundSolver,
+    /// The number of this round, counted from 1.
+    number: u32,
+    /// The limits. The one on work applies to [`InstanceTable::work`], so it includes earlier
+    /// rounds.
+    limits: Effort,
+
+    /// The noted facts.
+    facts: Vec<Shown>,
+    /// The origin of each of them.
+    origins: Vec<Origin>,
+    facts_by_arguments: FxHashMap<FunctionId, FxHashMap<Rc<[i64]>, FactIndex>>,
+    /// The facts that have been matched against triggers, and with which later ones are joined.
+    joinable: FxHashMap<(FunctionId, TriggerKind), Vec<FactIndex>>,
+    model_values: FxHashMap<TermRef, CachedValue>,
+    /// The number of terms that were evaluated on the noted facts.
+    evaluations: u64,
+
+    /// The pending actions by their cost.
+    queue: BTreeMap<u32, VecDeque<Action>>,
+    /// The cost of the current action.
+    cost: u32,
+    /// The cost after which the round ends. It is `None` until an instance is selected.
+    cutoff: Option<u32>,
+    /// The fact whose causes the latest instance describes.
+    explaining: Option<FactIndex>,
+}
+
+impl<'r> InstantiationRound<'r> {
+    /// Prepares a round on the latest model of `solver`.
     pub fn new(
-        instances: &'r mut Instances,
+        table: &'r mut InstanceTable,
         solver: &'r mut GroundSolver,
         number: u32,
-        effort: Effort,
+        limits: Effort,
     ) -> Self {
-        let (facts, origins, queue) = Default::default();
-        let (known, tables, values) = Default::default();
-        Round {
-            instances,
+        InstantiationRound {
+            table,
             solver,
             number,
-            facts,
-            origins,
-            known,
-            tables,
-            values,
-            queue,
+            limits,
+            facts: Vec::new(),
+            origins: Vec::new(),
+            facts_by_arguments: FxHashMap::default(),
+            joinable: FxHashMap::default(),
+            model_values: FxHashMap::default(),
+            evaluations: 0,
+            queue: BTreeMap::new(),
             cost: 0,
-            effect: None,
-            horizon: None,
-            effort,
-            visits: 0,
+            cutoff: None,
+            explaining: None,
         }
     }
 
-    /// Starts at the instances `roots`. Returns whether the model needs no further instance.
-    pub fn run(&mut self, roots: &[u32]) -> bool {
-        let effort = self.effort;
-        roots.iter().for_each(|&root| self.schedule(0, Event::Instance(root, Rc::new([]))));
-        while let Some(mut first) = self.queue.first_entry() {
-            let cost = *first.key();
-            if cost > self.horizon.unwrap_or(u32::MAX).min(effort.depth) {
+    /// Tries the instances `roots` and all that they lead to, as far as the limits allow.
+    pub fn run(&mut self, roots: &[InstanceIndex]) {
+        for &instance in roots {
+            let root = TriggeredInstance { instance, matched: Rc::new([]) };
+            self.schedule(0, Action::TryInstance(root));
+        }
+
+        while self.has_work_left()
+            && let Some(mut cheapest) = self.queue.first_entry()
+        {
+            self.cost = *cheapest.key();
+            let is_cut_off = self.cutoff.is_some_and(|cutoff| self.cost > cutoff);
+            if is_cut_off || self.cost > self.limits.depth {
                 break;
             }
-            self.cost = cost;
-            match first.get_mut().pop_front() {
-                _ if self.instances.work > effort.work => return false,
-                Some(Event::Fact(fact, kind)) => self.match_fact(fact, kind),
-                Some(Event::Instance(number, triggers)) => self.try_instance(number, triggers),
-                None => drop(first.remove()),
+            match cheapest.get_mut().pop_front() {
+                Some(Action::MatchFact(fact, kind)) => self.match_fact(fact, kind),
+                Some(Action::TryInstance(triggered)) => self.try_instance(&triggered),
+                None => {
+                    cheapest.remove();
+                }
             }
         }
-        self.horizon.is_none() && self.instances.work <= effort.work
     }
 
-    pub fn picture(self) -> Picture {
+    /// Whether [`Self::run`] has finished without selecting an instance or running out of work.
+    pub fn is_saturated(&self) -> bool {
+        self.cutoff.is_none() && self.has_work_left()
+    }
+
+    pub fn into_model(self) -> Picture {
         Picture { facts: self.facts }
     }
 
-    fn schedule(&mut self, delay: u32, event: Event) {
-        self.queue.entry(self.cost + delay).or_default().push_back(event);
+    fn has_work_left(&self) -> bool {
+        self.table.work <= self.limits.work
     }
 
-    fn fact(&self, function: u32, arguments: &[i64]) -> Option<u32> {
-        self.known.get(&function)?.get(arguments).copied()
+    fn schedule(&mut self, extra_cost: u32, action: Action) {
+        self.queue.entry(self.cost + extra_cost).or_default().push_back(action);
     }
+}
 
-    /// Returns the value of a term in the model.
-    fn modeled(&mut self, id: Id) -> i64 {
-        if let Some(&(value, _)) = self.values.get(&id) {
-            return value;
-        }
-        let (op, parts) = self.instances.arena.node(id);
-        let parts = parts.to_vec();
-        self.instances.work += 1;
-        let value = match op {
-            Op::Integer(value) => value,
-            Op::Operator(Operator::And) => parts.iter().all(|&part| self.modeled(part) == 1).into(),
-            Op::Operator(Operator::Or) => parts.iter().any(|&part| self.modeled(part) == 1).into(),
-            Op::Operator(operator) => {
-                compute(operator, &parts.iter().map(|&part| self.modeled(part)).collect::<Vec<_>>())
+/// Trying and selecting instances.
+impl InstantiationRound<'_> {
+    fn try_instance(&mut self, triggered: &TriggeredInstance) {
+        let instance = triggered.instance;
+        let AxiomInstance { axiom, formula, is_selected, .. } = self.table.instances[instance];
+        let CompiledAxiom { premise, is_lazy, .. } = self.table.axioms[axiom];
+        self.explaining =
+            triggered.matched.iter().copied().find(|&fact| self.facts[fact].is_explained);
+        self.table.work += 2;
+
+        if is_selected {
+            // The model need not satisfy an instance that was selected only in this round.
+            if self.solver.is_asserted(formula) {
+                self.note(formula);
             }
-            Op::Function(_) | Op::Slot(_) => self.solver.value(&self.instances.arena, id),
-        };
-        self.values.insert(id, (value, false));
-        value
+            return;
+        }
+
+        let value = self.noted_value(formula, NO_VARIABLES);
+        if value == Some(TRUE) {
+            if self.limits.wants_exact_model() {
+                let premise = self.substitute(premise, instance);
+                self.ask_about_blocker(premise, NO_VARIABLES);
+            }
+            self.follow_asks(formula);
+            return;
+        }
+        if value.is_none() && is_lazy {
+            let is_handled = self.apply_lazily(triggered);
+            if is_handled {
+                return;
+            }
+        }
+
+        self.select(instance);
+        self.select_supports(&triggered.matched);
+        self.table.look_ahead(formula, LOOKAHEAD_COST);
     }
 
-    /// Returns the value of a term if the noted facts determine it. With `is_closed`, other atoms
-    /// are false.
-    fn noted(&mut self, id: Id, binding: &Binding, is_closed: bool) -> Option<i64> {
-        let (op, count) = (self.instances.arena.node(id).0, self.instances.arena.node(id).1.len());
-        if let Some(&(value, true)) = self.values.get(&id) {
-            return Some(value);
+    /// Tries to satisfy a lazy instance without the solver, and returns whether that worked: either
+    /// its premise is false, or its conclusion can be added as a tentative fact.
+    fn apply_lazily(&mut self, triggered: &TriggeredInstance) -> bool {
+        let axiom = self.table.instances[triggered.instance].axiom;
+        let CompiledAxiom { premise, conclusion, .. } = self.table.axioms[axiom];
+        let premise = self.substitute(premise, triggered.instance);
+        let conclusion = self.substitute(conclusion, triggered.instance);
+        let arguments = self.evaluate_arguments(conclusion, NO_VARIABLES, World::Open);
+
+        let world = if self.limits.wants_exact_model() { World::Open } else { World::Closed };
+        let Some(premise_value) = self.evaluate(premise, NO_VARIABLES, world) else { return false };
+        if premise_value == FALSE {
+            return true;
         }
-        self.visits += 1;
-        self.instances.work += u64::from(self.visits.is_multiple_of(VISITS));
-        let part = |round: &mut Self, at: usize| {
-            round.noted(round.instances.arena.node(id).1[at], binding, is_closed)
-        };
-        match op {
-            Op::Slot(slot) => binding[slot as usize].map(|(_, value)| value),
-            Op::Integer(value) => Some(value),
-            Op::Operator(operator @ (Operator::And | Operator::Or)) => {
-                let decisive = i64::from(operator == Operator::Or);
-                let mut result = Some(1 - decisive);
-                for at in 0..count {
-                    match part(self, at) {
-                        Some(value) if value == decisive => return Some(decisive),
-                        value => result = result.and(value),
-                    }
+
+        if let InternedHead::Function(predicate) = self.table.arena.head(conclusion)
+            && let Some(arguments) = arguments
+            && self.find_fact(predicate, &arguments).is_none()
+        {
+            let origin = Origin::new(conclusion, Some(triggered.clone()));
+            self.add_fact(predicate, arguments, TRUE, origin);
+            return true;
+        }
+        false
+    }
+
+    /// Replaces the variables in a part of an axiom by the terms of one of its instances.
+    fn substitute(&mut self, formula: TermRef, instance: InstanceIndex) -> TermRef {
+        self.table.arena.substitute(formula, &self.table.instances[instance].terms)
+    }
+
+    fn select(&mut self, instance: InstanceIndex) {
+        let is_new = self.table.select(instance);
+        if is_new && self.cutoff.is_none() {
+            self.cutoff = Some(self.cost + COST_WINDOW);
+        }
+    }
+
+    /// Selects the lazy instances on which the tentative ones among `facts` depend, transitively.
+    fn select_supports(&mut self, facts: &[FactIndex]) {
+        let mut pending = facts.to_vec();
+        while let Some(fact) = pending.pop() {
+            if let Some(support) = self.origins[fact].support.take() {
+                self.select(support.instance);
+                pending.extend_from_slice(&support.matched);
+            }
+        }
+    }
+}
+
+/// Noting facts.
+impl InstantiationRound<'_> {
+    /// Notes the facts that give a ground term its value in the model.
+    fn note(&mut self, term: TermRef) {
+        let value = self.model_value(term);
+        let parts = self.table.arena.parts(term).to_vec();
+        match self.table.arena.head(term) {
+            InternedHead::Operator(Operator::Or) if value == TRUE => self.note_one_of(parts, TRUE),
+            InternedHead::Operator(Operator::And) if value == FALSE => {
+                self.note_one_of(parts, FALSE)
+            }
+            InternedHead::Operator(Operator::Ask(extra_cost)) => {
+                self.note(parts[0]);
+                self.ask_for_causes(parts[0], NO_VARIABLES, extra_cost);
+            }
+            InternedHead::Operator(_) => {
+                for part in parts {
+                    self.note(part);
                 }
-                result
             }
-            Op::Operator(operator) => {
-                let mut operands = [0; 3];
-                (0..count).try_for_each(|at| part(self, at).map(|value| operands[at] = value))?;
-                Some(compute(operator, &operands[..count]))
-            }
-            Op::Function(function)
-                if count == 0 && !self.instances.arena.is_predicate(function) =>
-            {
-                Some(self.modeled(id))
-            }
-            Op::Function(function) => {
-                let arguments: Vec<i64> =
-                    (0..count).map(|at| part(self, at)).collect::<Option<_>>()?;
-                let value =
-                    self.fact(function, &arguments).map(|fact| self.facts[fact as usize].value);
-                value.or((is_closed && self.instances.arena.is_predicate(function)).then_some(0))
-            }
+            InternedHead::Function(function) => self.note_application(term, function, &parts),
+            InternedHead::Integer(_) | InternedHead::Slot(_) => {}
         }
     }
 
-    fn add_fact(&mut self, function: u32, arguments: Vec<i64>, value: i64, origin: Origin) -> u32 {
-        let (fact, arguments) = (self.facts.len() as u32, Rc::<[i64]>::from(arguments));
-        self.known.entry(function).or_default().insert(arguments.clone(), fact);
-        let kind = if value == 0 && self.instances.arena.is_predicate(function) {
-            Kind::Absent
-        } else {
-            Kind::Present
+    /// Notes one of the operands that have this value in the model, preferably one that needs no
+    /// new facts.
+    fn note_one_of(&mut self, mut operands: Vec<TermRef>, value: i64) {
+        operands.retain(|&operand| self.model_value(operand) == value);
+        let chosen = match operands[..] {
+            [] => return,
+            [only] => only,
+            [first, ..] => self.first_with_noted_value(&operands, value).unwrap_or(first),
         };
-        let function = self.instances.arena.function(function).clone();
+        self.note(chosen);
+    }
+
+    fn first_with_noted_value(&mut self, terms: &[TermRef], value: i64) -> Option<TermRef> {
+        terms.iter().copied().find(|&term| self.noted_value(term, NO_VARIABLES) == Some(value))
+    }
+
+    /// Notes the fact for `term`, which is `function(parts)` and has been evaluated in the model.
+    fn note_application(&mut self, term: TermRef, function: FunctionId, parts: &[TermRef]) {
+        let CachedValue { value, is_noted } = self.model_values[&term];
+        if is_noted {
+            return;
+        }
+        self.model_values.insert(term, CachedValue { value, is_noted: true });
+
+        for &part in parts {
+            self.note(part);
+        }
+        let arguments: Vec<i64> = parts.iter().map(|&part| self.model_value(part)).collect();
+        match self.find_fact(function, &arguments) {
+            None => self.add_fact(function, arguments, value, Origin::new(term, None)),
+            // The model contradicts a tentative fact, so the solver has to learn its derivation.
+            Some(fact) if self.facts[fact].value != value => self.select_supports(&[fact]),
+            Some(_) => {}
+        }
+    }
+
+    fn find_fact(&self, function: FunctionId, arguments: &[i64]) -> Option<FactIndex> {
+        self.facts_by_arguments.get(&function)?.get(arguments).copied()
+    }
+
+    fn add_fact(&mut self, function: FunctionId, arguments: Vec<i64>, value: i64, origin: Origin) {
+        let fact = self.facts.len();
+        let arguments: Rc<[i64]> = arguments.into();
+        self.facts_by_arguments.entry(function).or_default().insert(arguments.clone(), fact);
         self.facts.push(Shown {
-            function,
+            function: self.table.arena.function(function).clone(),
             arguments,
             value,
             effect: None,
@@ -258,283 +386,91 @@ impl<'r> Round<'r> {
             is_root: false,
         });
         self.origins.push(origin);
-        self.schedule(0, Event::Fact(fact, kind));
-        self.instances.work += 2;
-        fact
+        self.table.work += 2;
+
+        let is_false_atom = value == FALSE && self.table.arena.is_predicate(function);
+        let kind = if is_false_atom { TriggerKind::Absent } else { TriggerKind::Present };
+        self.schedule(0, Action::MatchFact(fact, kind));
+    }
+}
+
+/// Asking for causes ([`Operator::Ask`]).
+impl InstantiationRound<'_> {
+    /// If an atom is noted as true, schedules it to be matched against the `Asked` triggers.
+    fn ask_for_causes(&mut self, atom: TermRef, binding: &Binding, extra_cost: u8) {
+        let InternedHead::Function(predicate) = self.table.arena.head(atom) else { return };
+        let Some(arguments) = self.evaluate_arguments(atom, binding, World::Open) else { return };
+        let Some(index) = self.find_fact(predicate, &arguments) else { return };
+
+        let fact = &mut self.facts[index];
+        let origin = &mut self.origins[index];
+        let total_cost = self.cost + cost_of_asking(extra_cost);
+        if fact.value != TRUE || origin.asked_at_cost <= total_cost {
+            return;
+        }
+
+        origin.asked_at_cost = total_cost;
+        fact.is_asked = true;
+        fact.effect = self.explaining;
+        fact.is_root = self.cost == 0 && self.explaining.is_none() && extra_cost == 0;
+        self.schedule(cost_of_asking(extra_cost), Action::MatchFact(index, TriggerKind::Asked));
     }
 
-    /// Notes the facts that give a term its value in the model.
-    fn note(&mut self, id: Id) {
-        let value = self.modeled(id);
-        let (op, parts) = self.instances.arena.node(id);
-        let (parts, is_noted) = (parts.to_vec(), self.values[&id].1);
-        match op {
-            Op::Operator(operator @ (Operator::And | Operator::Or))
-                if value == i64::from(operator == Operator::Or) =>
-            {
-                let deciding: Vec<Id> =
-                    parts.into_iter().filter(|&part| self.modeled(part) == value).collect();
-                let known = deciding.iter().find(|&&part| {
-                    deciding.len() > 1 && self.noted(part, &[], false) == Some(value)
-                });
-                known.or(deciding.first()).into_iter().for_each(|&part| self.note(part));
-            }
-            Op::Operator(Operator::Ask(cost)) => {
-                self.note(parts[0]);
-                self.ask(parts[0], &[], cost);
-            }
-            Op::Operator(_) => parts.into_iter().for_each(|part| self.note(part)),
-            Op::Function(function) if !is_noted => {
-                self.values.insert(id, (value, true));
-                parts.iter().for_each(|&part| self.note(part));
-                let arguments: Vec<i64> = parts.iter().map(|&part| self.modeled(part)).collect();
-                match self.fact(function, &arguments) {
-                    None => {
-                        _ = self.add_fact(
-                            function,
-                            arguments,
-                            value,
-                            Origin { term: id, support: None, asked_at: u32::MAX },
-                        )
-                    }
-                    Some(fact) if self.facts[fact as usize].value != value => {
-                        self.assert_supports(&[fact])
-                    }
-                    Some(_) => {}
+    /// Follows the `Ask` hints in a formula that the noted facts make true. In a disjunction, only
+    /// the first true operand counts.
+    fn follow_asks(&mut self, formula: TermRef) {
+        let parts = self.table.arena.parts(formula).to_vec();
+        match self.table.arena.head(formula) {
+            InternedHead::Operator(Operator::And) => {
+                for part in parts {
+                    self.follow_asks(part);
                 }
             }
-            Op::Function(_) | Op::Integer(_) | Op::Slot(_) => {}
-        }
-    }
-
-    /// Asks for the causes of an atom, if it is noted as true.
-    fn ask(&mut self, atom: Id, binding: &Binding, cost: u8) {
-        let (Op::Function(function), parts) = self.instances.arena.node(atom) else { return };
-        let arguments: Option<Vec<i64>> =
-            Vec::from(parts).into_iter().map(|part| self.noted(part, binding, false)).collect();
-        let Some(fact) = arguments.and_then(|arguments| self.fact(function, &arguments)) else {
-            return;
-        };
-        let (shown, origin) = (&mut self.facts[fact as usize], &mut self.origins[fact as usize]);
-        if shown.value == 1 && self.cost + 1 + u32::from(cost) < origin.asked_at {
-            (shown.is_asked, shown.effect, origin.asked_at) =
-                (true, self.effect, self.cost + 1 + u32::from(cost));
-            shown.is_root = self.cost == 0 && self.effect.is_none() && cost == 0;
-            self.schedule(1 + u32::from(cost), Event::Fact(fact, Kind::Asked));
-        }
-    }
-
-    /// Asks for the causes in a formula that the noted facts make true.
-    fn ask_in(&mut self, formula: Id) {
-        let (op, parts) = self.instances.arena.node(formula);
-        let mut parts = Vec::from(parts).into_iter();
-        match op {
-            Op::Operator(Operator::And) => parts.for_each(|part| self.ask_in(part)),
-            Op::Operator(Operator::Or) => {
-                parts
-                    .find(|&part| self.noted(part, &[], false) == Some(1))
-                    .into_iter()
-                    .for_each(|part| self.ask_in(part));
+            InternedHead::Operator(Operator::Or) => {
+                if let Some(part) = self.first_with_noted_value(&parts, TRUE) {
+                    self.follow_asks(part);
+                }
             }
-            Op::Operator(Operator::Ask(cost)) => parts.for_each(|atom| self.ask(atom, &[], cost)),
+            InternedHead::Operator(Operator::Ask(extra_cost)) => {
+                self.ask_for_causes(parts[0], NO_VARIABLES, extra_cost);
+            }
             _ => {}
         }
     }
 
-    fn match_fact(&mut self, fact: u32, kind: Kind) {
-        if kind == Kind::Asked
-            && std::mem::replace(&mut self.facts[fact as usize].is_explained, true)
+    /// If a premise is false only because it negates a true fact, asks for the causes of this fact.
+    ///
+    /// Otherwise, the solver could keep `grant() :- request(), notin locked();` from firing by
+    /// making up `locked()`.
+    fn ask_about_blocker(&mut self, premise: TermRef, binding: &Binding) {
+        if self.table.arena.head(premise) != InternedHead::Operator(Operator::And) {
+            return;
+        }
+        let mut false_literals = self.table.arena.parts(premise).to_vec();
+        false_literals.retain(|&literal| self.noted_value(literal, binding) == Some(FALSE));
+
+        if false_literals.len() > 1 && !self.limits.wants_exact_model() {
+            return;
+        }
+        let blockers: Option<Vec<_>> =
+            false_literals.iter().map(|&literal| self.as_negated_ask(literal)).collect();
+        if let Some(blockers) = blockers
+            && let Some(&(atom, extra_cost)) = blockers.first()
         {
-            return;
+            self.ask_for_causes(atom, binding, extra_cost + BLOCKER_COST);
         }
-        let Op::Function(function) = self.instances.arena.node(self.origins[fact as usize].term).0
-        else {
-            return;
+    }
+
+    /// If a literal is `(not (ask atom))`, returns the atom and the extra cost of the `ask`.
+    fn as_negated_ask(&self, literal: TermRef) -> Option<(TermRef, u8)> {
+        let arena = &self.table.arena;
+        if arena.head(literal) != InternedHead::Operator(Operator::Not) {
+            return None;
+        }
+        let operand = arena.parts(literal)[0];
+        let InternedHead::Operator(Operator::Ask(extra_cost)) = arena.head(operand) else {
+            return None;
         };
-        let Some(watches) = self.instances.watches.get(&(function, kind)).cloned() else { return };
-        self.tables.entry((function, kind)).or_default().push(fact);
-        for [axiom, alternative, at] in watches {
-            let compiled = &self.instances.axioms[axiom];
-            let (patterns, mut binding) =
-                (compiled.triggers[alternative].clone(), vec![None; compiled.slots]);
-            let has_facts = |one: &Pattern| self.tables.contains_key(&(one.function, one.kind));
-            if patterns.iter().all(has_facts) && self.bind(&patterns[at], fact, &mut binding) {
-                let others: Vec<&Pattern> =
-                    patterns[..at].iter().chain(&patterns[at + 1..]).collect();
-                self.join(axiom, &others, &binding, &mut vec![fact]);
-            }
-        }
-    }
-
-    fn bind(&mut self, pattern: &Pattern, fact: u32, binding: &mut Binding) -> bool {
-        let (term, values) =
-            (self.origins[fact as usize].term, self.facts[fact as usize].arguments.clone());
-        let assign = |slot: &mut Option<(Id, i64)>, term: Id, value: i64| {
-            slot.get_or_insert((term, value)).1 == value
-        };
-        pattern
-            .result
-            .is_none_or(|slot| assign(&mut binding[slot], term, self.facts[fact as usize].value))
-            && pattern.arguments.iter().zip(values.iter()).enumerate().all(
-                |(at, (argument, &value))| match *argument {
-                    Argument::Slot(slot) => {
-                        assign(&mut binding[slot], self.instances.arena.node(term).1[at], value)
-                    }
-                    Argument::Constant(constant) => self.noted(constant, &[], false) == Some(value),
-                },
-            )
-    }
-
-    fn join(
-        &mut self,
-        axiom: usize,
-        patterns: &[&Pattern],
-        binding: &Binding,
-        matched: &mut Vec<u32>,
-    ) {
-        let Some((&pattern, rest)) = patterns.split_first() else {
-            return self.consider(axiom, binding, matched);
-        };
-        let table = &self.tables[&(pattern.function, pattern.kind)];
-        let fits = |&fact: &u32| {
-            let mut pairs =
-                pattern.arguments.iter().zip(self.facts[fact as usize].arguments.iter());
-            pairs.all(|(argument, value)| !matches!(*argument, Argument::Slot(slot) if binding[slot].is_some_and(|bound| bound.1 != *value)))
-        };
-        let fitting: Vec<u32> = table.iter().copied().filter(fits).collect();
-        self.instances.work += (table.len() / 32 + fitting.len() / 2) as u64;
-        for fact in fitting {
-            let mut extended = binding.to_vec();
-            if self.instances.work <= self.effort.work && self.bind(pattern, fact, &mut extended) {
-                matched.push(fact);
-                self.join(axiom, rest, &extended, matched);
-                matched.pop();
-            }
-        }
-    }
-
-    /// Schedules the instance for a match, unless the noted facts make it true.
-    fn consider(&mut self, axiom: usize, binding: &Binding, matched: &[u32]) {
-        let compiled = &self.instances.axioms[axiom];
-        let (premise, conclusion, asks, cost) =
-            (compiled.premise, compiled.conclusion, compiled.asks, compiled.cost);
-        let terms: Vec<Id> =
-            binding[..compiled.variables].iter().flatten().map(|(term, _)| *term).collect();
-        self.instances.work += 1;
-        if compiled.symmetric.is_some_and(|[one, other]| terms[one] >= terms[other]) {
-            return;
-        }
-        if !asks && self.noted(conclusion, binding, false) == Some(1) {
-            return;
-        } else if self.noted(premise, binding, false) == Some(0) {
-            return self.ask_for_obstacle(premise, binding);
-        }
-        let number = self.instances.number(axiom, &terms);
-        if std::mem::replace(&mut self.instances.all[number as usize].round, self.number)
-            != self.number
-        {
-            self.schedule(cost, Event::Instance(number, matched.into()));
-        }
-    }
-
-    /// If a premise is false only because it negates a fact, asks for the causes of this fact.
-    fn ask_for_obstacle(&mut self, premise: Id, binding: &Binding) {
-        let (Op::Operator(Operator::And), parts) = self.instances.arena.node(premise) else {
-            return;
-        };
-        let failing: Vec<Id> = Vec::from(parts)
-            .into_iter()
-            .filter(|&part| self.noted(part, binding, false) == Some(0))
-            .collect();
-        let obstacle = |literal: Id| {
-            let (Op::Operator(Operator::Not), &[negated]) = self.instances.arena.node(literal)
-            else {
-                return None;
-            };
-            let (Op::Operator(Operator::Ask(cost)), &[atom]) = self.instances.arena.node(negated)
-            else {
-                return None;
-            };
-            Some((atom, cost))
-        };
-        let obstacles: Vec<(Id, u8)> =
-            failing.into_iter().map(obstacle).collect::<Option<_>>().unwrap_or_default();
-        if let Some(&(atom, cost)) =
-            obstacles.first().filter(|_| obstacles.len() == 1 || self.effort.is_exact())
-        {
-            self.ask(atom, binding, cost + OBSTACLE);
-        }
-    }
-
-    fn try_instance(&mut self, number: u32, triggers: Rc<[u32]>) {
-        let instance = &self.instances.all[number as usize];
-        let (formula, compiled) =
-            (instance.formula, &self.instances.axioms[instance.axiom as usize]);
-        self.effect =
-            triggers.iter().map(|&fact| fact as usize).find(|&fact| self.facts[fact].is_explained);
-        self.instances.work += 2;
-        if instance.is_asserted {
-            if self.solver.knows(formula) {
-                self.note(formula);
-            }
-            return;
-        }
-        let premise = compiled.premise;
-        let (lazy, terms) = (
-            compiled.is_lazy.then_some([compiled.premise, compiled.conclusion]),
-            instance.terms.clone(),
-        );
-        match (self.noted(formula, &[], false), lazy) {
-            (Some(1), _) => {
-                if self.effort.is_exact() {
-                    let premise = self.instances.arena.substitute(premise, &terms);
-                    self.ask_for_obstacle(premise, &[]);
-                }
-                return self.ask_in(formula);
-            }
-            (None, Some(sides)) => {
-                let [premise, conclusion] =
-                    sides.map(|side| self.instances.arena.substitute(side, &terms));
-                let (op, parts) = self.instances.arena.node(conclusion);
-                let arguments: Option<Vec<i64>> =
-                    Vec::from(parts).into_iter().map(|part| self.noted(part, &[], false)).collect();
-                match (self.noted(premise, &[], !self.effort.is_exact()), op, arguments) {
-                    (Some(0), ..) => return,
-                    (Some(_), Op::Function(function), Some(arguments))
-                        if self.fact(function, &arguments).is_none() =>
-                    {
-                        let origin = Origin {
-                            term: conclusion,
-                            support: Some((number, triggers)),
-                            asked_at: u32::MAX,
-                        };
-                        self.add_fact(function, arguments, 1, origin);
-                        return;
-                    }
-                    _ => {}
-                }
-            }
-            _ => {}
-        }
-        self.assert(number);
-        self.assert_supports(&triggers);
-        self.instances.look_ahead(formula, LOOKAHEAD);
-    }
-
-    fn assert(&mut self, number: u32) {
-        if self.instances.assert(number) {
-            self.horizon.get_or_insert(self.cost + WINDOW);
-        }
-    }
-
-    /// Gives the solver the instances that derive some facts on trial.
-    fn assert_supports(&mut self, facts: &[u32]) {
-        let mut open = facts.to_vec();
-        while let Some(fact) = open.pop() {
-            if let Some((number, triggers)) = self.origins[fact as usize].support.take() {
-                self.assert(number);
-                open.extend(triggers.iter());
-            }
-        }
+        Some((arena.parts(operand)[0], extra_cost))
     }
 }

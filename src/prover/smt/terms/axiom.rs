@@ -1,24 +1,27 @@
-//! Axioms, with the hints that say which of their instances are worth trying. Hints never affect
-//! what an axiom means.
+//! Universally quantified axioms, with hints that tell
+//! [quantifier instantiation](crate::smt::instantiation) which instances are worth trying. Hints
+//! never affect what an axiom means.
 
 use super::{Head, Operator, Term};
 
-/// A pattern of variables, which the facts in a model of the solver must match.
+/// A term with variables, like a `:pattern` in SMT-LIB. Matching it binds the variables of an
+/// axiom.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trigger {
-    /// The atom is true. If the term is no atom: the term occurs.
+    /// Matches an atom that is true in the solver's model, or any other term whose value was read
+    /// from it.
     Present(Term),
-    /// The atom is false.
+    /// Matches an atom that is false in the model.
     Absent(Term),
-    /// The atom is true, and its causes are wanted ([`Operator::Ask`]).
+    /// Matches a true atom whose causes the prover asks for ([`Operator::Ask`]).
     Asked(Term),
-    /// The solver gets a formula with this atom or term. Its arguments must be the variables of the
-    /// axiom.
+    /// Matches a term as soon as it occurs in an asserted instance, whatever its value is. The
+    /// arguments of the pattern must be exactly the variables of the axiom.
     Mentioned(Term),
 }
 
 impl Trigger {
-    /// The atom or the term.
+    /// Returns the pattern.
     pub fn term(&self) -> &Term {
         let (Trigger::Present(term)
         | Trigger::Absent(term)
@@ -28,8 +31,9 @@ impl Trigger {
     }
 }
 
-/// Why an axiom may be used, as far as an answer must say so.
+/// What justifies an axiom. The sources of the axioms in a proof tell the user what it rests on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: AxiomSource
 pub enum Source {
     /// It is true in every run.
     Runs,
@@ -58,35 +62,35 @@ pub struct Axiom {
     pub premise: Term,
     /// A formula. Its quantifiers must not be negated.
     pub conclusion: Term,
-    /// Alternatives. An instance is tried if all triggers of one match. They must bind all
-    /// variables.
+    /// Alternative *multi-patterns*. An instance is tried if all triggers of one multi-pattern
+    /// match, so each multi-pattern must bind all variables.
     pub triggers: Vec<Vec<Trigger>>,
-    /// Two variables in which the axiom is symmetric. They get different terms, and each pair of
-    /// them only in one order.
+    /// Two variables that can be swapped without changing the meaning. Of the instances for
+    /// `(a, b)` and `(b, a)`, only one is tried, and the one for `(a, a)` is skipped.
     pub symmetric: Option<[Term; 2]>,
-    /// How much later than their triggers the instances are tried.
+    /// How much an instance costs on top of the facts that trigger it. Cheaper ones are tried
+    /// first.
     pub cost: u8,
-    /// Whether the conclusion is an atom that the solver needs to know only if it leads to a
-    /// conflict.
+    /// Whether an instance is withheld from the solver until its conclusion, which must be an atom,
+    /// contradicts the model or triggers an instance that the solver needs.
     pub is_lazy: bool,
 }
 
 impl Axiom {
-    /// Creates an axiom without cost that is true in every run. It has one list of triggers.
+    /// Creates an axiom that is true in every run, with a single multi-pattern and no cost.
     pub fn new(
         name: impl Into<String>,
         triggers: Vec<Trigger>,
         premise: Term,
         conclusion: Term,
     ) -> Axiom {
-        let (name, comment, triggers) = (name.into(), String::new(), vec![triggers]);
         Axiom {
-            name,
-            comment,
+            name: name.into(),
+            comment: String::new(),
             source: Source::Runs,
             premise,
             conclusion,
-            triggers,
+            triggers: vec![triggers],
             symmetric: None,
             cost: 0,
             is_lazy: false,
@@ -107,57 +111,73 @@ impl Axiom {
     /// Returns the free variables, in the order in which they first occur.
     pub fn variables(&self) -> Vec<Term> {
         let mut variables = Vec::new();
-        [&self.premise, &self.conclusion]
-            .iter()
-            .for_each(|formula| formula.add_variables(&mut variables));
+        self.premise.add_variables(&mut variables);
+        self.conclusion.add_variables(&mut variables);
         variables
     }
 
-    /// Returns the conclusion without quantifiers. Each bound variable becomes a new function of
-    /// the free ones (Skolem).
+    /// Returns the conclusion with a Skolem function in place of each existential variable. For
+    /// example, `∃ m. link(n, m)` becomes `link(n, f(n))`, where `f` is named after the axiom.
     ///
     /// # Panics
     /// Panics if a quantifier is negated, which is an internal error.
     pub fn skolemized(&self) -> Term {
-        self.without_quantifiers(&self.conclusion, &self.variables(), true, &mut 0)
+        let mut skolemizer = Skolemizer {
+            axiom_name: &self.name,
+            free_variables: self.variables(),
+            function_count: 0,
+        };
+        skolemizer.rewrite(&self.conclusion, Polarity::Positive)
     }
+}
 
-    fn without_quantifiers(
-        &self,
-        formula: &Term,
-        free: &[Term],
-        is_positive: bool,
-        count: &mut usize,
-    ) -> Term {
+/// Whether a subformula is under an even or an odd number of negations.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Polarity {
+    Positive,
+    Negative,
+}
+
+struct Skolemizer<'a> {
+    axiom_name: &'a str,
+    free_variables: Vec<Term>,
+    function_count: usize,
+}
+
+impl Skolemizer<'_> {
+    fn rewrite(&mut self, formula: &Term, polarity: Polarity) -> Term {
         match (formula.head(), formula.parts()) {
             (Head::Exists, [bound @ .., body]) => {
                 assert!(
-                    is_positive,
+                    polarity == Polarity::Positive,
                     "internal error: the axiom {} negates a quantifier",
-                    self.name
+                    self.axiom_name
                 );
-                let mut witness = |variable: &Term| {
-                    *count += 1;
-                    (
-                        variable.clone(),
-                        Term::apply(
-                            format!("{}?{variable}.{count}", self.name),
-                            free.to_vec(),
-                            variable.sort(),
-                        ),
-                    )
-                };
-                let images: Vec<(Term, Term)> = bound.iter().map(&mut witness).collect();
-                self.without_quantifiers(&body.replacing(&images), free, true, count)
+                let mut substitution = Vec::new();
+                for variable in bound {
+                    substitution.push((variable.clone(), self.fresh_skolem_term(variable)));
+                }
+                self.rewrite(&body.replacing(&substitution), polarity)
             }
-            (Head::Operator(operator @ (Operator::And | Operator::Or | Operator::Not)), parts) => {
-                let is_positive = is_positive != (*operator == Operator::Not);
-                let parts = parts
-                    .iter()
-                    .map(|part| self.without_quantifiers(part, free, is_positive, count));
-                Term::operation(*operator, parts.collect::<Vec<_>>())
+            (Head::Operator(Operator::Not), [operand]) => {
+                let opposite = match polarity {
+                    Polarity::Positive => Polarity::Negative,
+                    Polarity::Negative => Polarity::Positive,
+                };
+                Term::operation(Operator::Not, [self.rewrite(operand, opposite)])
+            }
+            (Head::Operator(operator @ (Operator::And | Operator::Or)), operands) => {
+                let operands: Vec<Term> =
+                    operands.iter().map(|operand| self.rewrite(operand, polarity)).collect();
+                Term::operation(*operator, operands)
             }
             _ => formula.clone(),
         }
+    }
+
+    fn fresh_skolem_term(&mut self, variable: &Term) -> Term {
+        self.function_count += 1;
+        let name = format!("{}?{variable}.{}", self.axiom_name, self.function_count);
+        Term::apply(name, self.free_variables.clone(), variable.sort())
     }
 }

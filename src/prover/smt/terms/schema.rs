@@ -1,88 +1,52 @@
-//! Reads axiom schemas from a file in SMT-LIB, and instantiates them (`theories/README.md`).
+//! Reads axiom schemas from a file in SMT-LIB, and turns them into axioms (`theories/README.md`).
 //!
-//! A sort of the file stands for a list of sorts, such as the columns of a relation. So a variable
-//! or a function of this sort stands for a list of terms. A [`Scope`] says what the sorts and
-//! functions are.
+//! A *schema* is an axiom about an arbitrary relation, and has this form:
+//!
+//! ```text
+//! (assert (! (forall ((x Row) (t Time)) (! (=> (r x t) (derive (ever x)))
+//!   :pattern ((r x t)))) :named facts-hold-at-some-time))
+//! ```
+//!
+//! A [`Scope`] says what its sorts and functions mean for one relation. Since relations differ in
+//! their arity, each sort stands for a list of sorts, and each term for a list of terms. For a
+//! relation `vote(#Node, Ballot)`, `Row` stands for two sorts, and `x` for the variables `x!0` and
+//! `x!1`.
 
 use super::{Axiom, Operator, Sort, Term, Trigger};
+use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
-/// The pattern for [`Axiom::symmetric`].
-const SYMMETRIC: &str = "in-one-order";
-
 /// What the names in a schema stand for.
+// RENAME: SchemaScope
 pub trait Scope {
-    /// Returns the sorts for a sort that the file declares.
+    /// Returns the list of sorts that a sort of the file stands for.
     fn sorts(&self, name: &str) -> Vec<Sort>;
 
-    /// Applies a function that the file declares. If its result has several sorts, their numbers
-    /// are appended to `name`.
+    /// Applies a function that the file declares. If its result stands for several sorts, this is
+    /// called once for each, with names such as `only-row!0` and `only-row!1`.
     fn apply(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Term;
-}
-
-/// An S-expression.
-#[derive(Debug, Clone)]
-enum Tree {
-    Word(String),
-    List(Vec<Tree>),
-}
-
-impl Tree {
-    fn word(&self) -> &str {
-        if let Tree::Word(word) = self { word } else { "" }
-    }
-
-    fn list(&self) -> &[Tree] {
-        if let Tree::List(list) = self { list } else { &[] }
-    }
-
-    /// Returns the operands if this applies `name`.
-    fn operands(&self, name: &str) -> Option<&[Tree]> {
-        self.list().split_first().filter(|(first, _)| first.word() == name).map(|(_, rest)| rest)
-    }
-
-    /// Returns the formula and the attributes of `(! formula :key value …)`.
-    fn annotated(&self) -> (&Tree, &[Tree]) {
-        self.operands("!").and_then(<[Tree]>::split_first).unwrap_or((self, &[]))
-    }
 }
 
 /// The axiom schemas of a file.
 #[derive(Debug, Clone)]
 pub struct Theory {
-    /// The result sort of each declared function.
-    functions: BTreeMap<String, String>,
-    schemas: BTreeMap<String, Tree>,
+    /// The name of the result sort of each declared function.
+    result_sorts: BTreeMap<String, String>,
+    schemas: BTreeMap<String, SExpr>,
 }
 
 impl Theory {
-    /// Reads a text.
+    /// Parses the function declarations and named assertions of a file, and ignores the rest.
     ///
     /// # Panics
-    /// Panics if its parentheses do not match. Theories are part of Watershed, so that is an
-    /// internal error.
+    /// Panics at an unmatched `)`. Theories are part of Watershed, so that is an internal error.
     pub fn read(text: &str) -> Theory {
-        let code: Vec<&str> = text.lines().filter_map(|line| line.split(';').next()).collect();
-        let mut open = vec![Vec::new()];
-        for token in code.join(" ").replace('(', " ( ").replace(')', " ) ").split_whitespace() {
-            let tree = match token {
-                "(" => None,
-                ")" => open.pop().map(Tree::List),
-                word => Some(Tree::Word(word.to_string())),
-            };
-            match tree {
-                Some(tree) => {
-                    open.last_mut().expect("internal error: a theory closes too much").push(tree)
-                }
-                None => open.push(Vec::new()),
-            }
-        }
-        let mut theory = Theory { functions: BTreeMap::new(), schemas: BTreeMap::new() };
-        for command in &open[0] {
-            if let Some([name, _, result]) = command.operands("declare-fun") {
-                theory.functions.insert(name.word().to_string(), result.word().to_string());
-            } else if let Some((schema, [_, name])) =
-                command.operands("assert").map(|named| named[0].annotated())
+        let mut theory = Theory { result_sorts: BTreeMap::new(), schemas: BTreeMap::new() };
+        for command in SExpr::parse_all(text) {
+            if let Some([name, _parameters, result]) = command.operands_of("declare-fun") {
+                theory.result_sorts.insert(name.word().to_string(), result.word().to_string());
+            } else if let Some([assertion, ..]) = command.operands_of("assert")
+                && let (schema, [_keyword, name]) = assertion.split_attributes()
             {
                 theory.schemas.insert(name.word().to_string(), schema.clone());
             }
@@ -90,141 +54,223 @@ impl Theory {
         theory
     }
 
-    /// Iterates over the names of the schemas.
+    /// Iterates over the names of the schemas, in alphabetical order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.schemas.keys().map(String::as_str)
     }
 
-    /// Returns the axiom that a schema stands for. `suffix` is appended to its name.
+    /// Returns the axiom that a schema stands for in a scope. `suffix` is appended to its name.
     ///
     /// # Panics
     /// Panics if there is no such schema, or if it is malformed. That is an internal error.
     pub fn axiom(&self, name: &str, suffix: &str, scope: &dyn Scope) -> Axiom {
-        let mut reader = Reader { theory: self, scope, variables: BTreeMap::new() };
-        let Some([bound, body]) = self.schemas[name].operands("forall") else {
+        let Some([binders, body]) = self.schemas[name].operands_of("forall") else {
             panic!("internal error: `{name}` is no schema")
         };
-        reader.bind(bound);
-        let (body, attributes) = body.annotated();
-        let Some([premise, conclusion]) = body.operands("=>") else {
+        let (implication, attributes) = body.split_attributes();
+        let Some([premise, conclusion]) = implication.operands_of("=>") else {
             panic!("internal error: `{name}` is no implication")
         };
-        let lazy = conclusion.operands("derive").map(|atom| &atom[0]);
-        let (premise, conclusion) = (reader.one(premise), reader.one(lazy.unwrap_or(conclusion)));
-        let mut axiom = Axiom::new(format!("{name}{suffix}"), Vec::new(), premise, conclusion);
-        (axiom.is_lazy, axiom.triggers) = (lazy.is_some(), Vec::new());
-        for [key, value] in attributes.as_chunks().0 {
-            match key.word() {
-                ":weight" => {
-                    axiom.cost =
-                        value.word().parse().expect("internal error: a weight is no number")
-                }
-                _ => {
-                    let (pair, patterns): (Vec<_>, Vec<_>) =
-                        value.list().iter().partition(|one| one.operands(SYMMETRIC).is_some());
-                    axiom.symmetric =
-                        pair.first().map(|pair| [1, 2].map(|at| reader.one(&pair.list()[at])));
-                    axiom.triggers.push(
-                        patterns.into_iter().map(|pattern| reader.trigger(pattern)).collect(),
-                    );
-                }
+        let lazy_conclusion = conclusion.operands_of("derive").map(|operands| &operands[0]);
+
+        let mut expander = Expander { theory: self, scope, variables: BTreeMap::new() };
+        expander.bind(binders);
+        let premise = expander.single_term(premise);
+        let conclusion = expander.single_term(lazy_conclusion.unwrap_or(conclusion));
+        let mut axiom = Axiom {
+            is_lazy: lazy_conclusion.is_some(),
+            triggers: Vec::new(),
+            ..Axiom::new(format!("{name}{suffix}"), Vec::new(), premise, conclusion)
+        };
+
+        for (keyword, value) in attributes.iter().tuples() {
+            if keyword.word() == ":weight" {
+                axiom.cost = value.word().parse().expect("internal error: a weight is no number");
+            } else {
+                expander.add_multi_pattern(value.list(), &mut axiom);
             }
         }
         axiom
     }
 }
 
-struct Reader<'r> {
-    theory: &'r Theory,
-    scope: &'r dyn Scope,
+/// Turns the expressions of one schema into terms.
+struct Expander<'e> {
+    theory: &'e Theory,
+    scope: &'e dyn Scope,
+    /// The variables that each variable of the schema stands for.
     variables: BTreeMap<String, Vec<Term>>,
 }
 
-/// Appends `!` and a number to a name if it stands for several things.
-fn numbered(name: &str, sorts: Vec<Sort>) -> Vec<(String, Sort)> {
-    let is_single = sorts.len() == 1;
-    (0..)
-        .zip(sorts)
-        .map(|(at, sort)| (if is_single { name.to_string() } else { format!("{name}!{at}") }, sort))
-        .collect()
-}
-
-impl Reader<'_> {
-    fn sorts(&self, name: &str) -> Vec<Sort> {
-        match name {
+impl Expander<'_> {
+    /// Returns the names and sorts that a variable or function of the schema stands for. The names
+    /// are numbered unless there is exactly one.
+    fn components(&self, name: &str, sort: &str) -> Vec<(String, Sort)> {
+        let sorts = match sort {
             "Int" => vec![Sort::Int],
             "Bool" => vec![Sort::Bool],
-            _ => self.scope.sorts(name),
+            _ => self.scope.sorts(sort),
+        };
+        if let [sort] = &sorts[..] {
+            return vec![(name.to_string(), sort.clone())];
         }
+        sorts
+            .into_iter()
+            .enumerate()
+            .map(|(index, sort)| (format!("{name}!{index}"), sort))
+            .collect()
     }
 
-    fn bind(&mut self, binders: &Tree) -> Vec<Term> {
+    /// Declares the variables of a list such as `((x Row) (t Time))`, and returns their expansion.
+    fn bind(&mut self, binders: &SExpr) -> Vec<Term> {
         let mut bound = Vec::new();
         for binder in binders.list() {
-            let (name, sorts) = (binder.list()[0].word(), self.sorts(binder.list()[1].word()));
-            let terms: Vec<Term> = numbered(name, sorts)
-                .into_iter()
-                .map(|(name, sort)| Term::variable(name, sort))
-                .collect();
-            bound.extend_from_slice(&terms);
-            self.variables.insert(name.to_string(), terms);
+            let name = binder.list()[0].word();
+            let sort = binder.list()[1].word();
+            let components = self.components(name, sort).into_iter();
+            let variables: Vec<Term> =
+                components.map(|(name, sort)| Term::variable(name, sort)).collect();
+            bound.extend_from_slice(&variables);
+            self.variables.insert(name.to_string(), variables);
         }
         bound
     }
 
-    fn trigger(&mut self, pattern: &Tree) -> Trigger {
-        match (pattern.list()[0].word(), &pattern.list()[1..]) {
-            ("asked", [atom]) => Trigger::Asked(self.one(atom)),
-            ("absent", [atom]) => Trigger::Absent(self.one(atom)),
-            ("mentioned", [atom]) => Trigger::Mentioned(self.one(atom)),
-            _ => Trigger::Present(self.one(pattern)),
+    /// Adds the triggers of a `:pattern` attribute. `(in-one-order a b)` is not a trigger, but sets
+    /// [`Axiom::symmetric`].
+    fn add_multi_pattern(&mut self, patterns: &[SExpr], axiom: &mut Axiom) {
+        let mut triggers = Vec::new();
+        let mut symmetric = None;
+        for pattern in patterns {
+            if let Some([first, second]) = pattern.operands_of("in-one-order") {
+                symmetric = Some([self.single_term(first), self.single_term(second)]);
+            } else {
+                triggers.push(self.trigger(pattern));
+            }
+        }
+        axiom.triggers.push(triggers);
+        axiom.symmetric = symmetric;
+    }
+
+    fn trigger(&mut self, pattern: &SExpr) -> Trigger {
+        match pattern.split_application() {
+            ("asked", [atom]) => Trigger::Asked(self.single_term(atom)),
+            ("absent", [atom]) => Trigger::Absent(self.single_term(atom)),
+            ("mentioned", [atom]) => Trigger::Mentioned(self.single_term(atom)),
+            _ => Trigger::Present(self.single_term(pattern)),
         }
     }
 
-    fn one(&mut self, tree: &Tree) -> Term {
-        self.terms(tree).swap_remove(0)
+    /// Expands an expression that stands for one term, such as a formula.
+    fn single_term(&mut self, expr: &SExpr) -> Term {
+        self.terms(expr).swap_remove(0)
     }
 
-    fn terms(&mut self, tree: &Tree) -> Vec<Term> {
-        if let Some([bound, body]) = tree.operands("exists") {
-            let bound = self.bind(bound);
-            return vec![self.one(body).for_some(bound)];
+    fn terms(&mut self, expr: &SExpr) -> Vec<Term> {
+        if let Some([binders, body]) = expr.operands_of("exists") {
+            let bound = self.bind(binders);
+            return vec![self.single_term(body).for_some(bound)];
         }
-        let (name, operands) = tree
-            .list()
-            .split_first()
-            .map_or((tree.word(), &[][..]), |(first, rest)| (first.word(), rest));
-        if let Some(terms) = self.variables.get(name) {
-            return terms.clone();
+
+        let (name, operands) = expr.split_application();
+        if let Some(variables) = self.variables.get(name) {
+            return variables.clone();
         }
-        let rows: Vec<Vec<Term>> = operands.iter().map(|operand| self.terms(operand)).collect();
-        let all = rows.concat();
-        if let Some(result) = self.theory.functions.get(name) {
-            let results = numbered(name, self.sorts(result)).into_iter();
-            return results
-                .map(|(name, sort)| self.scope.apply(&name, all.clone(), sort))
-                .collect();
+
+        let operands: Vec<Vec<Term>> = operands.iter().map(|operand| self.terms(operand)).collect();
+        let Some(result_sort) = self.theory.result_sorts.get(name) else {
+            return vec![apply_built_in(name, &operands)];
+        };
+        let components = self.components(name, result_sort).into_iter();
+        components.map(|(name, sort)| self.scope.apply(&name, operands.concat(), sort)).collect()
+    }
+}
+
+/// Returns the term for an operator or a literal. `operands` has the expansion of each operand.
+fn apply_built_in(name: &str, operands: &[Vec<Term>]) -> Term {
+    let terms = operands.concat();
+    let first = || terms[0].clone();
+    let second = || terms[1].clone();
+    match name {
+        "true" => Term::truth(true),
+        "false" => Term::truth(false),
+        "and" => Term::all(terms),
+        "or" => Term::any(terms),
+        "not" => first().negated(),
+        "=>" => first().implies(second()),
+        "=" => Term::equal_rows(&operands[0], &operands[1]),
+        "<=" => first().at_most(second()),
+        "<" => first().less(second()),
+        ">=" => second().at_most(first()),
+        ">" => second().less(first()),
+        "+" => Term::operation(Operator::Add, terms),
+        "-" => Term::operation(Operator::Subtract, terms),
+        "ask" => first().asked(0),
+        _ => match name.parse() {
+            Ok(integer) => Term::integer(integer),
+            Err(_) => panic!("internal error: a theory has `{name}`"),
+        },
+    }
+}
+
+#[derive(Debug, Clone)]
+enum SExpr {
+    Word(String),
+    List(Vec<SExpr>),
+}
+
+impl SExpr {
+    fn parse_all(text: &str) -> Vec<SExpr> {
+        let without_comments = text.lines().filter_map(|line| line.split(';').next()).join(" ");
+        let spaced = without_comments.replace('(', " ( ").replace(')', " ) ");
+
+        // The lists whose `)` is still to come. The first one stands for the whole file.
+        let mut open_lists = vec![Vec::new()];
+        for token in spaced.split_whitespace() {
+            let finished = match token {
+                "(" => {
+                    open_lists.push(Vec::new());
+                    continue;
+                }
+                ")" => SExpr::List(open_lists.pop().unwrap_or_default()),
+                word => SExpr::Word(word.to_string()),
+            };
+            open_lists.last_mut().expect("internal error: a theory closes too much").push(finished);
         }
-        let at = |index: usize| all[index].clone();
-        vec![match name {
-            "true" | "false" => Term::truth(name == "true"),
-            "and" => Term::all(all),
-            "or" => Term::any(all),
-            "not" => at(0).negated(),
-            "=>" => at(0).implies(at(1)),
-            "=" => Term::equal_rows(&rows[0], &rows[1]),
-            "<=" => at(0).at_most(at(1)),
-            "<" => at(0).less(at(1)),
-            ">=" => at(1).at_most(at(0)),
-            ">" => at(1).less(at(0)),
-            "+" => Term::operation(Operator::Add, all),
-            "-" => Term::operation(Operator::Subtract, all),
-            "ask" => at(0).asked(0),
-            number => Term::integer(
-                number
-                    .parse()
-                    .unwrap_or_else(|_| panic!("internal error: a theory has `{number}`")),
-            ),
-        }]
+        open_lists.swap_remove(0)
+    }
+
+    /// Returns the text of a word, which is empty for a list.
+    fn word(&self) -> &str {
+        if let SExpr::Word(word) = self { word } else { "" }
+    }
+
+    /// Returns the elements of a list. A word has none.
+    fn list(&self) -> &[SExpr] {
+        if let SExpr::List(list) = self { list } else { &[] }
+    }
+
+    /// Splits `(name operand …)`. A word is a name without operands.
+    fn split_application(&self) -> (&str, &[SExpr]) {
+        match self.list() {
+            [head, operands @ ..] => (head.word(), operands),
+            [] => (self.word(), &[]),
+        }
+    }
+
+    /// Returns the operands if this is `(name operand …)`.
+    fn operands_of(&self, name: &str) -> Option<&[SExpr]> {
+        match self.list() {
+            [head, operands @ ..] if head.word() == name => Some(operands),
+            _ => None,
+        }
+    }
+
+    /// Splits `(! formula :keyword value …)`. Anything else is a formula without attributes.
+    fn split_attributes(&self) -> (&SExpr, &[SExpr]) {
+        match self.operands_of("!") {
+            Some([formula, attributes @ ..]) => (formula, attributes),
+            _ => (self, &[]),
+        }
     }
 }
