@@ -1,18 +1,23 @@
 //! Evaluates the translation of a program on a run, to see whether the run is a model of it.
 //!
 //! The axioms about a predicate say that its facts are exactly those that its clauses derive, that
-//! it keeps, and that arrive. So a relation gets its facts from the run, a helper predicate gets
-//! them from its definition, and in each step the definition of each relation must give the facts
-//! of the run. Terms are evaluated as the solver reads them. What cannot be evaluated, such as a
-//! predicate about which the axioms know nothing, is `None`, and whatever reads it is not compared.
+//! it keeps, and that arrive. So in each step, the rows that are *defined* in this way must equal
+//! the rows that the run has *recorded*. A clause reads the recorded rows of other relations, and
+//! the defined rows of helper predicates, of which the run knows nothing.
+//!
+//! What cannot be evaluated, such as a predicate that the axioms leave arbitrary, is `None`, and
+//! whatever reads it is not compared. Steps are identified by their `index` in [`Trace::steps`].
 
-use super::evaluate::{Binding, Evaluator, Rows};
+use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::axioms::snapshots::ReadAt;
 use crate::instances::trace::{Trace, facts_of};
+use crate::smt::terms::Term;
 use crate::translate::rules::{
     Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Time,
 };
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
+use itertools::Itertools as _;
+use semantics::StepRecord;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -20,323 +25,410 @@ use std::rc::Rc;
 const MAX_STEPS: usize = 24;
 
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub fn mistranslated(
+pub fn find_mistranslation(
     program: &Program,
     rules: &Rules,
     structure: &Structure,
     trace: &Trace,
 ) -> Option<String> {
-    let mut model = Model { program, rules, trace, known: BTreeMap::new() };
-    for at in 0..trace.steps.len().min(MAX_STEPS) {
-        let is_wrong = |&predicate: &usize| {
-            model.has_right_facts(predicate, at) == Some(false)
-                || model.sends_right_facts(predicate, at) == Some(false)
-                || model.shows_right_facts(structure, predicate, at) == Some(false)
-        };
-        if let Some(predicate) = (0..program.relations.len()).find(is_wrong) {
-            return Some(format!("`{}`", program.relations[predicate].name));
+    let mut model = RunModel { program, rules, structure, trace, cache: BTreeMap::new() };
+    for index in 0..model.compared_steps().len() {
+        for (predicate, relation) in program.relations.iter().enumerate() {
+            if model.derives_right_facts(predicate, index) == Some(false)
+                || model.sends_right_facts(predicate, index) == Some(false)
+                || model.has_right_snapshot(predicate, index) == Some(false)
+            {
+                return Some(format!("`{}`", relation.name));
+            }
         }
     }
-    let is_false = |(_, statement): &(_, Statement)| model.satisfies(statement) == Some(false);
-    rules.assumptions.iter().any(is_false).then(|| "the assumptions".to_string())
+
+    for (_, statement) in &rules.assumptions {
+        if model.satisfies(statement) == Some(false) {
+            return Some("the assumptions".to_string());
+        }
+    }
+    None
 }
 
 /// Returns an input whose clause reads something that taking an input can change.
 ///
 /// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
-/// idle step.
+/// idle step. So the clause for `may go() :- notin go();` must leave out `notin go()`.
 pub fn unstable_offer(rules: &Rules, structure: &Structure) -> Option<RelationId> {
     let is_offer = |predicate: usize| rules.predicates[predicate].arrival == Some(Arrival::Offer);
-    let is_unstable = |atom: &Atom| {
+    let depends_on_input = |atom: &Atom| {
         structure.disturbances(rules, atom.predicate, false).into_iter().any(is_offer)
     };
-    let mut offering = rules.clauses.iter().filter(|clause| is_offer(clause.head.predicate));
-    let clause =
-        offering.find(|clause| clause.body.iter().filter_map(Literal::atom).any(is_unstable))?;
-    Some(RelationId(clause.head.predicate as u32))
+
+    for clause in &rules.clauses {
+        let mut atoms = clause.body.iter().filter_map(Literal::atom);
+        if is_offer(clause.head.predicate) && atoms.any(depends_on_input) {
+            return Some(RelationId(clause.head.predicate as u32));
+        }
+    }
+    None
 }
 
-struct Model<'m> {
+/// A run as an interpretation of the predicates.
+struct RunModel<'m> {
     program: &'m Program,
     rules: &'m Rules,
+    structure: &'m Structure,
     trace: &'m Trace,
-    /// The rows of a predicate by the index of a step.
-    known: BTreeMap<(usize, usize), Option<Rc<Rows>>>,
+    /// The results of [`Self::rows`], by the predicate and the index of the step.
+    cache: BTreeMap<(usize, usize), Option<Rc<Rows>>>,
 }
 
-impl<'m> Model<'m> {
-    fn evaluator(&self) -> Evaluator<'m> {
-        Evaluator { program: self.program, rules: self.rules }
+/// The comparisons. Each returns `None` if it does not apply or cannot be evaluated.
+impl RunModel<'_> {
+    fn derives_right_facts(&mut self, predicate: usize, index: usize) -> Option<bool> {
+        if !self.is_recorded(predicate) {
+            return None;
+        }
+        let recorded = self.recorded_rows(predicate, index)?;
+        let mut defined = self.defined_rows(predicate, index)?;
+
+        // A step records only the facts of its own node.
+        let declaration = &self.rules.predicates[predicate];
+        if declaration.time != Time::Global && declaration.is_located {
+            let actor = self.actor(index);
+            defined.retain(|row| row[0] == actor);
+        }
+        Some(recorded == defined)
     }
 
-    /// Whether runs list the facts of a predicate. They do not for helpers, including those of
-    /// `delete` rules.
-    fn is_listed(&self, predicate: usize) -> bool {
-        let relation = self.program.relations.get(predicate);
-        relation.is_some_and(|relation| !relation.builtin)
-            && self.program.cancellation(RelationId(predicate as u32)).is_none()
-            && self.rules.lemmas.iter().all(|(lemma, _)| lemma.0 as usize != predicate)
-            && !matches!(self.rules.predicates[predicate].role, Role::BuiltIn(_))
+    fn sends_right_facts(&mut self, relation: usize, index: usize) -> Option<bool> {
+        let written = self.rules.written(relation);
+        let arrival = self.rules.predicates[written].arrival?;
+
+        let mut defined = Rows::new();
+        for clause in self.rules.clauses_of(written) {
+            if clause.kind == RuleKind::Async {
+                defined.extend(self.apply_clause(clause, Time::Local, index)?);
+            }
+        }
+        // A message is dropped if its addressee is not a node.
+        defined.retain(|row| self.program.node_of(row[0]).is_some());
+        let defined = self.evaluator().aggregate(relation, &defined)?;
+
+        let record = &self.trace.steps[index];
+        let messages = record.sent.iter().map(|message| (message.node, &message.fact));
+        let input = record.input.iter().map(|fact| (record.node, fact));
+        let recorded: Rows = messages
+            .chain(input)
+            .filter(|(_, fact)| fact.relation.0 as usize == relation)
+            .map(|(node, fact)| self.row(node, fact))
+            .collect();
+
+        Some(match arrival {
+            Arrival::Message => recorded == defined,
+            // A step records only the timers that were not set before, and the input that it takes.
+            Arrival::Timer | Arrival::Offer => recorded.is_subset(&defined),
+        })
     }
 
-    /// Whether the run satisfies what the translation has made of an assumption.
+    /// Checks the snapshot just before a step. The [axioms](crate::axioms::snapshots) describe what
+    /// it shows of the node by two steps: its latest one, and an idle one after that.
+    fn has_right_snapshot(&self, predicate: usize, index: usize) -> Option<bool> {
+        let RunModel { rules, structure, trace, .. } = *self;
+        if !self.is_recorded(predicate) || rules.predicates[predicate].time != Time::Local {
+            return None;
+        }
+        let mut snapshot = self.snapshot_rows(predicate, index)?;
+        snapshot.retain(|row| row[0] == self.actor(index));
+
+        // This step can stand in for the idle one, unless an arrival can affect the predicate.
+        let record = &trace.steps[index];
+        let is_idle = record.delivered.is_empty() && record.input.is_none();
+        if !is_idle && !structure.disturbances(rules, predicate, false).is_empty() {
+            return None;
+        }
+
+        // A node that has just started or restarted is read in its next step only.
+        let latest = match trace.latest(record.node, index) {
+            Some(latest) if !trace.steps[latest].faults.contains(&Fault::Restart) => latest,
+            _ => index,
+        };
+        let during = self.recorded_rows(predicate, latest)?;
+        let next = self.recorded_rows(predicate, index)?;
+
+        Some(match structure.read_at(rules, predicate, false) {
+            ReadAt::During => snapshot == during,
+            ReadAt::Next => snapshot == next,
+            ReadAt::Either => {
+                let in_either_step = &during | &next;
+                let required =
+                    if structure.is_monotonic[predicate] { next } else { &during & &next };
+                let is_within_upper_bound =
+                    structure.shows_joins(rules, predicate) || snapshot.is_subset(&in_either_step);
+                required.is_subset(&snapshot) && is_within_upper_bound
+            }
+        })
+    }
+
+    /// Whether the run satisfies the translation of an assumption.
     fn satisfies(&mut self, statement: &Statement) -> Option<bool> {
-        let steps = &self.trace.steps[..self.trace.steps.len().min(MAX_STEPS)];
+        let steps = self.compared_steps();
         match statement {
             Statement::Never(body) => Some(self.matches(body, Time::Static, 0)?.is_empty()),
             Statement::Some(body) => Some(!self.matches(body, Time::Static, 0)?.is_empty()),
             Statement::Once(predicate) => {
-                let mut seen = Rows::new();
-                let mut rows =
-                    (0..steps.len()).filter_map(|at| self.listed(*predicate, at)).flatten();
-                Some(rows.all(|row| seen.insert(row)))
+                let rows =
+                    (0..steps.len()).filter_map(|index| self.recorded_rows(*predicate, index));
+                Some(rows.flatten().all_unique())
             }
-            Statement::Key(predicate, columns) => {
-                let mut by_key = BTreeMap::new();
-                for (at, record) in steps.iter().enumerate() {
-                    for row in self.listed(*predicate, at)? {
-                        let key: Vec<Value> = columns.iter().map(|&column| row[column]).collect();
-                        if *by_key.entry((record.step, key)).or_insert(row.clone()) != row {
-                            return Some(false);
-                        }
-                    }
-                }
-                Some(true)
-            }
+            Statement::Key(predicate, columns) => self.has_unique_key(*predicate, columns),
             Statement::OneInput(offer) => {
                 let inputs = steps.iter().filter_map(|record| record.input.as_ref());
                 Some(inputs.filter(|input| input.relation.0 as usize == *offer).count() <= 1)
             }
             Statement::Serial(None) => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
-            Statement::Serial(Some((roles, nodes))) => {
-                let mut serial = self.evaluator().values(nodes, &Binding::new())?;
-                for &role in roles {
-                    serial.extend(self.rows(role, 0)?.iter().flatten());
-                }
-                let mut batches = steps.iter().filter(|record| record.delivered.len() > 1);
-                Some(batches.all(|record| !serial.contains(&self.program.node_value(record.node))))
-            }
-            // These are compared with the facts of each step, and as constraints of the transition
-            // system.
-            Statement::Shared(_) | Statement::Fifo => None,
+            Statement::Serial(Some((roles, nodes))) => self.are_serial(roles, nodes),
+            // This is covered by comparing the facts of each step.
+            Statement::Shared(_) => None,
+            // This is checked as a constraint of the transition system.
+            Statement::Fifo => None,
             // This only selects schemas of the theory.
             Statement::Ring(_) => None,
         }
     }
 
-    fn has_right_facts(&mut self, predicate: usize, at: usize) -> Option<bool> {
-        let own = &self.rules.predicates[predicate];
-        let listed = self.is_listed(predicate).then(|| self.listed(predicate, at))??;
-        let mut defined = self.defined(predicate, at)?;
-        let node = self.program.node_value(self.trace.steps[at].node);
-        defined.retain(|row| own.time == Time::Global || !own.is_located || row[0] == node);
-        Some(listed == defined)
-    }
-
-    fn sends_right_facts(&mut self, relation: usize, at: usize) -> Option<bool> {
-        let written = self.rules.written(relation);
-        let arrival = self.rules.predicates[written].arrival?;
-        let mut derived = Rows::new();
-        for clause in self.rules.clauses_of(written).filter(|clause| clause.kind == RuleKind::Async)
-        {
-            derived.extend(self.derived(clause, Time::Local, at)?);
-        }
-        derived.retain(|row| self.program.node_of(row[0]).is_some());
-        let derived = self.evaluator().summarized(relation, &derived)?;
-        let record = &self.trace.steps[at];
-        let sent = record.sent.iter().map(|message| (message.node, &message.fact));
-        let sent = sent.chain(record.input.iter().map(|fact| (record.node, fact)));
-        let sent = sent.filter(|(_, fact)| fact.relation.0 as usize == relation);
-        let sent: Rows = sent.map(|(node, fact)| self.row(node, fact)).collect();
-        // A step lists only the timers that were not set before, and the input that it takes.
-        Some(if arrival == Arrival::Message { sent == derived } else { sent.is_subset(&derived) })
-    }
-
-    /// Compares the snapshot before a step with this step, unless it is disturbed, and with the
-    /// node's previous one.
-    fn shows_right_facts(
-        &self,
-        structure: &Structure,
-        predicate: usize,
-        at: usize,
-    ) -> Option<bool> {
-        let record = &self.trace.steps[at];
-        (self.is_listed(predicate) && self.rules.predicates[predicate].time == Time::Local)
-            .then_some(())?;
-        let mut shown = self.shown(predicate, at)?;
-        shown.retain(|row| row[0] == self.program.node_value(record.node));
-        let is_idle = record.delivered.is_empty() && record.input.is_none();
-        (is_idle || structure.disturbances(self.rules, predicate, false).is_empty())
-            .then_some(())?;
-        let goes_on = |&latest: &usize| !self.trace.steps[latest].faults.contains(&Fault::Restart);
-        let during = self
-            .listed(predicate, self.trace.latest(record.node, at).filter(goes_on).unwrap_or(at))?;
-        let next = self.listed(predicate, at)?;
-        Some(match structure.read_at(self.rules, predicate, false) {
-            ReadAt::During => shown == during,
-            ReadAt::Next => shown == next,
-            ReadAt::Either => {
-                next.difference(&shown)
-                    .all(|row| !structure.is_monotonic[predicate] && !during.contains(row))
-                    && (structure.shows_joins(self.rules, predicate)
-                        || shown.is_subset(&(&during | &next)))
+    /// Whether rows are equal if they have the same step number and agree in the key `columns`.
+    fn has_unique_key(&self, predicate: usize, columns: &[usize]) -> Option<bool> {
+        let mut rows_by_key = BTreeMap::new();
+        for (index, record) in self.compared_steps().iter().enumerate() {
+            for row in self.recorded_rows(predicate, index)? {
+                let key: Vec<Value> = columns.iter().map(|&column| row[column]).collect();
+                let first_row = rows_by_key.entry((record.step, key)).or_insert(row.clone());
+                if *first_row != row {
+                    return Some(false);
+                }
             }
-        })
-    }
-
-    /// Returns the facts of a relation in the snapshot after some number of steps.
-    fn shown(&self, predicate: usize, steps: usize) -> Option<Rows> {
-        let facts = self.trace.snapshots[steps]
-            .as_ref()?
-            .iter()
-            .filter(|fact| fact.relation.0 as usize == predicate);
-        let width = self.rules.predicates[predicate].sorts.len();
-        Some(facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect())
-    }
-
-    /// Returns the columns of a fact as its predicate has them. Shared relations have no location.
-    fn row(&self, node: NodeId, fact: &Fact) -> Vec<Value> {
-        let all = [&[self.program.node_value(node)], &fact.values[..]].concat();
-        all[all.len() - self.rules.predicates[fact.relation.0 as usize].sorts.len()..].to_vec()
-    }
-
-    /// Returns the facts of a relation in a step, or in the snapshot after it.
-    fn listed(&self, predicate: usize, at: usize) -> Option<Rows> {
-        let relation = RelationId(predicate as u32);
-        let record = &self.trace.steps[at];
-        let row = |fact| self.row(record.node, fact);
-        Some(match self.rules.predicates[predicate].time {
-            Time::Global => self.shown(predicate, at + 1)?,
-            Time::Local | Time::Static => facts_of(record, relation).map(row).collect(),
-        })
-    }
-
-    /// Returns the rows of a predicate in a step. A static one has those of all nodes.
-    fn rows(&mut self, predicate: usize, at: usize) -> Option<Rc<Rows>> {
-        let is_static = self.rules.predicates[predicate].time == Time::Static;
-        let key = (predicate, if is_static { 0 } else { at });
-        if let Some(known) = self.known.get(&key) {
-            return known.clone();
         }
-        // This ends a recursion among helpers.
-        self.known.insert(key, None);
-        let rows = if !self.is_listed(predicate) {
-            self.defined(predicate, at)?
+        Some(true)
+    }
+
+    /// Whether these nodes, and those with these roles, receive at most one message in each step.
+    fn are_serial(&mut self, roles: &[usize], nodes: &[Term]) -> Option<bool> {
+        let mut serial_nodes = self.evaluator().values(nodes, &TermValues::new())?;
+        for &role in roles {
+            serial_nodes.extend(self.rows(role, 0)?.iter().flatten());
+        }
+        let is_serial = |node| serial_nodes.contains(&self.program.node_value(node));
+        let mut serial_steps = self.compared_steps().iter().filter(|record| is_serial(record.node));
+        Some(serial_steps.all(|record| record.delivered.len() <= 1))
+    }
+}
+
+/// What the run has recorded.
+impl<'m> RunModel<'m> {
+    fn compared_steps(&self) -> &'m [StepRecord] {
+        let steps = &self.trace.steps;
+        &steps[..steps.len().min(MAX_STEPS)]
+    }
+
+    /// Returns the node that takes a step.
+    fn actor(&self, index: usize) -> Value {
+        self.program.node_value(self.trace.steps[index].node)
+    }
+
+    /// Whether runs record the facts of a predicate.
+    fn is_recorded(&self, predicate: usize) -> bool {
+        let Some(relation) = self.program.relations.get(predicate) else { return false };
+        let id = RelationId(predicate as u32);
+        let is_built_in =
+            relation.builtin || matches!(self.rules.predicates[predicate].role, Role::BuiltIn(_));
+        let cancels_timer = self.program.cancellation(id).is_some();
+        let is_lemma = self.rules.lemmas.iter().any(|(lemma, _)| *lemma == id);
+        !is_built_in && !cancels_timer && !is_lemma
+    }
+
+    /// Returns the rows of a relation in a step, or for an observer in the snapshot after it.
+    fn recorded_rows(&self, predicate: usize, index: usize) -> Option<Rows> {
+        if self.rules.predicates[predicate].time == Time::Global {
+            return self.snapshot_rows(predicate, index + 1);
+        }
+        let record = &self.trace.steps[index];
+        let facts = facts_of(record, RelationId(predicate as u32));
+        Some(facts.map(|fact| self.row(record.node, fact)).collect())
+    }
+
+    /// Returns the rows of a static relation at all nodes, provided that each has taken a step.
+    fn recorded_static_rows(&self, predicate: usize) -> Option<Rows> {
+        let mut rows = Rows::new();
+        for node in self.program.node_ids() {
+            let last_step = self.trace.latest(node, self.trace.steps.len())?;
+            rows.extend(self.recorded_rows(predicate, last_step)?);
+        }
+        Some(rows)
+    }
+
+    /// Returns the rows of a relation in the snapshot after `step_count` steps.
+    fn snapshot_rows(&self, predicate: usize, step_count: usize) -> Option<Rows> {
+        let snapshot = self.trace.snapshots[step_count].as_ref()?;
+        let facts = snapshot.iter().filter(|fact| fact.relation.0 as usize == predicate);
+        Some(facts.map(|fact| self.evaluator().row(predicate, &fact.values)).collect())
+    }
+
+    /// Returns the rows that a step receives as messages, timers or its input.
+    fn arriving_rows(&self, predicate: usize, index: usize) -> Option<Rows> {
+        let relation = self.evaluator().relation(predicate)?;
+        let record = &self.trace.steps[index];
+        let arriving = record.delivered.iter().map(|message| &message.fact).chain(&record.input);
+        let rows = arriving
+            .filter(|fact| fact.relation == relation)
+            .map(|fact| self.row(record.node, fact))
+            .collect();
+        self.evaluator().split_into_parts(predicate, rows)
+    }
+
+    fn row(&self, node: NodeId, fact: &Fact) -> Vec<Value> {
+        let located_values = [&[self.program.node_value(node)], &fact.values[..]].concat();
+        self.evaluator().row(fact.relation.0 as usize, &located_values)
+    }
+}
+
+/// What the translation defines.
+impl<'m> RunModel<'m> {
+    fn evaluator(&self) -> ClauseEvaluator<'m> {
+        ClauseEvaluator { program: self.program, rules: self.rules }
+    }
+
+    /// Returns the recorded rows of a relation, or the defined rows of a helper.
+    fn rows(&mut self, predicate: usize, index: usize) -> Option<Rc<Rows>> {
+        let is_static = self.rules.predicates[predicate].time == Time::Static;
+        let key = if is_static { (predicate, 0) } else { (predicate, index) };
+        if let Some(rows) = self.cache.get(&key) {
+            return rows.clone();
+        }
+
+        // A helper that depends on itself finds this entry, instead of recursing forever.
+        self.cache.insert(key, None);
+        let rows = if !self.is_recorded(predicate) {
+            self.defined_rows(predicate, index)
         } else if is_static {
-            let of_node =
-                |node| self.listed(predicate, self.trace.latest(node, self.trace.steps.len())?);
-            self.program
-                .node_ids()
-                .map(of_node)
-                .collect::<Option<Vec<Rows>>>()?
-                .into_iter()
-                .flatten()
-                .collect()
+            self.recorded_static_rows(predicate)
         } else {
-            self.listed(predicate, at)?
+            self.recorded_rows(predicate, index)
         };
-        let rows = Some(Rc::new(rows));
-        self.known.insert(key, rows.clone());
+
+        let rows = rows.map(Rc::new);
+        self.cache.insert(key, rows.clone());
         rows
     }
 
     /// Returns the rows that the axioms give a predicate in a step.
-    fn defined(&mut self, predicate: usize, at: usize) -> Option<Rows> {
-        let own = &self.rules.predicates[predicate];
-        let record = &self.trace.steps[at];
-        let here = vec![self.program.node_value(record.node)];
-        match own.role {
+    fn defined_rows(&mut self, predicate: usize, index: usize) -> Option<Rows> {
+        let evaluator = self.evaluator();
+        let declaration = &self.rules.predicates[predicate];
+        let actor_row = vec![self.actor(index)];
+        match declaration.role {
             Role::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }
-            Role::BuiltIn("step") => Some(Rows::from([here])),
+            Role::BuiltIn("step") => Some(Rows::from([actor_row])),
             Role::Aggregate(_, members) => {
-                self.evaluator().summarized(predicate, &*self.rows(members, at)?)
+                let members = self.rows(members, index)?;
+                evaluator.aggregate(predicate, &members)
             }
-            Role::Input if own.is_part => {
-                let whole = self.rows(self.evaluator().relation(predicate)?.0 as usize, at)?;
-                self.evaluator().parts(predicate, Rows::clone(&whole))
+            Role::Input if declaration.is_part => {
+                let relation = evaluator.relation(predicate)?;
+                let merged = self.rows(relation.0 as usize, index)?;
+                evaluator.split_into_parts(predicate, Rows::clone(&merged))
             }
-            Role::Input if own.time == Time::Static => self.rows(predicate, at).as_deref().cloned(),
+            Role::Input if declaration.time == Time::Static => {
+                self.rows(predicate, index).as_deref().cloned()
+            }
             Role::Arbitrary if self.rules.restarts == Some(predicate) => {
-                Some(record.faults.contains(&Fault::Restart).then_some(here).into_iter().collect())
+                let restarts = self.trace.steps[index].faults.contains(&Fault::Restart);
+                Some(if restarts { Rows::from([actor_row]) } else { Rows::new() })
             }
-            Role::Derived => self.caused(predicate, at),
+            Role::Derived => self.derived_rows(predicate, index),
             Role::BuiltIn(_) | Role::Input | Role::Arbitrary | Role::Subset => None,
         }
     }
 
     /// Returns the rows of a derived predicate that arrive, are kept, or follow from a clause.
-    fn caused(&mut self, predicate: usize, at: usize) -> Option<Rows> {
-        let own = &self.rules.predicates[predicate];
-        let record = &self.trace.steps[at];
-        let before = if own.time == Time::Global {
-            at.checked_sub(1)
-        } else {
-            self.trace.latest(record.node, at)
+    fn derived_rows(&mut self, predicate: usize, index: usize) -> Option<Rows> {
+        let declaration = &self.rules.predicates[predicate];
+        let record = &self.trace.steps[index];
+        let previous = match declaration.time {
+            Time::Global => index.checked_sub(1),
+            Time::Local | Time::Static => self.trace.latest(record.node, index),
         };
+
         let mut rows = Rows::new();
-        if own.arrival.is_some() {
-            let arriving =
-                record.delivered.iter().map(|message| &message.fact).chain(&record.input);
-            let relation = self.evaluator().relation(predicate)?;
-            let arriving = arriving.filter(|fact| fact.relation == relation);
-            rows = self
-                .evaluator()
-                .parts(predicate, arriving.map(|fact| self.row(record.node, fact)).collect())?;
+        if declaration.arrival.is_some() {
+            rows = self.arriving_rows(predicate, index)?;
         }
-        if let Some(before) = before.filter(|_| own.is_kept) {
-            rows.extend(self.rows(predicate, before)?.iter().cloned());
+        if declaration.is_kept
+            && let Some(previous) = previous
+        {
+            rows.extend(self.rows(predicate, previous)?.iter().cloned());
         }
+
         for clause in self.rules.clauses_of(predicate) {
-            let context = if own.time == Time::Global && clause.place.is_some() {
-                Time::Local
-            } else {
-                own.time
+            let is_for_this_step = clause.step.is_none_or(|step| step == record.step);
+            let body_index = match (clause.kind, previous) {
+                (RuleKind::Deductive, _) if is_for_this_step => index,
+                (RuleKind::Inductive, Some(previous)) => previous,
+                _ => continue,
             };
-            let when = match clause.kind {
-                RuleKind::Deductive => {
-                    Some(at).filter(|_| clause.step.is_none_or(|step| step == record.step))
-                }
-                RuleKind::Inductive => before,
-                RuleKind::Async => None,
-            };
-            if let Some(when) = when {
-                rows.extend(self.derived(clause, context, when)?);
-            }
+            let derives_history = declaration.time == Time::Global && clause.place.is_some();
+            let body_time = if derives_history { Time::Local } else { declaration.time };
+            rows.extend(self.apply_clause(clause, body_time, body_index)?);
         }
         Some(rows)
     }
 
-    fn derived(&mut self, clause: &Clause, context: Time, at: usize) -> Option<Rows> {
-        let predicate = if context == Time::Local { self.rules.step } else { self.rules.node };
-        let place = clause
-            .place
-            .iter()
-            .map(|place| Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
-        let body: Vec<Literal> = place.chain(clause.body.iter().cloned()).collect();
-        let bindings = self.matches(&body, context, at)?;
-        bindings
-            .iter()
-            .map(|binding| self.evaluator().values(&clause.head.arguments, binding))
-            .collect()
-    }
-
-    /// Returns the rows that an atom reads in a body whose time is `context`.
-    fn read(&mut self, predicate: usize, context: Time, at: usize) -> Option<Rc<Rows>> {
-        match (context, self.rules.predicates[predicate].time) {
-            (Time::Static, Time::Local | Time::Global) => None,
-            (Time::Local, Time::Global) => self.rows(predicate, at.checked_sub(1)?),
-            (Time::Global, Time::Local) if self.rules.predicates[predicate].is_projection => self
-                .derived(self.rules.clauses_of(predicate).next()?, Time::Global, at)
-                .map(Rc::new),
-            (Time::Global, Time::Local) => self.shown(predicate, at + 1).map(Rc::new),
-            _ => self.rows(predicate, at),
+    /// Returns the head of a clause for each match of its body.
+    fn apply_clause(&mut self, clause: &Clause, body_time: Time, index: usize) -> Option<Rows> {
+        let mut body = Vec::new();
+        if let Some(place) = &clause.place {
+            // A local body is evaluated at the node that takes the step, and others at all nodes.
+            let predicate =
+                if body_time == Time::Local { self.rules.step } else { self.rules.node };
+            body.push(Literal::Positive(Atom { predicate, arguments: vec![place.clone()] }));
         }
+        body.extend_from_slice(&clause.body);
+
+        let bindings = self.matches(&body, body_time, index)?;
+        let head = &clause.head.arguments;
+        bindings.iter().map(|binding| self.evaluator().values(head, binding)).collect()
     }
 
-    fn matches(&mut self, body: &[Literal], context: Time, at: usize) -> Option<Vec<Binding>> {
-        self.evaluator()
-            .matches(body, Binding::new(), &mut |predicate| self.read(predicate, context, at))
+    fn matches(
+        &mut self,
+        body: &[Literal],
+        body_time: Time,
+        index: usize,
+    ) -> Option<Vec<TermValues>> {
+        let evaluator = self.evaluator();
+        let mut read = |predicate| self.rows_in_body(predicate, body_time, index);
+        evaluator.matches(body, TermValues::new(), &mut read)
+    }
+
+    /// Returns the rows that an atom of a predicate reads.
+    fn rows_in_body(
+        &mut self,
+        predicate: usize,
+        body_time: Time,
+        index: usize,
+    ) -> Option<Rc<Rows>> {
+        let declaration = &self.rules.predicates[predicate];
+        match (body_time, declaration.time) {
+            // The atom means "at some time", which a prefix of a run does not decide.
+            (Time::Static, Time::Local | Time::Global) => None,
+            // A history rule reads the history from before its step.
+            (Time::Local, Time::Global) => self.rows(predicate, index.checked_sub(1)?),
+            // An observer reads the snapshot, from which a projection must first be computed.
+            (Time::Global, Time::Local) if declaration.is_projection => {
+                let clause = self.rules.clauses_of(predicate).next()?;
+                self.apply_clause(clause, Time::Global, index).map(Rc::new)
+            }
+            (Time::Global, Time::Local) => self.snapshot_rows(predicate, index + 1).map(Rc::new),
+            _ => self.rows(predicate, index),
+        }
     }
 }

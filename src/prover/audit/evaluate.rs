@@ -1,6 +1,10 @@
 //! Evaluates the terms, bodies and aggregates of the translation on concrete values, as the solver
 //! reads them.
 //!
+//! The translation splits a relation with a lattice column in two. One predicate has its *parts*,
+//! which are the values or set elements that are merged into it, and another aggregates them.
+//! Predicates that stand for no relation at all are called *helpers*.
+//!
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
@@ -15,47 +19,57 @@ use std::rc::Rc;
 /// A body with more matches is not evaluated.
 const MAX_BINDINGS: usize = 1 << 10;
 
+// Values have no Boolean type, so formulas evaluate to these integers.
+const FALSE: Value = Value::Int(0);
+const TRUE: Value = Value::Int(1);
+
 /// The facts of a predicate, each as the values of its columns.
 pub type Rows = BTreeSet<Vec<Value>>;
 
 /// The values of variables, and of constants that only a query has, such as the node that takes the
 /// step.
-pub type Binding = Vec<(Term, Value)>;
+pub type TermValues = Vec<(Term, Value)>;
 
-/// Gives the translation `rules` of `program` its meaning.
+/// An interpreter for `rules`, which are the translation of `program`.
 #[derive(Clone, Copy)]
-pub struct Evaluator<'e> {
+pub struct ClauseEvaluator<'e> {
     pub program: &'e Program,
     pub rules: &'e Rules,
 }
 
-impl Evaluator<'_> {
+impl ClauseEvaluator<'_> {
     /// Returns the relation that a predicate stands for, or whose parts it has. Helpers of the
     /// translation have none.
     pub fn relation(self, predicate: usize) -> Option<RelationId> {
-        let count = self.program.relations.len();
-        let mut index = predicate;
-        if self.rules.predicates[predicate].is_part {
-            index = (0..count).find(|&relation| self.rules.written(relation) == predicate)?;
-        }
-        (index < count).then_some(RelationId(index as u32))
+        let mut relations = 0..self.program.relations.len();
+        let index = if self.rules.predicates[predicate].is_part {
+            relations.find(|&relation| self.rules.written(relation) == predicate)?
+        } else if relations.contains(&predicate) {
+            predicate
+        } else {
+            return None;
+        };
+        Some(RelationId(index as u32))
     }
 
     /// Returns the rows of a predicate among some facts, whose first value is their location. A
     /// helper has `None`.
     pub fn rows_among(self, predicate: usize, facts: &BTreeSet<Fact>) -> Option<Rows> {
-        // The predicate of a shared relation has no column for the location.
-        let width = self.rules.predicates[predicate].sorts.len();
         let facts = of_relation(facts, self.relation(predicate)?);
-        self.parts(
-            predicate,
-            facts.map(|fact| fact.values[fact.values.len() - width..].to_vec()).collect(),
-        )
+        let rows = facts.map(|fact| self.row(predicate, &fact.values)).collect();
+        self.split_into_parts(predicate, rows)
     }
 
-    /// Turns rows of a [relation](Self::relation) into rows of the predicate: the parts of a set
-    /// are its elements.
-    pub fn parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
+    /// Turns the location and the columns of a fact into a row of a predicate. This drops the
+    /// location if the predicate has none, as for a relation that all nodes share.
+    pub fn row(self, predicate: usize, located_values: &[Value]) -> Vec<Value> {
+        let width = self.rules.predicates[predicate].sorts.len();
+        located_values[located_values.len() - width..].to_vec()
+    }
+
+    /// Turns rows of a [relation](Self::relation) into rows of the predicate. They differ only for
+    /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
+    pub fn split_into_parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.0 as usize;
         if self.rules.predicates[whole].role != Role::Aggregate(Summary::Collection, predicate) {
             return Some(rows);
@@ -69,38 +83,48 @@ impl Evaluator<'_> {
         Some(parts)
     }
 
-    /// Returns the rows of an aggregate for these members. Other predicates have the rows
-    /// themselves.
-    pub fn summarized(self, predicate: usize, members: &Rows) -> Option<Rows> {
-        let own = &self.rules.predicates[predicate];
-        let Role::Aggregate(summary, _) = own.role else { return Some(members.clone()) };
+    /// Groups and aggregates `members` as a predicate does. If it is not an aggregate, they are
+    /// returned unchanged.
+    pub fn aggregate(self, predicate: usize, members: &Rows) -> Option<Rows> {
+        let declaration = &self.rules.predicates[predicate];
+        let Role::Aggregate(summary, _) = declaration.role else { return Some(members.clone()) };
 
-        let width = own.sorts.len() - 1;
+        let key_width = declaration.sorts.len() - 1;
         let mut groups: BTreeMap<&[Value], Vec<Value>> = BTreeMap::new();
         for member in members {
-            groups.entry(&member[..width]).or_default().push(member[width]);
+            groups.entry(&member[..key_width]).or_default().push(member[key_width]);
         }
-        groups
-            .into_iter()
-            .map(|(key, values)| Some([key, &[self.summary(summary, values)?]].concat()))
-            .collect()
+
+        let mut rows = Rows::new();
+        for (key, values) in groups {
+            let result = self.aggregate_group(summary, values)?;
+            rows.insert([key, &[result]].concat());
+        }
+        Some(rows)
     }
 
     /// Returns the result for one group, whose values are sorted.
-    fn summary(self, summary: Summary, values: Vec<Value>) -> Option<Value> {
+    fn aggregate_group(self, summary: Summary, values: Vec<Value>) -> Option<Value> {
         match summary {
             Summary::Least => values.first().copied(),
             Summary::Greatest => values.last().copied(),
             Summary::Count => Some(Value::Int(values.len() as i64)),
-            Summary::Sum => values
-                .iter()
-                .try_fold(0i64, |sum, one| sum.checked_add(one.integer()?))
-                .map(Value::Int),
-            Summary::Join(of) => {
-                let lattice = self.program.relations[of].lattice.as_ref()?;
-                let mut admitted = values.into_iter().map(|value| lattice.admit(value).ok()?);
-                let first = admitted.next()??;
-                admitted.try_fold(first, |all, one| lattice.join(all, one?).ok())
+            Summary::Sum => {
+                let mut sum: i64 = 0;
+                for value in values {
+                    sum = sum.checked_add(value.integer()?)?;
+                }
+                Some(Value::Int(sum))
+            }
+            Summary::Join(relation) => {
+                let lattice = self.program.relations[relation].lattice.as_ref()?;
+                let admit = |value| lattice.admit(value).ok().flatten();
+                let (&first, rest) = values.split_first()?;
+                let mut joined = admit(first)?;
+                for &value in rest {
+                    joined = lattice.join(joined, admit(value)?).ok()?;
+                }
+                Some(joined)
             }
             Summary::Collection => Value::set(values).ok(),
         }
@@ -111,9 +135,10 @@ impl Evaluator<'_> {
     pub fn matches(
         self,
         body: &[Literal],
-        start: Binding,
+        start: TermValues,
         read: &mut dyn FnMut(usize) -> Option<Rc<Rows>>,
-    ) -> Option<Vec<Binding>> {
+    ) -> Option<Vec<TermValues>> {
+        // Positive atoms come first, because they bind the variables that the others read.
         let is_positive = |literal: &&Literal| matches!(literal, Literal::Positive(_));
         let positive = body.iter().filter(is_positive);
         let others = body.iter().filter(|literal| !is_positive(literal));
@@ -138,24 +163,32 @@ impl Evaluator<'_> {
     }
 
     /// Returns the extensions of a binding that make a literal true. `rows` are those of its atom.
-    fn extensions(self, literal: &Literal, rows: &Rows, binding: Binding) -> Option<Vec<Binding>> {
+    fn extensions(
+        self,
+        literal: &Literal,
+        rows: &Rows,
+        binding: TermValues,
+    ) -> Option<Vec<TermValues>> {
         let is_true = match literal {
             Literal::Positive(atom) => {
                 return self.unifiers(&atom.arguments, rows.iter().map(Vec::as_slice), binding);
             }
+            // `value = tuple(X, Y)` binds the fields of a tuple.
             Literal::Match(formula, pattern)
                 if matches!(formula.head(), Head::Operator(Operator::Equal)) =>
             {
                 let fields = self.value(&formula.parts()[0], &binding)?.fields();
                 return self.unifiers(pattern.parts(), fields.into_iter(), binding);
             }
+            // `in(X, set)` binds each element in turn.
             Literal::Match(_, membership) => {
-                let elements: Vec<Value> =
-                    members(self.value(&membership.parts()[1], &binding)?).ok()?.collect();
-                return self.unifiers(&membership.parts()[..1], elements.chunks(1), binding);
+                let pattern = &membership.parts()[..1];
+                let set = self.value(&membership.parts()[1], &binding)?;
+                let elements: Vec<Value> = members(set).ok()?.collect();
+                return self.unifiers(pattern, elements.iter().map(std::slice::from_ref), binding);
             }
             Literal::Negative(atom) => !rows.contains(&self.values(&atom.arguments, &binding)?),
-            Literal::Test(formula) => self.value(formula, &binding)? == truth(true),
+            Literal::Test(formula) => self.value(formula, &binding)? == TRUE,
         };
         Some(if is_true { vec![binding] } else { Vec::new() })
     }
@@ -165,8 +198,8 @@ impl Evaluator<'_> {
         self,
         terms: &[Term],
         rows: impl Iterator<Item = &'r [Value]>,
-        mut binding: Binding,
-    ) -> Option<Vec<Binding>> {
+        mut binding: TermValues,
+    ) -> Option<Vec<TermValues>> {
         let bound_before = binding.len();
         let mut unifiers = Vec::new();
         'rows: for row in rows.filter(|row| row.len() == terms.len()) {
@@ -184,35 +217,41 @@ impl Evaluator<'_> {
         Some(unifiers)
     }
 
-    pub fn values(self, terms: &[Term], binding: &Binding) -> Option<Vec<Value>> {
+    pub fn values(self, terms: &[Term], binding: &TermValues) -> Option<Vec<Value>> {
         terms.iter().map(|term| self.value(term, binding)).collect()
     }
 
     /// Evaluates a term. The sort `Int` stands for all values in their order
     /// ([`crate::translate::sorts`]).
-    fn value(self, term: &Term, binding: &Binding) -> Option<Value> {
-        let bound = || binding.iter().find(|(known, _)| known == term).map(|(_, value)| *value);
-        let constant =
-            || self.rules.constants.iter().find(|one| one.term == *term).map(|one| one.value);
+    fn value(self, term: &Term, binding: &TermValues) -> Option<Value> {
         match term.head() {
-            Head::Variable(..) => bound(),
+            Head::Variable(..) => bound_value(term, binding),
             Head::Integer(integer) => Some(Value::Int(*integer)),
-            Head::Operator(operator) => operation(*operator, &self.values(term.parts(), binding)?),
+            Head::Operator(operator) => {
+                apply_operator(*operator, &self.values(term.parts(), binding)?)
+            }
             Head::Function(function) => {
                 let arguments = self.values(term.parts(), binding)?;
-                bound().or_else(|| self.apply(&function.name, arguments)).or_else(constant)
+                bound_value(term, binding)
+                    .or_else(|| self.apply(&function.name, arguments))
+                    .or_else(|| self.constant_value(term))
             }
             Head::Exists => None,
         }
+    }
+
+    fn constant_value(self, term: &Term) -> Option<Value> {
+        let constant = self.rules.constants.iter().find(|constant| constant.term == *term)?;
+        Some(constant.value)
     }
 
     /// Applies a function by its name for the solver, such as `size/Set-Int/Int` or
     /// `function!2/Int/Int`.
     fn apply(self, name: &str, arguments: Vec<Value>) -> Option<Value> {
         let mut words = name.split(['/', '!']);
-        let word = words.next()?;
+        let base_name = words.next()?;
         let number: Option<usize> = words.next().and_then(|number| number.parse().ok());
-        match word {
+        match base_name {
             "tuple" => Value::tuple(arguments).ok(),
             "set" | "bottom" => Value::set(arguments).ok(),
             "size" => Some(Value::Int(members(arguments[0]).ok()?.len() as i64)),
@@ -229,20 +268,22 @@ impl Evaluator<'_> {
     }
 }
 
-fn operation(operator: Operator, operands: &[Value]) -> Option<Value> {
+fn bound_value(term: &Term, binding: &TermValues) -> Option<Value> {
+    binding.iter().find(|(bound, _)| bound == term).map(|(_, value)| *value)
+}
+
+fn apply_operator(operator: Operator, operands: &[Value]) -> Option<Value> {
     match operator {
-        Operator::And => Some(truth(!operands.contains(&truth(false)))),
-        Operator::Or => Some(truth(operands.contains(&truth(true)))),
-        Operator::Not => Some(truth(operands[0] == truth(false))),
+        Operator::And => Some(truth(!operands.contains(&FALSE))),
+        Operator::Or => Some(truth(operands.contains(&TRUE))),
+        Operator::Not => Some(truth(operands[0] == FALSE)),
         Operator::Equal => Some(truth(operands[0] == operands[1])),
         Operator::AtMost => Some(truth(operands[0] <= operands[1])),
         Operator::Add => on_integers(i64::checked_add, operands),
         Operator::Subtract => on_integers(i64::checked_sub, operands),
         Operator::Multiply => on_integers(i64::checked_mul, operands),
         Operator::Divide => on_integers(i64::checked_div_euclid, operands),
-        Operator::IfThenElse => {
-            Some(if operands[0] == truth(true) { operands[1] } else { operands[2] })
-        }
+        Operator::IfThenElse => Some(if operands[0] == TRUE { operands[1] } else { operands[2] }),
         Operator::Ask(_) => None,
     }
 }
@@ -252,5 +293,5 @@ fn on_integers(operation: fn(i64, i64) -> Option<i64>, operands: &[Value]) -> Op
 }
 
 fn truth(is_true: bool) -> Value {
-    Value::Int(is_true.into())
+    if is_true { TRUE } else { FALSE }
 }

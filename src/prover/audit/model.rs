@@ -1,10 +1,13 @@
-//! Evaluates a step encoding like a Datalog program: given the rows of its free predicates,
-//! computes those of the others.
+//! Evaluates a [step encoding](crate::induction::encoding) like a Datalog program: given the rows
+//! of its free predicates, computes those of the others.
+//!
+//! An encoding has a *copy* of a predicate for each state or step that it describes. As in
+//! [`super::evaluate`], a result is `None` if it cannot be evaluated.
 
-use super::evaluate::{Binding, Evaluator, Rows};
+use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::induction::encoding::Definition;
 use crate::translate::rules::{Atom, Literal, Role, Rules};
-use dedalus::program::{Program, RelationId};
+use dedalus::program::Program;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use std::collections::BTreeMap;
@@ -14,32 +17,30 @@ use std::rc::Rc;
 const MAX_ROUNDS: usize = 64;
 
 /// The clauses of an [encoding](crate::induction::encoding), indexed for evaluation.
-pub struct Definitions {
+pub struct IndexedEncoding {
     rules: Rules,
     /// The clauses of each predicate.
     clauses: Vec<Vec<Definition>>,
-    /// For each recursive predicate, all predicates of its recursion.
+    /// For each recursive predicate, its strongly connected component.
     recursions: BTreeMap<usize, Vec<usize>>,
 }
 
-impl Definitions {
+impl IndexedEncoding {
     pub fn new(mut rules: Rules) -> Self {
         let mut graph = DiGraphMap::<usize, ()>::new();
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
             if let Some(place) = clause.place {
-                clause.body.insert(
-                    0,
-                    Literal::Positive(Atom { predicate: rules.node, arguments: vec![place] }),
-                );
+                let is_node = Atom { predicate: rules.node, arguments: vec![place] };
+                clause.body.insert(0, Literal::Positive(is_node));
             }
             for atom in clause.body.iter().filter_map(Literal::atom) {
                 graph.add_edge(clause.head.predicate, atom.predicate, ());
             }
             clauses[clause.head.predicate].push((clause.head.arguments, clause.body));
         }
-        for (predicate, own) in rules.predicates.iter().enumerate() {
-            if let Role::Aggregate(_, members) = own.role {
+        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+            if let Role::Aggregate(_, members) = declaration.role {
                 graph.add_edge(predicate, members, ());
             }
         }
@@ -50,29 +51,30 @@ impl Definitions {
                 recursions.extend(component.iter().map(|&member| (member, component.clone())));
             }
         }
-        Definitions { rules, clauses, recursions }
+        IndexedEncoding { rules, clauses, recursions }
     }
 }
 
 /// The rows of the predicates of an encoding, which are computed on demand.
-pub struct Model<'m> {
-    definitions: &'m Definitions,
+pub struct EncodingModel<'m> {
+    definitions: &'m IndexedEncoding,
     /// The program, with the network of this model.
     program: &'m Program,
-    constants: Binding,
+    /// The values of the constants of the encoding, such as the node that takes the step.
+    constants: TermValues,
     /// Returns the rows of a predicate, or `None` if they are to be computed from its definition.
     given: &'m dyn Fn(usize) -> Option<Rows>,
-    known: BTreeMap<usize, Option<Rc<Rows>>>,
+    cache: BTreeMap<usize, Option<Rc<Rows>>>,
 }
 
-impl<'m> Model<'m> {
+impl<'m> EncodingModel<'m> {
     pub fn new(
-        definitions: &'m Definitions,
+        definitions: &'m IndexedEncoding,
         program: &'m Program,
-        constants: Binding,
+        constants: TermValues,
         given: &'m dyn Fn(usize) -> Option<Rows>,
     ) -> Self {
-        Model { definitions, program, constants, given, known: BTreeMap::new() }
+        EncodingModel { definitions, program, constants, given, cache: BTreeMap::new() }
     }
 
     /// Returns the rows of a copy. As everywhere in an encoding, no copy means no rows.
@@ -83,41 +85,34 @@ impl<'m> Model<'m> {
         }
     }
 
-    /// Like [`Self::rows_of_copy`], for a copy of what rules write to a relation. If these are
-    /// parts, they are merged.
-    pub fn facts(
-        &mut self,
-        evaluator: Evaluator<'_>,
-        relation: RelationId,
-        copy: Option<usize>,
-    ) -> Option<Rows> {
-        evaluator.summarized(relation.0 as usize, &self.rows_of_copy(copy)?)
-    }
-
     /// Whether a body has a match.
     pub fn has_match(&mut self, body: &[Literal]) -> Option<bool> {
-        let evaluator = Evaluator { program: self.program, rules: &self.definitions.rules };
-        Some(
-            !evaluator
-                .matches(body, self.constants.clone(), &mut |read| self.rows(read))?
-                .is_empty(),
-        )
+        Some(!self.matches(body)?.is_empty())
+    }
+
+    fn evaluator(&self) -> ClauseEvaluator<'m> {
+        ClauseEvaluator { program: self.program, rules: &self.definitions.rules }
+    }
+
+    fn matches(&mut self, body: &[Literal]) -> Option<Vec<TermValues>> {
+        let constants = self.constants.clone();
+        self.evaluator().matches(body, constants, &mut |predicate| self.rows(predicate))
     }
 
     fn rows(&mut self, predicate: usize) -> Option<Rc<Rows>> {
-        if let Some(known) = self.known.get(&predicate) {
-            return known.clone();
+        if let Some(rows) = self.cache.get(&predicate) {
+            return rows.clone();
         }
 
         if let Some(given) = (self.given)(predicate) {
-            self.known.insert(predicate, Some(Rc::new(given)));
+            self.cache.insert(predicate, Some(Rc::new(given)));
         } else if let Some(recursion) = self.definitions.recursions.get(&predicate) {
             self.find_fixpoint(recursion);
         } else {
-            let rows = self.defined(predicate).map(Rc::new);
-            self.known.insert(predicate, rows);
+            let rows = self.apply_definition(predicate).map(Rc::new);
+            self.cache.insert(predicate, rows);
         }
-        self.known[&predicate].clone()
+        self.cache[&predicate].clone()
     }
 
     /// Evaluates the predicates of a recursion in turn, starting without rows, until none of them
@@ -125,39 +120,40 @@ impl<'m> Model<'m> {
     fn find_fixpoint(&mut self, recursion: &[usize]) {
         let members: Vec<usize> =
             recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
-        self.known.extend(members.iter().map(|&member| (member, Some(Rc::default()))));
+        self.cache.extend(members.iter().map(|&member| (member, Some(Rc::default()))));
 
         for _ in 0..MAX_ROUNDS {
             let mut has_changed = false;
             for &member in &members {
-                let rows = self.defined(member).map(Rc::new);
-                has_changed |= self.known[&member] != rows;
-                self.known.insert(member, rows);
+                let rows = self.apply_definition(member).map(Rc::new);
+                if self.cache[&member] != rows {
+                    self.cache.insert(member, rows);
+                    has_changed = true;
+                }
             }
             if !has_changed {
                 return;
             }
         }
-        self.known.extend(members.iter().map(|&member| (member, None)));
+
+        // There is no fixpoint in sight, so the rows are unknown.
+        self.cache.extend(members.iter().map(|&member| (member, None)));
     }
 
-    /// Applies the definition of a predicate once.
-    fn defined(&mut self, predicate: usize) -> Option<Rows> {
-        let Definitions { rules, clauses, .. } = self.definitions;
-        let evaluator = Evaluator { program: self.program, rules };
+    fn apply_definition(&mut self, predicate: usize) -> Option<Rows> {
+        let IndexedEncoding { rules, clauses, .. } = self.definitions;
+        let evaluator = self.evaluator();
         match rules.predicates[predicate].role {
             Role::Derived => {
                 let mut rows = Rows::new();
                 for (head, body) in &clauses[predicate] {
-                    for binding in evaluator
-                        .matches(body, self.constants.clone(), &mut |read| self.rows(read))?
-                    {
+                    for binding in self.matches(body)? {
                         rows.insert(evaluator.values(head, &binding)?);
                     }
                 }
                 Some(rows)
             }
-            Role::Aggregate(_, members) => evaluator.summarized(predicate, &*self.rows(members)?),
+            Role::Aggregate(_, members) => evaluator.aggregate(predicate, &*self.rows(members)?),
             Role::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())
             }

@@ -6,7 +6,7 @@
 //! program are then compared with its translation like any others.
 
 use super::clauses;
-use super::transitions::Transitions;
+use super::transitions::TransitionChecker;
 use crate::instances::trace::Trace;
 use crate::translate::rules::Structure;
 use crate::translate::translate;
@@ -14,18 +14,24 @@ use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Kind, Premises, Program, Relation,
     RelationId, Rule, RuleKind, Term, Value, When,
 };
+use dedalus::source::Span;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
-/// The number of runs, and of the steps in each.
 const RUNS: usize = 4;
-const STEPS: usize = 16;
+const STEPS_PER_RUN: usize = 16;
+
+/// The probability that a rule is triggered in a given step of a node.
+const TRIGGER_PROBABILITY: f64 = 0.3;
+
+/// Each relation gets two different facts, whose columns count up from these values.
+const FIRST_VALUES: [usize; 2] = [100, 200];
 
 /// Returns what the translation describes wrongly, if random traffic on the network of `instance`
 /// shows such a mistake.
-pub fn mistranslated(instance: &Program, budget: &Budget) -> Option<String> {
+pub fn find_mistranslation(instance: &Program, budget: &Budget) -> Option<String> {
     let program = with_random_traffic(instance)?;
     compare(&program, &program, budget)
 }
@@ -35,14 +41,14 @@ pub fn mistranslated(instance: &Program, budget: &Budget) -> Option<String> {
 pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Option<String> {
     let rules = translate(translated);
     let structure = Structure::of(&rules);
-    let transitions = Transitions::new(translated, &rules);
+    let transitions = TransitionChecker::new(translated, &rules);
 
     let random = &mut ChaCha8Rng::seed_from_u64(0);
     let mut traces =
-        (0..RUNS).filter_map(|_| Trace::with_many_restarts(program, STEPS, random, budget));
+        (0..RUNS).filter_map(|_| Trace::with_many_restarts(program, STEPS_PER_RUN, random, budget));
     traces.find_map(|trace| {
-        clauses::mistranslated(program, &rules, &structure, &trace)
-            .or_else(|| transitions.mistranslated(program, &trace, STEPS))
+        clauses::find_mistranslation(program, &rules, &structure, &trace)
+            .or_else(|| transitions.find_mistranslation(program, &trace, STEPS_PER_RUN))
     })
 }
 
@@ -51,7 +57,7 @@ pub fn compare(program: &Program, translated: &Program, budget: &Budget) -> Opti
 pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     let sending = instance.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let mut relations: BTreeSet<RelationId> = sending.map(|rule| rule.head.relation).collect();
-    // The axioms say nothing about the order of values that merge.
+    // The axioms say nothing about the order in which the values of a lattice column arrive.
     relations.retain(|&relation| instance.relation(relation).lattice.is_none());
     let span = instance.relation(*relations.first()?).span;
 
@@ -69,33 +75,41 @@ pub fn with_random_traffic(instance: &Program) -> Option<Program> {
     });
 
     let random = &mut ChaCha8Rng::seed_from_u64(1);
-    for (relation, first_value) in
-        relations.into_iter().flat_map(|relation| [(relation, 100), (relation, 200)])
-    {
-        let event =
-            Fact { relation: trigger, values: [Value::Int(program.rules.len() as i64)].into() };
-        program.rules.push(sender(instance, relation, first_value, &event));
-        for node in instance.node_ids() {
-            for step in 1..=STEPS as u64 {
-                if random.random_bool(0.3) {
-                    program.facts.push(InitialFact {
-                        node,
-                        when: When::Step(step),
-                        fact: event.clone(),
-                        span,
-                    });
-                }
-            }
+    for relation in relations {
+        for first_value in FIRST_VALUES {
+            let rule_number = Value::Int(program.rules.len() as i64);
+            let event = Fact { relation: trigger, values: [rule_number].into() };
+            program.rules.push(sending_rule(instance, relation, first_value, &event));
+            program.facts.extend(random_occurrences(instance, &event, span, random));
         }
     }
     program.facts.sort();
     Some(program)
 }
 
-/// Returns the rule that sends a fact of a relation when `event` happens. Its columns count up from
-/// `first_value`.
-fn sender(program: &Program, relation: RelationId, first_value: usize, event: &Fact) -> Rule {
+/// Returns facts that make an event happen in random steps of each node.
+fn random_occurrences(
+    instance: &Program,
+    event: &Fact,
+    span: Span,
+    random: &mut ChaCha8Rng,
+) -> Vec<InitialFact> {
+    let mut facts = Vec::new();
+    for node in instance.node_ids() {
+        for step in 1..=STEPS_PER_RUN as u64 {
+            if random.random_bool(TRIGGER_PROBABILITY) {
+                facts.push(InitialFact { node, when: When::Step(step), fact: event.clone(), span });
+            }
+        }
+    }
+    facts
+}
+
+/// Returns a rule such as `vote(100, 101)@async :- trigger(0);`, whose columns count up from
+/// `first_value`. A message goes to all nodes.
+fn sending_rule(program: &Program, relation: RelationId, first_value: usize, event: &Fact) -> Rule {
     let Relation { arity, span, .. } = *program.relation(relation);
+    // A `delete` rule must have the same values as its timer, in the columns that it names.
     let columns = match program.cancellation(relation) {
         Some(cancellation) => cancellation.columns.clone(),
         None => (0..arity).collect(),

@@ -1,5 +1,8 @@
-//! Asks the solver whether the schemas of the theory contradict a real run. This is too slow for
-//! each proof, so tests do it.
+//! Tests the axiom schemas of `theories/runs.smt2` against a real run.
+//!
+//! We describe the run by further axioms, and ask the solver for a contradiction. Every run must be
+//! a model of the schemas, so any contradiction is a bug. This is too slow to do for each proof, so
+//! only tests do it.
 
 use super::MAX_RUN_WORK;
 use crate::axioms::{Run, Setting, integer, late, now};
@@ -8,7 +11,7 @@ use crate::instances::trace::{RANDOM_STEPS, Trace};
 use crate::smt::ground::afresh;
 use crate::smt::instantiation::{Effort, Refuted};
 use crate::smt::terms::{Axiom, Sort, Term, Theory, Trigger};
-use crate::translate::rules::{Atom, Role, Time};
+use crate::translate::rules::{Atom, Role, Rules, Time};
 use crate::translate::sorts::overloaded;
 use crate::{Limits, Task, covers_fair_runs};
 use dedalus::program::{Fact, Feature, NodeId, Order, Program, Promise, RelationId, Value};
@@ -16,248 +19,352 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::StepRecord;
 use semantics::budget::Budget;
+use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run with more facts is not checked.
 const MAX_FACTS: usize = 600;
 
-/// Returns a fair run that ends with an idle step of each node, or else the beginning of a run.
-fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<Trace> {
-    let mut trace = Trace::simulate(program, 0.6, MAX_RUN_WORK, &|_| false, random, budget)?;
-    let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
-    let rests = trace
-        .repeated()
-        .is_some_and(|steps| steps.len() == program.nodes.len() && steps.iter().all(is_idle));
-    if !(rests
-        && covers_fair_runs(program)
-        && program.environment.inputs.is_empty()
-        && random.random_bool(0.5))
-    {
-        trace.cycle = None;
-        let most = RANDOM_STEPS * program.nodes.len();
-        // Only the last snapshot is checked, so some runs must end early.
-        trace.steps.truncate(if random.random_bool(0.25) {
-            random.random_range(..=most)
-        } else {
-            most
-        });
-    }
-    Some(trace)
-}
+/// The probability that a message arrives in a given step.
+const DELIVERY_PROBABILITY: f64 = 0.6;
 
-/// States a run as axioms.
-struct Writer<'w> {
-    prover: &'w Prover<'w>,
-    run: &'w Run<'w>,
-    /// The terms for the values of each sort.
-    terms: BTreeMap<Sort, BTreeMap<Value, Term>>,
-}
+/// The costs of axioms are divided by this, so that even expensive ones stay within [`MAX_COST`].
+const COST_DIVISOR: u8 = 4;
+const MAX_COST: u32 = 16;
 
-impl Writer<'_> {
-    fn term(&mut self, value: Value, sort: &Sort) -> Term {
-        let known = self.terms.entry(sort.clone()).or_default();
-        let new = value.integer().filter(|_| *sort == Sort::Int).map_or_else(
-            || overloaded(&format!("value{}", known.len()), Vec::new(), sort.clone()),
-            Term::integer,
-        );
-        known.entry(value).or_insert(new).clone()
-    }
+/// The schemas about fair runs hold if `late` is large enough, so it lies this far beyond the run.
+const LATE_MARGIN: i64 = 3;
 
-    fn node(&mut self, node: NodeId) -> Term {
-        self.term(self.prover.task.program.node_value(node), &self.prover.rules.node_sort())
-    }
-
-    fn atom(&mut self, node: Option<NodeId>, fact: &Fact) -> Atom {
-        let (predicate, prover) = (fact.relation.0 as usize, self.prover);
-        let values: Vec<Value> = node
-            .map(|node| prover.task.program.node_value(node))
-            .into_iter()
-            .chain(fact.values.iter().copied())
-            .collect();
-        let mut arguments: Vec<Term> = values
-            .iter()
-            .rev()
-            .zip(prover.rules.predicates[predicate].sorts.iter().rev())
-            .map(|(&value, sort)| self.term(value, sort))
-            .collect();
-        arguments.reverse();
-        Atom { predicate, arguments }
-    }
-
-    /// Returns the axioms that a relation has exactly the facts of the run, as far as it goes. Adds
-    /// these facts to `roots`.
-    fn relation(&mut self, id: RelationId, trace: &Trace, roots: &mut Vec<Term>) -> Axiom {
-        let (own, time) = (&self.prover.rules.predicates[id.0 as usize], integer("Time_"));
-        let (general, number) =
-            (self.prover.rules.general(id.0 as usize, "X_"), |at: usize| Term::integer(at as i64));
-        let (mut covered, mut cases) = (Vec::new(), Vec::new());
-        for (at, (record, snapshot)) in trace.steps.iter().zip(&trace.snapshots[1..]).enumerate() {
-            let (node, step) = (self.node(record.node), number(record.step as usize));
-            let is_last = trace.cycle.is_some()
-                && trace.steps[at + 1..].iter().all(|later| later.node != record.node);
-            let (facts, when, now) = match (own.time, snapshot) {
-                (Time::Global, None) => continue,
-                (Time::Global, _) if !self.prover.task.program.is_history(id) => continue,
-                (Time::Global, Some(facts)) => {
-                    (facts, time.clone().equals(number(at + 1)), number(at + 1))
-                }
-                (Time::Local, _) if is_last => {
-                    (&record.derived, step.clone().at_most(time.clone()), step)
-                }
-                (Time::Local, _) => (&record.derived, step.clone().equals(time.clone()), step),
-                (Time::Static, _) => (&record.derived, Term::truth(true), step),
-            };
-            let here = (own.time != Time::Global && own.is_located)
-                .then(|| general.arguments[0].clone().equals(node));
-            covered.push(Term::all(here.into_iter().chain([when.clone()])));
-            for fact in facts.iter().filter(|fact| fact.relation == id) {
-                let atom = self.atom((own.time != Time::Global).then_some(record.node), fact);
-                cases.push(Term::all([
-                    Term::equal_rows(&general.arguments, &atom.arguments),
-                    when.clone(),
-                ]));
-                roots.push(self.run.holds(&atom, &now).asked(0));
-            }
-        }
-        let [covered, listed] =
-            [covered, cases].map(|all| Term::any(all.into_iter().collect::<BTreeSet<_>>()));
-        let holds = self.run.holds(&general, &time);
-        let exactly =
-            Term::all([holds.clone().implies(listed.clone()), listed.implies(holds.clone())]);
-        Axiom::new(format!("run.{}", own.name), vec![Trigger::Mentioned(holds)], covered, exactly)
-    }
-
-    /// Returns the axiom that the snapshot at `now` has exactly these facts of a relation, and adds
-    /// them to `roots`.
-    fn shown(&mut self, id: RelationId, facts: &BTreeSet<Fact>, roots: &mut Vec<Term>) -> Axiom {
-        let run = self.run;
-        let own = &self.prover.rules.predicates[id.0 as usize];
-        let shows = |atom: &Atom| {
-            if own.time == Time::Local { run.shows(atom, &now()) } else { run.holds(atom, &now()) }
-        };
-        let atoms: Vec<Atom> = facts
-            .iter()
-            .filter(|fact| fact.relation == id)
-            .map(|fact| self.atom(None, fact))
-            .collect();
-        roots.extend(atoms.iter().map(|atom| shows(atom).asked(0)));
-        let general = self.prover.rules.general(id.0 as usize, "X_");
-        let listed = Term::any(
-            atoms.iter().map(|atom| Term::equal_rows(&general.arguments, &atom.arguments)),
-        );
-        Axiom::new(
-            format!("snapshot.{}", own.name),
-            vec![Trigger::Present(shows(&general))],
-            shows(&general),
-            listed,
-        )
-    }
-
-    fn axioms(mut self, trace: &Trace) -> Vec<Axiom> {
-        let (program, rules, run, mut roots) =
-            (self.prover.task.program, &self.prover.rules, self.run, Vec::new());
-        rules.constants.iter().for_each(|one| {
-            _ = self.terms.entry(one.term.sort()).or_default().insert(one.value, one.term.clone())
-        });
-        let is_stated = |&id: &RelationId| {
-            let own = &rules.predicates[id.0 as usize];
-            let is_lemma = program
-                .properties
-                .iter()
-                .any(|one| one.relation == id && one.promise == Some(Promise::Lemma));
-            // A step does not list the facts of the helper of a `delete` rule.
-            let is_special = is_lemma
-                || program.cancellation(id).is_some()
-                || program.relation(id).builtin
-                || matches!(own.role, Role::BuiltIn(_));
-            !is_special && own.classes.iter().all(|class| !rules.compounds.contains_key(class))
-        };
-        let relations = (0..program.relations.len() as u32).map(RelationId).filter(is_stated);
-        let mut axioms: Vec<Axiom> =
-            relations.clone().map(|id| self.relation(id, trace, &mut roots)).collect();
-        if let Some(facts) = &trace.snapshots[trace.steps.len()] {
-            axioms.extend(relations.map(|id| self.shown(id, facts, &mut roots)));
-        }
-        roots.extend([
-            now().equals(Term::integer(trace.steps.len() as i64)),
-            run.global("moment", [now()]),
-        ]);
-        for id in program.node_ids() {
-            let node = self.node(id);
-            let steps = Term::integer(trace.steps_of(id).count() as i64);
-            roots.extend([
-                run.global("node", [node.clone()]),
-                run.global("cut", [node, now()]).equals(steps),
-            ]);
-        }
-        for (at, record) in (1..).zip(&trace.steps) {
-            let (node, step) = (self.node(record.node), Term::integer(record.step as i64));
-            roots.extend([
-                run.is_step(&node, &step),
-                run.global("clock", [node, step]).equals(Term::integer(at)),
-                run.global("moment", [Term::integer(at)]),
-            ]);
-        }
-        roots.extend(
-            trace
-                .cycle
-                .is_some()
-                .then(|| late().equals(Term::integer(trace.steps.len() as i64 + 3))),
-        );
-        let any = Term::variable("N_", rules.node_sort());
-        let (is_node, nodes) = (
-            run.global("node", [any.clone()]),
-            program.node_ids().map(|node| self.node(node).equals(any.clone())),
-        );
-        axioms.push(Axiom::new(
-            "run.nodes",
-            vec![Trigger::Mentioned(is_node.clone())],
-            is_node,
-            Term::any(nodes),
-        ));
-        for (sort, terms) in &self.terms {
-            let pairs = terms.values().enumerate().flat_map(|(at, one)| {
-                terms.values().take(at).map(move |less| (less.clone(), one.clone()))
-            });
-            roots.extend(pairs.map(|(less, one)| {
-                if *sort == Sort::Int { less.less(one) } else { less.equals(one).negated() }
-            }));
-        }
-        axioms.push(Axiom::fact("run", Term::all(roots)));
-        axioms
-    }
-}
-
-/// Checks the axioms against a random run of the program's instance. The functions that only axioms
-/// have, such as the first step of a fact, may have any values. Returns the certificate of a
-/// contradiction as an error, and `None` if there is no such run.
+/// Checks the axioms against a random run of the program's instance, within `work` units of work.
+/// Functions that a run does not record, such as the first step of a fact, may have any values.
+///
+/// Returns `None` if the run fails or is too large, or if nodes can crash.
+///
+/// # Errors
+/// Returns a script in SMT-LIB with the instances of axioms that contradict the run.
 pub fn check_run(task: Task<'_>, seed: u64, work: u64) -> Option<Result<(), String>> {
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
     let program = Program { order: Order::Any, ..task.program.clone() };
     let trace = simulate(&program, &mut ChaCha8Rng::seed_from_u64(seed), &budget)?;
-    let size: usize = trace.steps.iter().map(|record| record.derived.len()).sum();
-    (size <= MAX_FACTS && !program.has(Feature::Crashes)).then_some(())?;
-    afresh(|| {
-        let theory = Theory::read(task.theory);
-        let mut prover = Prover::new(task, &theory, Limits { work, ..Limits::FIRST }, &budget);
-        let setting = prover.setting((&prover.rules, &prover.structure), trace.cycle.is_some());
-        let runs = [Run::new(Setting { is_cut_off: !setting.is_fair, ..setting }, "")];
-        let all: BTreeSet<usize> = (0..prover.rules.predicates.len()).collect();
-        all.iter()
-            .filter(|&&at| prover.rules.predicates[at].relation.is_some())
-            .for_each(|&at| _ = runs[0].ever(&prover.rules.general(at, "X_")));
-        let stated =
-            Writer { prover: &prover, run: &runs[0], terms: BTreeMap::new() }.axioms(&trace);
-        let axioms = complete(stated, &runs, &all)
-            .into_iter()
-            .map(|axiom| Axiom { is_lazy: false, cost: axiom.cost / 4, ..axiom })
+
+    let fact_count: usize = trace.steps.iter().map(|record| record.derived.len()).sum();
+    if fact_count > MAX_FACTS || program.has(Feature::Crashes) {
+        return None;
+    }
+    Some(afresh(|| check_trace(task, &trace, work, &budget)))
+}
+
+fn check_trace(task: Task<'_>, trace: &Trace, work: u64, budget: &Budget) -> Result<(), String> {
+    let theory = Theory::read(task.theory);
+    let mut prover = Prover::new(task, &theory, Limits { work, ..Limits::FIRST }, budget);
+
+    let mut axioms = axioms_with_trace(&prover, trace);
+    for axiom in &mut axioms {
+        axiom.is_lazy = false;
+        axiom.cost /= COST_DIVISOR;
+    }
+
+    match prover.refute(vec![(axioms, 1)], Effort { work, depth: MAX_COST }) {
+        Refuted::Unsatisfiable(mut refutation) => {
+            refutation.trim(work, budget);
+            Err(refutation.script())
+        }
+        Refuted::Saturated(_) | Refuted::Exhausted(_) => Ok(()),
+    }
+}
+
+/// Returns the axioms about all predicates, together with those that describe a trace.
+fn axioms_with_trace(prover: &Prover<'_>, trace: &Trace) -> Vec<Axiom> {
+    let rules = &prover.rules;
+    let is_fair = trace.cycle.is_some();
+    let setting = prover.setting((rules, &prover.structure), is_fair);
+    let run = Run::new(Setting { is_cut_off: !setting.is_fair, ..setting }, "");
+
+    // Mentioning `ever` for a relation makes the run include the schemas about it.
+    for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        if declaration.relation.is_some() {
+            run.ever(&rules.general(predicate, "X_"));
+        }
+    }
+
+    let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
+    let all_predicates: BTreeSet<usize> = (0..rules.predicates.len()).collect();
+    complete(description, &[run], &all_predicates)
+}
+
+/// Returns a fair run that ends with an idle step of each node, or else a prefix of a run.
+fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<Trace> {
+    let mut trace =
+        Trace::simulate(program, DELIVERY_PROBABILITY, MAX_RUN_WORK, &|_| false, random, budget)?;
+
+    let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
+    let is_quiescent = trace
+        .repeated()
+        .is_some_and(|cycle| cycle.len() == program.nodes.len() && cycle.iter().all(is_idle));
+    let can_test_fairness =
+        is_quiescent && covers_fair_runs(program) && program.environment.inputs.is_empty();
+    if can_test_fairness && random.random_bool(0.5) {
+        return Some(trace);
+    }
+
+    // Only the last snapshot is checked, so some runs must end early.
+    let max_length = RANDOM_STEPS * program.nodes.len();
+    let ends_early = random.random_bool(0.25);
+    let length = if ends_early { random.random_range(..=max_length) } else { max_length };
+    trace.steps.truncate(length);
+    trace.cycle = None;
+    Some(trace)
+}
+
+/// Describes a trace by axioms.
+struct TraceEncoder<'e> {
+    program: &'e Program,
+    rules: &'e Rules,
+    run: &'e Run<'e>,
+    trace: &'e Trace,
+    /// The term for each value that has occurred, by its sort.
+    terms: BTreeMap<Sort, BTreeMap<Value, Term>>,
+    /// Ground formulas that are true of the trace. Instantiation starts from these.
+    assertions: Vec<Term>,
+}
+
+/// What one step of a trace says about a relation.
+struct Observation<'t> {
+    /// The facts of the step or its snapshot, including those of other relations.
+    facts: &'t BTreeSet<Fact>,
+    /// The time at which they were observed.
+    time: Term,
+    /// The condition on [`any_time`] under which the relation has these same facts.
+    applies: Term,
+}
+
+/// Returns the variable for the time in the axiom about a relation.
+fn any_time() -> Term {
+    integer("Time_")
+}
+
+impl<'e> TraceEncoder<'e> {
+    fn new(program: &'e Program, rules: &'e Rules, run: &'e Run<'e>, trace: &'e Trace) -> Self {
+        let mut terms: BTreeMap<Sort, BTreeMap<Value, Term>> = BTreeMap::new();
+        for constant in &rules.constants {
+            let terms_of_sort = terms.entry(constant.term.sort()).or_default();
+            terms_of_sort.insert(constant.value, constant.term.clone());
+        }
+        TraceEncoder { program, rules, run, trace, terms, assertions: Vec::new() }
+    }
+
+    fn into_axioms(mut self) -> Vec<Axiom> {
+        let relations: Vec<RelationId> = (0..self.program.relations.len() as u32)
+            .map(RelationId)
+            .filter(|&relation| self.can_describe(relation))
             .collect();
-        Some(match prover.refute(vec![(axioms, 1)], Effort { work, depth: 16 }) {
-            Refuted::Unsatisfiable(mut refutation) => {
-                refutation.trim(work, &budget);
-                Err(refutation.script())
+
+        let mut axioms = Vec::new();
+        for &relation in &relations {
+            axioms.push(self.describe_relation(relation));
+        }
+        if let Some(last_snapshot) = &self.trace.snapshots[self.trace.steps.len()] {
+            for &relation in &relations {
+                axioms.push(self.describe_snapshot(relation, last_snapshot));
             }
-            Refuted::Saturated(_) | Refuted::Exhausted(_) => Ok(()),
-        })
-    })
+        }
+
+        self.assert_schedule();
+        axioms.push(self.describe_network());
+        self.assert_distinct_values();
+        axioms.push(Axiom::fact("run", Term::all(self.assertions)));
+        axioms
+    }
+
+    /// Whether a trace records the facts of a relation, and they contain no tuples or sets.
+    fn can_describe(&self, relation: RelationId) -> bool {
+        let TraceEncoder { program, rules, .. } = self;
+        let declaration = &rules.predicates[relation.0 as usize];
+        let is_lemma = program.properties.iter().any(|property| {
+            property.relation == relation && property.promise == Some(Promise::Lemma)
+        });
+        let cancels_timer = program.cancellation(relation).is_some();
+        let is_built_in =
+            program.relation(relation).builtin || matches!(declaration.role, Role::BuiltIn(_));
+        let has_compounds =
+            declaration.classes.iter().any(|class| rules.compounds.contains_key(class));
+        !is_lemma && !cancels_timer && !is_built_in && !has_compounds
+    }
+
+    /// Asserts the facts of a relation, and returns the axiom that it has exactly these at the
+    /// nodes and times that the trace covers.
+    fn describe_relation(&mut self, relation: RelationId) -> Axiom {
+        let declaration = &self.rules.predicates[relation.0 as usize];
+        let is_global = declaration.time == Time::Global;
+        let any_fact = self.rules.general(relation.0 as usize, "X_");
+
+        // Two disjunctions: that the trace covers `any_fact`, and that it contains it.
+        let mut covered = BTreeSet::new();
+        let mut contained = BTreeSet::new();
+        for (index, record) in self.trace.steps.iter().enumerate() {
+            let node = self.node(record.node);
+            let Some(Observation { facts, time, applies }) = self.observation(relation, index)
+            else {
+                continue;
+            };
+
+            if !is_global && declaration.is_located {
+                let is_at_node = any_fact.arguments[0].clone().equals(node);
+                covered.insert(Term::all([is_at_node, applies.clone()]));
+            } else {
+                covered.insert(applies.clone());
+            }
+
+            for fact in facts.iter().filter(|fact| fact.relation == relation) {
+                let atom = if is_global {
+                    self.atom(fact)
+                } else {
+                    self.atom(&located(self.program, record.node, fact))
+                };
+                let is_this_fact = Term::equal_rows(&any_fact.arguments, &atom.arguments);
+                contained.insert(Term::all([is_this_fact, applies.clone()]));
+                self.assertions.push(self.run.holds(&atom, &time).asked(0));
+            }
+        }
+
+        let holds = self.run.holds(&any_fact, &any_time());
+        let is_contained = Term::any(contained);
+        let equivalence = Term::all([
+            holds.clone().implies(is_contained.clone()),
+            is_contained.implies(holds.clone()),
+        ]);
+        let name = format!("run.{}", declaration.name);
+        Axiom::new(name, vec![Trigger::Mentioned(holds)], Term::any(covered), equivalence)
+    }
+
+    fn observation(&self, relation: RelationId, index: usize) -> Option<Observation<'e>> {
+        let trace = self.trace;
+        let record = &trace.steps[index];
+        let step = Term::integer(record.step as i64);
+        match self.rules.predicates[relation.0 as usize].time {
+            Time::Static => {
+                Some(Observation { facts: &record.derived, time: step, applies: Term::truth(true) })
+            }
+            Time::Local => {
+                let is_last =
+                    trace.steps[index + 1..].iter().all(|later| later.node != record.node);
+                let repeats_forever = is_last && trace.cycle.is_some();
+                let applies = if repeats_forever {
+                    step.clone().at_most(any_time())
+                } else {
+                    step.clone().equals(any_time())
+                };
+                Some(Observation { facts: &record.derived, time: step, applies })
+            }
+            Time::Global if self.program.is_history(relation) => {
+                let facts = trace.snapshots[index + 1].as_ref()?;
+                let position = Term::integer(index as i64 + 1);
+                let applies = any_time().equals(position.clone());
+                Some(Observation { facts, time: position, applies })
+            }
+            // The axioms describe other observers only in the snapshot at `now`.
+            Time::Global => None,
+        }
+    }
+
+    /// Asserts the facts of a relation in the snapshot at `now`, and returns the axiom that there
+    /// are no others.
+    fn describe_snapshot(&mut self, relation: RelationId, snapshot: &BTreeSet<Fact>) -> Axiom {
+        let any_fact = self.rules.general(relation.0 as usize, "X_");
+        let mut alternatives = Vec::new();
+        for fact in snapshot.iter().filter(|fact| fact.relation == relation) {
+            let atom = self.atom(fact);
+            self.assertions.push(self.is_in_snapshot(&atom).asked(0));
+            alternatives.push(Term::equal_rows(&any_fact.arguments, &atom.arguments));
+        }
+
+        let name = format!("snapshot.{}", self.rules.predicates[any_fact.predicate].name);
+        let premise = self.is_in_snapshot(&any_fact);
+        Axiom::new(name, vec![Trigger::Present(premise.clone())], premise, Term::any(alternatives))
+    }
+
+    fn is_in_snapshot(&self, atom: &Atom) -> Term {
+        match self.rules.predicates[atom.predicate].time {
+            Time::Local => self.run.shows(atom, &now()),
+            Time::Static | Time::Global => self.run.holds(atom, &now()),
+        }
+    }
+
+    /// Asserts which node takes which step at each position, and that `now` is the last position.
+    fn assert_schedule(&mut self) {
+        let TraceEncoder { program, run, trace, .. } = *self;
+        let length = trace.steps.len() as i64;
+        self.assertions.push(now().equals(Term::integer(length)));
+        self.assertions.push(run.global("moment", [now()]));
+
+        for id in program.node_ids() {
+            let node = self.node(id);
+            let step_count = Term::integer(trace.steps_of(id).count() as i64);
+            self.assertions.push(run.global("node", [node.clone()]));
+            self.assertions.push(run.global("cut", [node, now()]).equals(step_count));
+        }
+
+        for (position, record) in (1..).zip(&trace.steps) {
+            let node = self.node(record.node);
+            let step = Term::integer(record.step as i64);
+            self.assertions.push(run.is_step(&node, &step));
+            self.assertions.push(run.global("clock", [node, step]).equals(Term::integer(position)));
+            self.assertions.push(run.global("moment", [Term::integer(position)]));
+        }
+
+        if trace.cycle.is_some() {
+            self.assertions.push(late().equals(Term::integer(length + LATE_MARGIN)));
+        }
+    }
+
+    /// Returns the axiom that there are no other nodes than those of the instance.
+    fn describe_network(&mut self) -> Axiom {
+        let any_node = Term::variable("N_", self.rules.node_sort());
+        let is_node = self.run.global("node", [any_node.clone()]);
+        let alternatives = self.program.node_ids().map(|id| self.node(id).equals(any_node.clone()));
+        let triggers = vec![Trigger::Mentioned(is_node.clone())];
+        Axiom::new("run.nodes", triggers, is_node, Term::any(alternatives))
+    }
+
+    /// Asserts that the terms for different values differ, and in the sort `Int` have their order.
+    fn assert_distinct_values(&mut self) {
+        for (sort, terms) in &self.terms {
+            for (index, greater) in terms.values().enumerate() {
+                for lesser in terms.values().take(index) {
+                    self.assertions.push(if *sort == Sort::Int {
+                        lesser.clone().less(greater.clone())
+                    } else {
+                        lesser.clone().equals(greater.clone()).negated()
+                    });
+                }
+            }
+        }
+    }
+
+    /// Returns the atom for a fact whose first value is its location.
+    fn atom(&mut self, fact: &Fact) -> Atom {
+        let predicate = fact.relation.0 as usize;
+        let sorts = &self.rules.predicates[predicate].sorts;
+        // Some predicates have no column for the location, so the columns are aligned at the end.
+        let columns = fact.values.iter().rev().zip(sorts.iter().rev());
+        let mut arguments: Vec<Term> =
+            columns.map(|(&value, sort)| self.term(value, sort)).collect();
+        arguments.reverse();
+        Atom { predicate, arguments }
+    }
+
+    fn node(&mut self, node: NodeId) -> Term {
+        self.term(self.program.node_value(node), &self.rules.node_sort())
+    }
+
+    /// Returns the literal or the constant for a value, and declares a new constant if needed.
+    fn term(&mut self, value: Value, sort: &Sort) -> Term {
+        let terms = self.terms.entry(sort.clone()).or_default();
+        let number = terms.len();
+        let term = terms.entry(value).or_insert_with(|| match (value, sort) {
+            (Value::Int(integer), Sort::Int) => Term::integer(integer),
+            _ => overloaded(&format!("value{number}"), Vec::new(), sort.clone()),
+        });
+        term.clone()
+    }
 }

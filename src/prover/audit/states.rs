@@ -1,15 +1,19 @@
 //! The states on which single rules are examined. They need not be reachable, because a rule means
 //! the same in any state.
 
-use super::evaluate::Evaluator;
+use super::evaluate::ClauseEvaluator;
 use crate::instances::trace::Trace;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{Fact, Program, RelationId, Value};
+use itertools::Itertools as _;
 use semantics::snapshot::located;
 use std::collections::BTreeSet;
 
 /// A node that no rule is likely to name.
 const STRANGER: Value = Value::Int(-77);
+
+/// The column of a fact that has its location.
+const LOCATION: usize = 0;
 
 /// A network with arbitrary facts, in which one node is about to take a step.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +51,9 @@ impl TestState {
         let actor = instance.node_value(record.node);
 
         let mut facts = trace.snapshots[index + 1].clone().unwrap_or_default();
-        facts.retain(|fact| fact.values[0] != actor || instance.relation(fact.relation).observer);
+        facts.retain(|fact| {
+            fact.values[LOCATION] != actor || instance.relation(fact.relation).observer
+        });
         facts.extend(record.derived.iter().map(|fact| located(instance, record.node, fact)));
         TestState::new(instance.nodes.iter().copied(), actor, facts)
     }
@@ -58,12 +64,17 @@ impl TestState {
     pub fn neighbors(&self) -> Vec<TestState> {
         let mut neighbors: Vec<TestState> =
             self.facts.iter().flat_map(|fact| self.varying(fact)).collect();
-        neighbors.push(TestState { nodes: &self.nodes | &[STRANGER].into(), ..self.clone() });
+
+        let mut larger_network = self.clone();
+        larger_network.nodes.insert(STRANGER);
+        neighbors.push(larger_network);
+        // `well_formed` adds the actor and the locations of facts again, but not an addressee.
         neighbors.push(TestState { nodes: BTreeSet::new(), ..self.clone() });
+
         neighbors.push(TestState { restarts: true, ..self.clone() });
         neighbors.push(TestState { has_restarted: true, ..self.clone() });
 
-        let moved = self.facts.iter().map(|fact| with_value(fact, 0, STRANGER)).collect();
+        let moved = self.facts.iter().map(|fact| with_value(fact, LOCATION, STRANGER)).collect();
         neighbors.push(TestState { actor: STRANGER, facts: moved, ..self.clone() });
         neighbors
     }
@@ -79,34 +90,59 @@ impl TestState {
         };
 
         let mut states = vec![replaced_by(&[]), replaced_by(&[fact])];
-        for (column, value) in fact.values.iter().enumerate() {
-            let other = value.integer().map_or(STRANGER, |integer| Value::Int(!integer));
-            let similar = with_value(fact, column, other);
+        for (column, &value) in fact.values.iter().enumerate() {
+            let similar = with_value(fact, column, different_value(value));
             states.push(replaced_by(&[&similar]));
             states.push(replaced_by(&[fact, &similar]));
         }
         states
     }
 
-    /// Establishes what is true of any state: locations are nodes, shared facts are everywhere, and
-    /// each cell has one value. Returns `None` if a value does not have the type of its column.
-    pub fn well_formed(mut self, Evaluator { program, rules }: Evaluator<'_>) -> Option<TestState> {
+    /// Establishes the invariants of real states: locations are nodes, built-in relations are
+    /// complete, shared facts are everywhere, and a lattice column has one value for each key.
+    /// Returns `None` if such a column cannot hold the value that a fact has in it.
+    pub fn well_formed(mut self, evaluator: ClauseEvaluator<'_>) -> Option<TestState> {
+        let program = evaluator.program;
+        self.add_missing_nodes(program);
+        self.add_built_in_facts(program);
+
+        let mut facts = BTreeSet::new();
+        for mut fact in std::mem::take(&mut self.facts) {
+            if let Some(lattice) = &program.relation(fact.relation).lattice
+                && let Some(value) = fact.values.last_mut()
+            {
+                *value = lattice.admit(*value).ok().flatten()?;
+            }
+            for location in self.locations_for(&fact, evaluator) {
+                let located = with_value(&fact, LOCATION, location);
+                semantics::eval::naive::add(program, &mut facts, located).ok()?;
+            }
+        }
+        Some(TestState { facts, ..self })
+    }
+
+    fn add_missing_nodes(&mut self, program: &Program) {
         self.nodes.insert(self.actor);
         for fact in &self.facts {
             let relation = program.relation(fact.relation);
             if relation.builtin {
+                // Both values of `node(#N, M)` are nodes.
                 self.nodes.extend(&fact.values);
             } else if !relation.observer {
-                self.nodes.insert(fact.values[0]);
+                self.nodes.insert(fact.values[LOCATION]);
+            }
+        }
+    }
+
+    /// Makes the relations `node` and `restarted` agree with the other fields.
+    fn add_built_in_facts(&mut self, program: &Program) {
+        if let Some(index) = program.relations.iter().position(|relation| relation.builtin) {
+            let relation = RelationId(index as u32);
+            for &node in &self.nodes {
+                self.facts.insert(Fact { relation, values: [node, node].into() });
             }
         }
 
-        if let Some(index) = program.relations.iter().position(|relation| relation.builtin) {
-            let relation = RelationId(index as u32);
-            self.facts.extend(
-                self.nodes.iter().map(|&node| Fact { relation, values: [node, node].into() }),
-            );
-        }
         if let Some(relation) = program.environment.restarted {
             let restarted = Fact { relation, values: [self.actor].into() };
             if self.has_restarted || self.facts.contains(&restarted) {
@@ -114,35 +150,30 @@ impl TestState {
                 self.facts.insert(restarted);
             }
         }
+    }
 
-        let mut facts = BTreeSet::new();
-        for mut fact in self.facts {
-            let relation = program.relation(fact.relation);
-            if let Some((lattice, last)) = relation.lattice.as_ref().zip(fact.values.last_mut()) {
-                *last = lattice.admit(*last).ok()??;
-            }
-
-            let is_shared =
-                !relation.observer && !rules.predicates[fact.relation.0 as usize].is_located;
-            let locations = if program.environment.unlocated.contains(&fact.relation) {
-                &[NOWHERE].into()
-            } else if is_shared || relation.builtin {
-                &self.nodes
-            } else {
-                &[fact.values[0]].into()
-            };
-            for &location in locations {
-                semantics::eval::naive::add(program, &mut facts, with_value(&fact, 0, location))
-                    .ok()?;
-            }
+    /// Returns the locations at which a real state would have a fact.
+    fn locations_for(
+        &self,
+        fact: &Fact,
+        ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
+    ) -> Vec<Value> {
+        let relation = program.relation(fact.relation);
+        let is_shared =
+            !relation.observer && !rules.predicates[fact.relation.0 as usize].is_located;
+        if program.environment.unlocated.contains(&fact.relation) {
+            vec![NOWHERE]
+        } else if is_shared || relation.builtin {
+            self.nodes.iter().copied().collect()
+        } else {
+            vec![fact.values[LOCATION]]
         }
-        Some(TestState { facts, ..self })
     }
 
     /// Returns the facts of the actor, without their location.
     pub fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
         let is_local = |fact: &&Fact| {
-            fact.values[0] == self.actor && !program.relation(fact.relation).observer
+            fact.values[LOCATION] == self.actor && !program.relation(fact.relation).observer
         };
         self.facts.iter().filter(is_local).map(without_location).collect()
     }
@@ -150,17 +181,24 @@ impl TestState {
     /// Describes the state for a bug report.
     pub fn describe(&self, program: &Program) -> String {
         let show = |fact: &Fact| {
-            let values: Vec<String> =
-                fact.values.iter().map(|&value| program.show_value(value)).collect();
-            format!("{}(#{})", program.relation(fact.relation).name, values.join(", "))
+            let values = fact.values.iter().map(|&value| program.show_value(value)).join(", ");
+            format!("{}(#{values})", program.relation(fact.relation).name)
         };
-        let facts: Vec<String> = self.facts.iter().map(show).collect();
-        format!("at node {} in the state {{{}}}", program.show_value(self.actor), facts.join(", "))
+        let facts = self.facts.iter().map(show).join(", ");
+        format!("at node {} in the state {{{facts}}}", program.show_value(self.actor))
     }
 }
 
 pub fn without_location(fact: &Fact) -> Fact {
     Fact { relation: fact.relation, values: fact.values[1..].into() }
+}
+
+fn different_value(value: Value) -> Value {
+    match value {
+        // Unlike negation, this also changes 0, and cannot overflow.
+        Value::Int(integer) => Value::Int(-1 - integer),
+        Value::Symbol(_) | Value::Compound(_) => STRANGER,
+    }
 }
 
 fn with_value(fact: &Fact, column: usize, value: Value) -> Fact {

@@ -12,8 +12,8 @@ use dedalus::program::{Program, RuleKind, resolve};
 use dedalus::syntax::load::{Input, load};
 use semantics::budget::Budget;
 
-/// Everything depends on `heavy`, and random instances only have weights that the program mentions,
-/// or 1, 2 or 102.
+/// All rules depend on `heavy`, which needs a weight from 51 to 89. But random instances only have
+/// weights that the program mentions, or 1, 2 or 102.
 const PROGRAM: &str = "
     nodes a, b; never split; history crowned; timer retry; durable vote;
     weight(#a, 10); peer(#a, b); ban(#b, a, 3)@1;
@@ -92,8 +92,8 @@ fn a_mistake_in_a_rule_that_no_run_fires_is_found() {
     ];
     let program = read(PROGRAM);
     for (right, wrong) in mistakes {
-        let contradiction =
-            audit(&program, &read(&PROGRAM.replace(right, wrong)), |_| ()).expect_err(right);
+        let mistranslated = read(&PROGRAM.replace(right, wrong));
+        let contradiction = audit(&program, &mistranslated, |_| ()).expect_err(right);
         assert!(contradiction.contains("in the state"), "{right}: {contradiction}");
     }
 }
@@ -101,7 +101,8 @@ fn a_mistake_in_a_rule_that_no_run_fires_is_found() {
 #[test]
 fn a_fact_that_misses_the_first_state_is_found() {
     let program = read(
-        "nodes a; never late; token(#a)@1; late(#a)@500; token()@next :- token(), notin late(); late() :- token(), late();",
+        "nodes a; never late; token(#a)@1; late(#a)@500; \
+         token()@next :- token(), notin late(); late() :- token(), late();",
     );
     for step in [1, 500] {
         let spoil = |clauses: &mut Vec<Clause>| clauses.retain(|clause| clause.step != Some(step));
@@ -112,8 +113,10 @@ fn a_fact_that_misses_the_first_state_is_found() {
 #[test]
 fn an_offer_that_its_own_input_disables_is_found() {
     let program = read(
-        "nodes a; never go; weight(#a, 10); may go() :- weight(W), 2 * W > 101, W < 90, notin go();",
+        "nodes a; never go; weight(#a, 10); \
+         may go() :- weight(W), 2 * W > 101, W < 90, notin go();",
     );
+    // The clause of the offer must leave out `notin go()`, so put it back in.
     let spoil = |clauses: &mut Vec<Clause>| {
         let guard = clauses.last().expect("the whole body of the `may` rule").clone();
         let offer =
@@ -149,7 +152,8 @@ fn a_run_with_the_numbers_of_the_solver_refutes_a_false_conclusion() {
 
 #[test]
 fn random_traffic_shows_a_wrong_declaration() {
-    let text = "nodes a, b; never late; weight(#a, 10); timer late; durable late; fifo one; fifo two; serial a;
+    let text = "nodes a, b; never late; weight(#a, 10); timer late; durable late; \
+        fifo one; fifo two; serial a;
         may 2 go() :- weight(W), 2 * W > 101, W < 90;
         one(#b)@async :- go(); two(#b)@async :- go(); late()@async :- one(), two();";
     let traffic = |text: &str| network::with_random_traffic(&read(text)).expect("messages");

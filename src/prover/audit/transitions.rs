@@ -4,9 +4,13 @@
 //! The system leaves open what a node has before a step and what it receives. The audit fills that
 //! in from the run, and the system must then derive, store, send and record exactly what the
 //! reference evaluator did, and its constraints, such as those for `fifo`, must allow the step.
+//!
+//! The system has a *copy* of a predicate for each [`Aspect`] of a state, such as what nodes keep
+//! or what is in flight, in three versions: at the start, before the step and after it. The *actor*
+//! is the node that takes the step.
 
-use super::evaluate::{Evaluator, Rows};
-use super::model::{Definitions, Model};
+use super::evaluate::{ClauseEvaluator, Rows};
+use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
 use crate::induction::system::{AFTER, BEFORE, START, System};
 use crate::instances::trace::Trace;
@@ -17,61 +21,53 @@ use semantics::StepRecord;
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The rows that a run gives to the free copies of the system, by the number of the copy.
+type GivenRows = BTreeMap<usize, Rows>;
+
 /// The transition system for all relations that can have one.
-pub struct Transitions {
+pub struct TransitionChecker {
     pub system: System,
-    definitions: Definitions,
+    definitions: IndexedEncoding,
 }
 
-impl Transitions {
+impl TransitionChecker {
     pub fn new(program: &Program, rules: &Rules) -> Self {
         let mut tables: Vec<Table> =
             (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
         let system = System::new(program, rules, &tables).or_else(|| {
             // No system describes an observer that reads `crashed`, for example, so no proof has
             // used one.
-            let is_global = |table: &Table| rules.predicates[table.1].time == Time::Global;
+            let is_global =
+                |&(_, predicate): &Table| rules.predicates[predicate].time == Time::Global;
             tables.retain(|table| {
                 !is_global(table) || System::new(program, rules, &[*table]).is_some()
             });
             System::new(program, rules, &tables)
         });
         let system = system.expect("internal error: the rules of nodes have no transition system");
-        Transitions { definitions: Definitions::new(system.encoding.rules.clone()), system }
+        TransitionChecker {
+            definitions: IndexedEncoding::new(system.encoding.rules.clone()),
+            system,
+        }
     }
 
-    /// Returns what the system describes wrongly, if the first state or the first `max_steps` busy
-    /// steps of a run show it.
-    pub fn mistranslated(
+    /// Returns what the system describes wrongly, if a run shows it in its first state or in the
+    /// first `max_steps` steps that are [worth comparing](is_worth_comparing).
+    pub fn find_mistranslation(
         &self,
         instance: &Program,
         trace: &Trace,
         max_steps: usize,
     ) -> Option<String> {
-        let evaluator = Evaluator { program: instance, rules: &self.system.encoding.program };
-
-        // The system has an event of its own for a fact such as `r()@3`, which the run does not
-        // list.
-        let has_late_fact = |record: &StepRecord| {
-            record.step > 1
-                && instance.premises.facts.iter().any(|given| given.when == When::Step(record.step))
-        };
-        let is_idle = |record: &StepRecord| {
-            record.step > 1
-                && record.delivered.is_empty()
-                && record.input.is_none()
-                && record.faults.is_empty()
-        };
-        let steps = trace
-            .steps
-            .iter()
-            .enumerate()
-            .filter(|(_, record)| !has_late_fact(record) && !is_idle(record));
-
+        let evaluator = ClauseEvaluator { program: instance, rules: &self.system.encoding.program };
         if let Some(relation) = self.wrong_at_start(evaluator, trace) {
             return Some(format!("`{}` in the first state", instance.relation(relation).name));
         }
-        steps.take(max_steps).find_map(|(index, _)| self.wrong_in_step(evaluator, trace, index))
+
+        (0..trace.steps.len())
+            .filter(|&index| is_worth_comparing(instance, &trace.steps[index]))
+            .take(max_steps)
+            .find_map(|index| self.wrong_in_step(evaluator, trace, index))
     }
 
     fn copy(&self, table: Table, version: usize) -> Option<usize> {
@@ -79,26 +75,27 @@ impl Transitions {
     }
 
     /// Iterates over the relations that change, and whose facts both the system and a run describe.
-    fn compared(
+    fn compared_relations(
         &self,
-        Evaluator { program, rules }: Evaluator<'_>,
+        ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
             let written = rules.written(relation.0 as usize);
-            let own = &rules.predicates[written];
-            let is_described = own.time == Time::Local
+            let declaration = &rules.predicates[written];
+            let is_described = declaration.time == Time::Local
                 || self.system.tables.contains_key(&(Aspect::Plain, written));
             let is_lemma = rules.lemmas.iter().any(|(lemma, _)| *lemma == relation);
-            let is_listed = !is_lemma
+            let is_recorded = !is_lemma
                 && !program.is_built_in(relation)
                 && program.cancellation(relation).is_none();
-            own.role == Role::Derived && own.time != Time::Static && is_described && is_listed
+            let changes = declaration.role == Role::Derived && declaration.time != Time::Static;
+            changes && is_described && is_recorded
         })
     }
 
-    /// Compares the first snapshot, including what observers derive from it.
-    fn wrong_at_start(&self, evaluator: Evaluator<'_>, trace: &Trace) -> Option<RelationId> {
-        let Evaluator { program, rules } = evaluator;
+    /// Returns a relation on which the initial state of the system and the first snapshot differ.
+    fn wrong_at_start(&self, evaluator: ClauseEvaluator<'_>, trace: &Trace) -> Option<RelationId> {
+        let ClauseEvaluator { program, rules } = evaluator;
         let snapshot = trace.snapshots[0].as_ref()?;
 
         let mut given = static_rows(evaluator, snapshot);
@@ -108,159 +105,217 @@ impl Transitions {
             }
         }
         let given = |copy| given.get(&copy).cloned();
-        let mut model = Model::new(&self.definitions, program, Vec::new(), &given);
+        let mut model = EncodingModel::new(&self.definitions, program, Vec::new(), &given);
 
-        self.compared(evaluator).find(|&relation| {
+        self.compared_relations(evaluator).find(|&relation| {
             let predicate = relation.0 as usize;
             let is_local = rules.predicates[predicate].time == Time::Local;
             let table =
                 if is_local { self.system.idle(predicate) } else { (Aspect::Plain, predicate) };
-            differ(
-                model.rows_of_copy(self.copy(table, START)),
-                evaluator.rows_among(predicate, snapshot),
-            )
+            let encoded = model.rows_of_copy(self.copy(table, START));
+            differ(encoded, evaluator.rows_among(predicate, snapshot))
         })
     }
 
+    /// Returns what the system describes wrongly in the step with this index.
     fn wrong_in_step(
         &self,
-        evaluator: Evaluator<'_>,
+        evaluator: ClauseEvaluator<'_>,
         trace: &Trace,
         index: usize,
     ) -> Option<String> {
-        let Evaluator { program, rules } = evaluator;
-        let record = &trace.steps[index];
-        let actor = program.node_value(record.node);
+        let program = evaluator.program;
+        let inbox = Inbox::for_step(program, trace, index);
+        let expected = StateAfter::new(program, trace, index, &inbox);
 
-        let derived = at_node(program, record.node, &record.derived);
-        let carried = at_node(program, record.node, &record.carried);
-        let mut in_flight =
-            at_node(program, record.node, record.waiting.difference(&record.cancelled));
-        in_flight.extend(
-            record.sent.iter().map(|message| located(program, message.node, &message.fact)),
-        );
-        let messages = Messages::before(program, trace, index);
-        in_flight.extend(messages.waiting.iter().map(|message| message.fact.clone()));
-        let history = history_after(program, &trace.steps[..=index]);
-
-        // All other choices of the system, such as the state of other nodes and the lost messages,
-        // are empty.
-        let mut given = self.before_step(evaluator, trace, index, &derived);
-        for message in messages.waiting.iter().chain(&messages.delivered) {
-            message.add_to(&mut given, self.copy((Aspect::Flying, message.predicate()), BEFORE));
-        }
-        for message in &messages.delivered {
-            message.add_to(&mut given, self.system.delivered.get(&message.predicate()).copied());
-        }
+        let mut given = self.given_facts(evaluator, trace, index, &expected.derived);
+        self.add_restarts(evaluator, trace, index, &mut given);
+        self.add_messages(&inbox, &mut given);
+        // All other choices of the system, such as which messages are lost, are empty.
         let is_choice =
             |copy: usize| self.system.encoding.rules.predicates[copy].role == Role::Subset;
-        let given = |copy| given.get(&copy).cloned().or_else(|| is_choice(copy).then(Rows::new));
+        let given_or_empty = |copy| match given.get(&copy) {
+            None if is_choice(copy) => Some(Rows::new()),
+            rows => rows.cloned(),
+        };
+
+        let actor = program.node_value(trace.steps[index].node);
         let constants = vec![(self.system.actor.clone(), actor), (now(), Value::Int(index as i64))];
-        let mut model = Model::new(&self.definitions, program, constants, &given);
+        let mut model = EncodingModel::new(&self.definitions, program, constants, &given_or_empty);
 
-        if self
-            .system
-            .encoding
-            .forbidden
-            .iter()
-            .any(|(_, body)| model.has_match(body) == Some(true))
-        {
-            return Some("the steps that the network allows".to_string());
-        }
-        let wrong = self.compared(evaluator).find(|&relation| {
-            let predicate = relation.0 as usize;
-            let written = rules.written(predicate);
-            let own = &rules.predicates[written];
-            let mut is_wrong = |aspect: Aspect, expected: &BTreeSet<Fact>| {
-                let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else {
-                    return false;
-                };
-                // A message in flight has further columns for its sender and its time.
-                let rows = rows.iter().map(|row| row[..own.sorts.len()].to_vec()).collect();
-                differ(
-                    evaluator.summarized(predicate, &rows),
-                    evaluator.rows_among(predicate, expected),
-                )
-            };
-
-            if own.time == Time::Global {
-                return program.is_history(relation) && is_wrong(Aspect::Plain, &history);
+        for (_, forbidden) in &self.system.encoding.forbidden {
+            if model.has_match(forbidden) == Some(true) {
+                return Some("the steps that the network allows".to_string());
             }
-            let carries_wrongly = if rules.has_state(written) {
-                is_wrong(Aspect::Kept, &carried)
-            } else {
-                carried.iter().any(|fact| fact.relation == relation)
+        }
+        for relation in self.compared_relations(evaluator) {
+            if self.is_wrong_after_step(evaluator, &mut model, relation, &expected) {
+                return Some(format!("`{}` after a step", program.relation(relation).name));
+            }
+        }
+        None
+    }
+
+    fn is_wrong_after_step(
+        &self,
+        evaluator: ClauseEvaluator<'_>,
+        model: &mut EncodingModel<'_>,
+        relation: RelationId,
+        expected: &StateAfter,
+    ) -> bool {
+        let ClauseEvaluator { program, rules } = evaluator;
+        let predicate = relation.0 as usize;
+        let written = rules.written(predicate);
+        let width = rules.predicates[written].sorts.len();
+        let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
+            let Some(rows) = model.rows_of_copy(self.copy((aspect, written), AFTER)) else {
+                return false;
             };
-            carries_wrongly
-                || is_wrong(Aspect::Latest, &derived)
-                || is_wrong(Aspect::Flying, &in_flight)
-        })?;
-        Some(format!("`{}` after a step", program.relation(wrong).name))
+            // A message in flight has further columns for its sender and its time.
+            let rows = rows.iter().map(|row| row[..width].to_vec()).collect();
+            differ(evaluator.aggregate(predicate, &rows), evaluator.rows_among(predicate, facts))
+        };
+
+        if rules.predicates[written].time == Time::Global {
+            return program.is_history(relation) && differs_from(Aspect::Plain, &expected.history);
+        }
+
+        let carries_wrongly = if rules.has_state(written) {
+            differs_from(Aspect::Kept, &expected.carried)
+        } else {
+            expected.carried.iter().any(|fact| fact.relation == relation)
+        };
+        carries_wrongly
+            || differs_from(Aspect::Latest, &expected.derived)
+            || differs_from(Aspect::Flying, &expected.in_flight)
     }
 
     /// Returns the rows of the copies that say what the actor has before a step, and what it
     /// receives. `derived` has all facts of the step.
-    fn before_step(
+    fn given_facts(
         &self,
-        evaluator: Evaluator<'_>,
+        evaluator: ClauseEvaluator<'_>,
         trace: &Trace,
         index: usize,
         derived: &BTreeSet<Fact>,
-    ) -> BTreeMap<usize, Rows> {
-        let Evaluator { program, rules } = evaluator;
+    ) -> GivenRows {
+        let ClauseEvaluator { program, rules } = evaluator;
         let record = &trace.steps[index];
-        let node = record.node;
-        let previous = trace.latest(node, index).map(|index| &trace.steps[index]);
-
-        let initial =
-            program.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
-        let stored = match previous {
-            Some(previous) => at_node(program, node, &previous.carried),
-            None => at_node(program, node, initial.map(|given| &given.fact)),
-        };
+        let stored = stored_before(program, trace, index);
         let delivered = record.delivered.iter().map(|message| &message.fact);
-        let arriving = at_node(program, node, delivered.clone().chain(&record.input));
-        let timers = at_node(program, node, delivered.chain(&record.waiting));
+        let arriving = at_node(program, record.node, delivered.clone().chain(&record.input));
+        let timers = at_node(program, record.node, delivered.chain(&record.waiting));
         let history = history_after(program, &trace.steps[..index]);
 
         let mut given = static_rows(evaluator, derived);
-        for (predicate, own) in rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in rules.predicates.iter().enumerate() {
             let mut give = |copy: Option<usize>, facts: &BTreeSet<Fact>| {
-                given.extend(copy.zip(evaluator.rows_among(predicate, facts)));
+                if let Some(copy) = copy
+                    && let Some(rows) = evaluator.rows_among(predicate, facts)
+                {
+                    given.insert(copy, rows);
+                }
             };
-            if rules.has_state(predicate) && own.time == Time::Global {
-                give(self.copy((Aspect::Plain, predicate), BEFORE), &history);
-            } else if rules.has_state(predicate) {
-                give(self.copy((Aspect::Kept, predicate), BEFORE), &stored);
+
+            if rules.has_state(predicate) {
+                if declaration.time == Time::Global {
+                    give(self.copy((Aspect::Plain, predicate), BEFORE), &history);
+                } else {
+                    give(self.copy((Aspect::Kept, predicate), BEFORE), &stored);
+                }
             }
-            if own.arrival == Some(Arrival::Timer) {
+            if declaration.arrival == Some(Arrival::Timer) {
                 give(self.copy((Aspect::Flying, predicate), BEFORE), &timers);
                 give(self.system.delivered.get(&predicate).copied(), &arriving);
             }
-            give(
-                self.system.batch.get(&predicate).copied(),
-                if own.arrival.is_some() { &arriving } else { derived },
-            );
-        }
-
-        let actor = Rows::from([vec![program.node_value(node)]]);
-        if let Some(restarts) = rules.restarts
-            && record.faults.contains(&Fault::Restart)
-        {
-            given.insert(self.system.batch[&restarts], actor.clone());
-        }
-        if let Some(copy) =
-            rules.restarted.and_then(|restarted| self.copy((Aspect::Kept, restarted), BEFORE))
-            && previous.is_some_and(|previous| previous.faults.contains(&Fault::Restart))
-        {
-            given.insert(copy, actor);
+            // The batch also has the events of the step, which a run records only among its facts.
+            let batch = if declaration.arrival.is_some() { &arriving } else { derived };
+            give(self.system.batch.get(&predicate).copied(), batch);
         }
         given
     }
+
+    /// Adds whether the actor restarts after a step, and whether it has restarted just before it.
+    fn add_restarts(
+        &self,
+        ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
+        trace: &Trace,
+        index: usize,
+        given: &mut GivenRows,
+    ) {
+        let node = trace.steps[index].node;
+        let only_actor = Rows::from([vec![program.node_value(node)]]);
+        let ends_with_restart = |index: usize| trace.steps[index].faults.contains(&Fault::Restart);
+
+        if let Some(restarts) = rules.restarts
+            && ends_with_restart(index)
+        {
+            given.insert(self.system.batch[&restarts], only_actor.clone());
+        }
+        if let Some(restarted) = rules.restarted
+            && let Some(copy) = self.copy((Aspect::Kept, restarted), BEFORE)
+            && trace.latest(node, index).is_some_and(ends_with_restart)
+        {
+            given.insert(copy, only_actor);
+        }
+    }
+
+    fn add_messages(&self, inbox: &Inbox, given: &mut GivenRows) {
+        for message in inbox.waiting.iter().chain(&inbox.delivered) {
+            if let Some(copy) = self.copy((Aspect::Flying, message.predicate()), BEFORE) {
+                given.entry(copy).or_default().insert(message.row());
+            }
+        }
+        for message in &inbox.delivered {
+            if let Some(&copy) = self.system.delivered.get(&message.predicate()) {
+                given.entry(copy).or_default().insert(message.row());
+            }
+        }
+    }
 }
 
-/// One copy of a message, as the system identifies it.
-struct Stamped {
+/// Whether something happens in a step, and the run records all that the system needs to know.
+fn is_worth_comparing(instance: &Program, record: &StepRecord) -> bool {
+    if record.step <= 1 {
+        return true;
+    }
+    let is_idle = record.delivered.is_empty() && record.input.is_none() && record.faults.is_empty();
+    // The system triggers a fact such as `r()@3` by an extra event, which the run does not have.
+    let has_scheduled_fact =
+        instance.premises.facts.iter().any(|given| given.when == When::Step(record.step));
+    !is_idle && !has_scheduled_fact
+}
+
+/// What a step of a run has left behind. The first value of each fact is its location.
+struct StateAfter {
+    derived: BTreeSet<Fact>,
+    carried: BTreeSet<Fact>,
+    /// What the step has sent, and the timers and messages that are still waiting for the actor.
+    in_flight: BTreeSet<Fact>,
+    history: BTreeSet<Fact>,
+}
+
+impl StateAfter {
+    fn new(program: &Program, trace: &Trace, index: usize, inbox: &Inbox) -> Self {
+        let record = &trace.steps[index];
+        let pending_timers = record.waiting.difference(&record.cancelled);
+        let sent = record.sent.iter().map(|message| located(program, message.node, &message.fact));
+        let mut in_flight = at_node(program, record.node, pending_timers);
+        in_flight.extend(sent);
+        in_flight.extend(inbox.waiting.iter().map(|message| message.fact.clone()));
+
+        StateAfter {
+            derived: at_node(program, record.node, &record.derived),
+            carried: at_node(program, record.node, &record.carried),
+            in_flight,
+            history: history_after(program, &trace.steps[..=index]),
+        }
+    }
+}
+
+/// A message with its *stamp*, by which the system tells equal messages apart: who sent it and
+/// when.
+struct StampedMessage {
     /// The message, with its addressee as the first value.
     fact: Fact,
     sender: Value,
@@ -268,79 +323,87 @@ struct Stamped {
     sent_at: usize,
 }
 
-impl Stamped {
+impl StampedMessage {
     fn predicate(&self) -> usize {
         self.fact.relation.0 as usize
     }
 
-    fn add_to(&self, given: &mut BTreeMap<usize, Rows>, copy: Option<usize>) {
-        if let Some(copy) = copy {
-            let row =
-                [&self.fact.values[..], &[self.sender, Value::Int(self.sent_at as i64)]].concat();
-            given.entry(copy).or_default().insert(row);
-        }
+    fn row(&self) -> Vec<Value> {
+        let stamp = [self.sender, Value::Int(self.sent_at as i64)];
+        [&self.fact.values[..], &stamp].concat()
     }
 }
 
-/// The messages in flight to a node before its step, apart from those that merge.
+/// The messages in flight to a node before its step, apart from those with a lattice column.
 #[derive(Default)]
-struct Messages {
-    delivered: Vec<Stamped>,
-    waiting: Vec<Stamped>,
+struct Inbox {
+    /// Those that the step receives.
+    delivered: Vec<StampedMessage>,
+    /// The others, oldest first.
+    waiting: Vec<StampedMessage>,
 }
 
-impl Messages {
-    /// Returns the messages for the step with this index, or none after a duplication, whose copies
-    /// have the same stamp.
-    fn before(program: &Program, trace: &Trace, index: usize) -> Messages {
+impl Inbox {
+    /// Replays the traffic to a node up to its step with this index. The result is empty if one of
+    /// its messages was duplicated, because stamps cannot tell the duplicates apart.
+    fn for_step(program: &Program, trace: &Trace, index: usize) -> Inbox {
         let node = trace.steps[index].node;
-        let mut messages = Messages::default();
+        let mut inbox = Inbox::default();
         for (sent_at, record) in trace.steps[..index].iter().enumerate() {
             if record.node == node {
-                messages.deliver(program, record);
+                inbox.deliver(program, record);
             }
+
             for message in record.sent.iter().filter(|message| message.node == node) {
+                let count = record.copies(message);
+                if count > 1 {
+                    return Inbox::default();
+                }
                 let relation = message.fact.relation;
-                let is_plain =
+                let is_tracked =
                     program.is_message(relation) && program.relation(relation).lattice.is_none();
-                match record.copies(message) {
-                    1 if is_plain => {
-                        let fact = located(program, node, &message.fact);
-                        messages.waiting.push(Stamped {
-                            fact,
-                            sender: program.node_value(record.node),
-                            sent_at,
-                        });
-                    }
-                    0 | 1 => {}
-                    _ => return Messages::default(),
+                if count == 1 && is_tracked {
+                    let fact = located(program, node, &message.fact);
+                    let sender = program.node_value(record.node);
+                    inbox.waiting.push(StampedMessage { fact, sender, sent_at });
                 }
             }
         }
-        messages.deliver(program, &trace.steps[index]);
-        messages
+        inbox.deliver(program, &trace.steps[index]);
+        inbox
     }
 
-    /// Makes the oldest copies of what a step receives the delivered ones.
+    /// Replaces `delivered` by what a step receives, taking the oldest of several equal messages.
     fn deliver(&mut self, program: &Program, record: &StepRecord) {
         self.delivered.clear();
         for message in &record.delivered {
             let fact = located(program, record.node, &message.fact);
-            let is_copy = |copy: &mut Stamped| {
-                copy.fact == fact
-                    && message.from.is_none_or(|from| program.node_value(from) == copy.sender)
-            };
-            self.delivered
-                .extend(self.waiting.extract_if(.., is_copy).take(message.copies as usize));
+            let sender = message.from.map(|node| program.node_value(node));
+            let matching = self.waiting.extract_if(.., |waiting| {
+                waiting.fact == fact && sender.is_none_or(|sender| sender == waiting.sender)
+            });
+            self.delivered.extend(matching.take(message.copies as usize));
         }
     }
 }
 
 /// Whether both are known, and not equal.
-fn differ(one: Option<Rows>, other: Option<Rows>) -> bool {
-    one.zip(other).is_some_and(|(one, other)| one != other)
+fn differ(left: Option<Rows>, right: Option<Rows>) -> bool {
+    left.is_some() && right.is_some() && left != right
 }
 
+/// Returns the facts that the actor carries into a step, or its initial facts in its first step.
+fn stored_before(program: &Program, trace: &Trace, index: usize) -> BTreeSet<Fact> {
+    let node = trace.steps[index].node;
+    if let Some(previous) = trace.latest(node, index) {
+        return at_node(program, node, &trace.steps[previous].carried);
+    }
+    let initial =
+        program.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
+    at_node(program, node, initial.map(|given| &given.fact))
+}
+
+/// Returns the facts with `node` prepended as their location.
 fn at_node<'f>(
     program: &Program,
     node: NodeId,
@@ -354,10 +417,14 @@ fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
 }
 
 /// Returns the rows of the static relations among some facts, by their predicates.
-fn static_rows(evaluator: Evaluator<'_>, facts: &BTreeSet<Fact>) -> BTreeMap<usize, Rows> {
-    let predicates =
-        evaluator.rules.predicates.iter().enumerate().filter(|(_, own)| own.time == Time::Static);
-    predicates
-        .filter_map(|(predicate, _)| Some((predicate, evaluator.rows_among(predicate, facts)?)))
-        .collect()
+fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
+    let mut given = GivenRows::new();
+    for (predicate, declaration) in evaluator.rules.predicates.iter().enumerate() {
+        if declaration.time == Time::Static
+            && let Some(rows) = evaluator.rows_among(predicate, facts)
+        {
+            given.insert(predicate, rows);
+        }
+    }
+    given
 }
