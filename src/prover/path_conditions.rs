@@ -1,18 +1,42 @@
-//! Splits the possible values of symbolic inputs into cases, so that one instance of each case is
-//! enough.
+//! Symbolic execution, which splits the values of unknown inputs into cases, so that exploring one
+//! instance of each case is enough.
+//!
+//! A *case* is defined by a path condition, as in King, *Symbolic Execution and Program Testing*
+//! (CACM 1976, <https://doi.org/10.1145/360248.360252>). Here, one path condition covers all
+//! interleavings instead of a single execution.
 //!
 //! A program with symbolic inputs (unknown constants) has one instance for each *valuation*, which
 //! gives each unknown a value. Most of these instances have the same runs. A run depends on values
 //! only through the questions that local steps ask. These are which of two values is less, whether
 //! two values or facts are equal, and what arithmetic returns.
 //!
-//! **Method.** Rules are evaluated over terms instead of values. If the conditions of the current
+//! # Example
+//!
+//! ```text
+//! nodes a, b;
+//! bid(#a, ?x)@1;
+//! limit(#b, ?y);
+//! offer(#b, X)@async :- bid(X);
+//! high() :- offer(X), limit(Y), Y < X;
+//! never high;
+//! ```
+//!
+//! Node a sends `offer(?x)` without looking at the value. Node b then asks whether `?y < ?x`, and
+//! both answers are possible. No rule asks anything else, so there are two cases. For `?y < ?x`,
+//! the explorer gets a valuation such as `?x == 1, ?y == 0`, and finds a violation. For `?y >= ?x`
+//! it finds none, and that result holds for all valuations of the case.
+//!
+//! # Method
+//!
+//! Rules are evaluated over terms instead of values. If the conditions of the current
 //! case answer a question, the evaluation goes on ([`oracle`]). Otherwise the case is split in two.
 //! A case without open questions is *settled*. The evaluation covers at least what runs do, in one
 //! of two ways:
 //!
 //! - [`possible`] applies all rules to all facts at once, and ignores steps.
-//! - [`reach`] takes the steps of all runs. It is used if the first way does not end.
+//! - [`reach`] takes the steps of all runs. It is needed if the first way does not terminate.
+//!
+//! # Soundness
 //!
 //! **Claim.** Any two valuations of a settled case have the same runs, except for the values in the
 //! facts. So it is enough to explore one instance of the case.
@@ -48,7 +72,9 @@
 //! also ignored. There, a rule fails with a runtime error, or an integer exceeds 64 bits. This is
 //! the same in all instances of the case, so the instance that is explored shows it.
 //!
-//! **Cost.** Each question that some step may ask splits a case, even if both parts have the same
+//! # Cost
+//!
+//! Each question that some step may ask splits a case, even if both parts have the same
 //! outcome. Three writers with unknown stamps and values have 23 cases, although their values can
 //! be ordered in 9,617 ways.
 #![expect(

@@ -18,14 +18,18 @@ use semantics::budget::Bound;
 /// Returns the first question with two possible answers, or the limit that was reached.
 pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     // A limit in one assumption must not keep the others from splitting the case.
-    let mut result = Ok(());
+    let mut first_limit = None;
     for (premise, _) in &program.premises.assumptions {
         match decide_premise(program, premise, oracle) {
-            open @ Err(Halt::Open(_)) => return open,
-            decided => result = result.and(decided),
+            Ok(()) => {}
+            Err(Halt::Open(question)) => return Err(Halt::Open(question)),
+            Err(limit @ Halt::Stopped(_)) => first_limit = first_limit.or(Some(limit)),
         }
     }
-    result
+    match first_limit {
+        Some(limit) => Err(limit),
+        None => Ok(()),
+    }
 }
 
 fn decide_premise(
@@ -37,26 +41,28 @@ fn decide_premise(
     let facts: Vec<&InitialFact> =
         program.facts.iter().filter(|given| is_read[given.fact.relation.0 as usize]).collect();
     let mut values = facts.iter().flat_map(|given| &given.fact.values);
-    if values.all(|&value| oracle.line().unknown(value).is_none()) {
+    let reads_unknown = values.any(|&value| oracle.line().unknown(value).is_some());
+    if !reads_unknown {
         return Ok(());
     }
 
     match premise {
-        Premise::Never(rule) => evaluate(program, rule, oracle),
-        Premise::Shared(_) => compare_pairs(&facts, |one, other| one.node != other.node, oracle),
-        Premise::Once(_) => compare_pairs(&facts, |one, other| one.node == other.node, oracle),
+        Premise::Never(rule) => decide_never(program, rule, oracle),
+        Premise::Shared(_) => compare_pairs(&facts, |left, right| left.node != right.node, oracle),
+        Premise::Once(_) => compare_pairs(&facts, |left, right| left.node == right.node, oracle),
         Premise::Ring(_) => compare_with_nodes(program, &facts, oracle),
         Premise::Node(_) => Ok(()),
     }
 }
 
-fn evaluate(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    let alone = program_for(program, rule);
-    if alone.first_compound().is_some() {
+fn decide_never(program: &Program, rule: &Rule, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
+    let observing_program = program_for(program, rule);
+    // Symbolic terms cannot express tuples, sets or maps.
+    if observing_program.first_compound().is_some() {
         return Err(Halt::Stopped(Bound::Solver));
     }
-    let relevant = alone.cone_of_influence([rule.head.relation].into_iter());
-    decide_relations(&alone, &relevant, oracle)
+    let relevant = observing_program.cone_of_influence([rule.head.relation].into_iter());
+    decide_relations(&observing_program, &relevant, oracle)
 }
 
 /// Asks whether two facts of one relation have the same values, for each pair that `matters`.
@@ -65,10 +71,10 @@ fn compare_pairs(
     matters: fn(&InitialFact, &InitialFact) -> bool,
     oracle: &mut Oracle<'_>,
 ) -> Result<(), Halt> {
-    for (index, one) in facts.iter().enumerate() {
-        oracle.spend()?;
-        for other in facts[..index].iter().filter(|other| matters(one, other)) {
-            let columns = one.fact.values.iter().zip(&other.fact.values);
+    for (index, later) in facts.iter().enumerate() {
+        oracle.check_budget()?;
+        for earlier in facts[..index].iter().filter(|earlier| matters(later, earlier)) {
+            let columns = later.fact.values.iter().zip(&earlier.fact.values);
             let pairs: Vec<_> =
                 columns.map(|(&left, &right)| (oracle.term(left), oracle.term(right))).collect();
             oracle.all_equal(&pairs)?;
@@ -85,12 +91,7 @@ fn compare_with_nodes(
 ) -> Result<(), Halt> {
     for given in facts {
         let successor = oracle.term(given.fact.values[0]);
-        for &node in &program.nodes {
-            let node = oracle.term(node);
-            if oracle.equal(successor, node)? {
-                break;
-            }
-        }
+        oracle.find_node(program, successor)?;
     }
     Ok(())
 }

@@ -1,12 +1,15 @@
 //! Conditions on unknown constants, and their translation to SMT-LIB.
 //!
-//! Each value has a place on a line of integers, so that the order is the one of the language
-//! (semantics §1). The place of an integer is the integer itself. Symbols follow from 2⁶³ on, in
-//! the order of their bytes. There are free places between two neighboring symbols of the program,
-//! for other symbols. Their number is the number of symbols that lie between the two, or the number
-//! of unknowns if this is less. More places would not make a difference.
+//! The solver sees only integers, so each value gets a *place* on the number line, in the order of
+//! the language (semantics §1). An integer is its own place, and symbols follow from 2⁶³ on, in the
+//! order of their bytes.
+//!
+//! An unknown can also be a symbol that the program does not mention, so there are gaps around the
+//! symbols that it does mention. A gap has one place for each unknown, which is enough for any
+//! order among them, or fewer if fewer symbols exist there. With one unknown and the symbols `a`
+//! and `b`, the places from 2⁶³ on are: a free one, `a`, a free one, `b`, and a free one.
 
-use crate::path_conditions::term::{Term, TermId, Terms};
+use crate::path_conditions::term::{SymbolicTerm, TermId, TermTable};
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{Program, SymbolId, Value};
 use dedalus::syntax::ast;
@@ -15,14 +18,14 @@ use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use std::fmt::Write as _;
 
 /// The place of the first symbol: the greatest integer plus 1.
-pub const SYMBOLS: i128 = 1 << 63;
+pub const FIRST_SYMBOL_PLACE: i128 = 1 << 63;
 
 /// A question about terms with the answer yes or no.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Question {
+pub enum ValueQuestion {
     /// Is the first term less than the second one?
     Less(TermId, TermId),
-    /// Are the terms equal? The smaller number comes first.
+    /// Are the terms equal? [`Self::equal`] puts them in a canonical order.
     Equal(TermId, TermId),
     /// Is the term an integer?
     Integer(TermId),
@@ -30,88 +33,113 @@ pub enum Question {
     Fits(TermId),
 }
 
-/// A question with its answer.
-pub type Condition = (Question, bool);
+impl ValueQuestion {
+    /// Returns the same [`Self::Equal`] for both orders of the terms.
+    pub(super) fn equal(left: TermId, right: TermId) -> Self {
+        Self::Equal(left.min(right), left.max(right))
+    }
+}
 
-/// The unknown constants of a program, and the places of all symbols.
+/// A question with its answer, which is one conjunct of a path condition.
+#[derive(Debug, Clone, Copy)]
+pub struct BranchCondition {
+    pub(super) question: ValueQuestion,
+    pub(super) answer: bool,
+}
+
+/// The encoding of values as integers: a constant for each unknown, and a place for each symbol.
 #[derive(Debug, Clone)]
+// RENAME: ValueEncoding
 pub struct Line {
     /// The names of the unknowns, without the question mark. The number of an unknown is its index
     /// here.
     pub names: Vec<String>,
     /// The symbols that stand for unknowns in the program, with the number of the unknown.
-    pub stand_ins: Vec<(SymbolId, u32)>,
+    stand_ins: Vec<(SymbolId, usize)>,
     /// The place of each symbol. `None` if the symbol stands for an unknown.
     places: Vec<Option<i128>>,
     /// The last place plus 1.
     end: i128,
     /// The declarations of the unknowns in SMT-LIB.
-    pub declarations: String,
+    pub(super) declarations: String,
     /// Assertions that hold in every case: the ranges of the unknowns, and the assumptions of the
     /// program.
-    pub given: Vec<String>,
+    pub(super) base_assertions: Vec<String>,
 }
 
 impl Line {
     /// Assigns places to the symbols of `program`. `stand_ins` contains the symbols that stand for
     /// `unknowns`.
     pub fn new(program: &Program, unknowns: &Unknowns, stand_ins: &Valuation) -> Self {
-        let names: Vec<String> = unknowns.constants.iter().map(|(name, _)| name.clone()).collect();
-        let most = names.len().max(1);
-        let mut found = Vec::new();
-        for (number, name) in (0..).zip(&names) {
+        let mut encoding = Line {
+            names: unknowns.constants.iter().map(|(name, _)| name.clone()).collect(),
+            stand_ins: Vec::new(),
+            places: Vec::with_capacity(program.symbols.len()),
+            end: FIRST_SYMBOL_PLACE,
+            declarations: String::new(),
+            base_assertions: Vec::new(),
+        };
+        encoding.find_stand_ins(program, stand_ins);
+        encoding.assign_places(program);
+        encoding.declare_unknowns(program);
+
+        for assumption in &unknowns.assumptions {
+            let assertion = encoding.encode_assumption(program, assumption);
+            encoding.base_assertions.push(assertion);
+        }
+        encoding
+    }
+
+    fn find_stand_ins(&mut self, program: &Program, stand_ins: &Valuation) {
+        for (number, name) in self.names.iter().enumerate() {
             if let Some(symbol) = stand_ins.constants.get(name).and_then(TermKind::symbol)
                 && let Some(id) = program.symbols.get(symbol)
             {
-                found.push((id, number));
+                self.stand_ins.push((id, number));
             }
         }
-        let mut places = Vec::with_capacity(program.symbols.len());
-        let mut next = SYMBOLS;
-        let mut before: Option<&str> = None;
+    }
+
+    fn assign_places(&mut self, program: &Program) {
+        let max_gap = self.names.len().max(1);
+        let mut previous = None;
         for id in (0..program.symbols.len() as u32).map(SymbolId) {
-            if found.iter().any(|(stand_in, _)| *stand_in == id) {
-                places.push(None);
+            if self.unknown(Value::Symbol(id)).is_some() {
+                self.places.push(None);
                 continue;
             }
+
             let symbol = program.symbols.name(id);
-            next += i128::try_from(between(before, symbol).min(most)).unwrap_or(i128::MAX);
-            places.push(Some(next));
-            next += 1;
-            before = Some(symbol);
+            let gap = count_symbols_between(previous, symbol).min(max_gap);
+            let place = self.end + gap as i128;
+            self.places.push(Some(place));
+            self.end = place + 1;
+            previous = Some(symbol);
         }
-        let end = next + i128::try_from(most).unwrap_or(0);
-        let mut line = Line {
-            names,
-            stand_ins: found,
-            places,
-            end,
-            declarations: String::new(),
-            given: Vec::new(),
-        };
-        let integers = line.integers(program);
-        for (number, integer) in integers.into_iter().enumerate() {
-            let _ = write!(line.declarations, "(declare-const u{number} Int)");
-            let end = if integer { SYMBOLS } else { line.end };
-            line.given.push(format!("(and (<= (- {SYMBOLS}) u{number}) (< u{number} {end}))"));
+        self.end += max_gap as i128;
+    }
+
+    fn declare_unknowns(&mut self, program: &Program) {
+        for (number, is_integer) in self.integers(program).into_iter().enumerate() {
+            let constant = unknown_constant(number);
+            let end = if is_integer { FIRST_SYMBOL_PLACE } else { self.end };
+            let _ = write!(self.declarations, "(declare-const {constant} Int)");
+            self.base_assertions.push(encode_range(&constant, end));
         }
-        let assumed: Vec<String> =
-            unknowns.assumptions.iter().map(|one| line.assumption(program, one)).collect();
-        line.given.extend(assumed);
-        line
     }
 
     /// Returns the number of the unknown that a value stands for.
-    pub fn unknown(&self, value: Value) -> Option<u32> {
+    pub fn unknown(&self, value: Value) -> Option<usize> {
         let id = value.symbol()?;
         self.stand_ins.iter().find(|(stand_in, _)| *stand_in == id).map(|(_, number)| *number)
     }
 
     /// Returns the place of a known value.
-    pub fn place(&self, value: Value) -> i128 {
+    fn place(&self, value: Value) -> i128 {
         match value {
             Value::Int(integer) => i128::from(integer),
-            _ => value.symbol().and_then(|id| self.places[id.0 as usize]).unwrap_or(self.end),
+            Value::Symbol(id) => self.places[id.0 as usize].unwrap_or(self.end),
+            Value::Compound(_) => self.end,
         }
     }
 
@@ -121,13 +149,15 @@ impl Line {
     }
 
     /// Returns for each unknown whether rules expect an integer in a column that contains it.
+    // RENAME: must_be_integers
     pub fn integers(&self, program: &Program) -> Vec<bool> {
         let mut integers = vec![false; self.names.len()];
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().enumerate() {
-                if let Some(number) = self.unknown(value) {
-                    integers[number as usize] |=
-                        program.integers[given.fact.relation.0 as usize][column];
+                if let Some(number) = self.unknown(value)
+                    && program.integers[given.fact.relation.0 as usize][column]
+                {
+                    integers[number] = true;
                 }
             }
         }
@@ -135,142 +165,157 @@ impl Line {
     }
 
     /// Translates an assumption. It is false if it computes with symbols or divides by zero.
-    fn assumption(&self, program: &Program, assumption: &Assumption) -> String {
-        let mut needs = Vec::new();
-        let left = self.assumed(program, &assumption.left, &mut needs);
-        let right = self.assumed(program, &assumption.right, &mut needs);
+    fn encode_assumption(&self, program: &Program, assumption: &Assumption) -> String {
+        let mut conjuncts = Vec::new();
+        let mut left = self.encode_expr(program, &assumption.left, &mut conjuncts);
+        let mut right = self.encode_expr(program, &assumption.right, &mut conjuncts);
+
         // A computed integer is below every symbol, even if it is so large that it has the place of
-        // one.
-        let placed = |own: &ast::Expr, text: &str, other: &ast::Expr, other_text: &str| match (
-            &own.kind,
-            &other.kind,
-        ) {
-            (ExprKind::Negate(_) | ExprKind::Binary(..), ExprKind::Term(_)) => {
-                format!("(ite (< {other_text} {SYMBOLS}) {text} 0)")
-            }
-            _ => text.to_string(),
-        };
-        let sides = [
-            placed(&assumption.left, &left, &assumption.right, &right),
-            placed(&assumption.right, &right, &assumption.left, &left),
-        ];
-        needs.push(compared(assumption.comparator, &sides[0], &sides[1]));
-        format!("(and {})", needs.join(" "))
+        // one. So if the other side is a symbol, we compare that with 0 instead.
+        match (is_computed(&assumption.left), is_computed(&assumption.right)) {
+            (true, false) => left = format!("(ite {} {left} 0)", encode_is_integer(&right)),
+            (false, true) => right = format!("(ite {} {right} 0)", encode_is_integer(&left)),
+            _ => {}
+        }
+
+        conjuncts.push(encode_comparison(assumption.comparator, &left, &right));
+        format!("(and {})", conjuncts.join(" "))
     }
 
-    fn assumed(&self, program: &Program, expr: &ast::Expr, needs: &mut Vec<String>) -> String {
-        let mut operand = |expr: &ast::Expr| {
-            let text = self.assumed(program, expr, needs);
-            needs.extend(
-                matches!(expr.kind, ExprKind::Term(_)).then(|| format!("(< {text} {SYMBOLS})")),
-            );
-            text
-        };
+    /// Translates an expression, and appends the conditions under which it has a value to `guards`.
+    fn encode_expr(&self, program: &Program, expr: &ast::Expr, guards: &mut Vec<String>) -> String {
         match &expr.kind {
-            ExprKind::Term(TermKind::Unknown(name)) => {
-                let number = self.names.iter().position(|known| known == name);
-                format!(
-                    "u{}",
-                    number.expect(
-                        "internal error: an assumption about an unknown that stands in no fact"
-                    )
-                )
-            }
-            ExprKind::Term(term) => {
-                let value = term.constant().and_then(|constant| program.symbols.value(constant));
-                number(self.place(
-                    value.expect(
-                        "internal error: an assumption about a variable or a foreign symbol",
-                    ),
-                ))
-            }
+            ExprKind::Term(term) => self.encode_leaf(program, term),
             ExprKind::Apply(..) => dedalus::program::rule::refused_before(),
-            ExprKind::Negate(inner) => format!("(- {})", operand(inner)),
+            ExprKind::Negate(inner) => {
+                format!("(- {})", self.encode_operand(program, inner, guards))
+            }
             ExprKind::Binary(operator, left, right) => {
-                let (left, right) = (operand(left), operand(right));
+                let left = self.encode_operand(program, left, guards);
+                let right = self.encode_operand(program, right, guards);
                 if matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder) {
-                    needs.push(format!("(not (= {right} 0))"));
+                    guards.push(format!("(not (= {right} 0))"));
                 }
-                arithmetic(*operator, &left, &right)
+                encode_arithmetic(*operator, &left, &right)
             }
         }
     }
 
-    /// Translates a term to SMT-LIB.
-    fn term(&self, terms: &Terms, id: TermId) -> String {
+    /// Like [`Self::encode_expr`], for an expression that must be an integer.
+    fn encode_operand(
+        &self,
+        program: &Program,
+        expr: &ast::Expr,
+        guards: &mut Vec<String>,
+    ) -> String {
+        let text = self.encode_expr(program, expr, guards);
+        if !is_computed(expr) {
+            guards.push(encode_is_integer(&text));
+        }
+        text
+    }
+
+    fn encode_leaf(&self, program: &Program, term: &TermKind) -> String {
+        if let TermKind::Unknown(name) = term {
+            let Some(number) = self.names.iter().position(|known| known == name) else {
+                panic!("internal error: an assumption about an unknown that stands in no fact")
+            };
+            return unknown_constant(number);
+        }
+
+        let value = term
+            .constant()
+            .and_then(|constant| program.symbols.value(constant))
+            .expect("internal error: an assumption about a variable or a foreign symbol");
+        encode_integer(self.place(value))
+    }
+
+    fn encode_term(&self, terms: &TermTable, id: TermId) -> String {
+        let encode = |id| self.encode_term(terms, id);
         match terms.get(id) {
-            Term::Known(value) => number(self.place(value)),
-            Term::Unknown(number) => format!("u{number}"),
-            Term::Negate(inner) => format!("(- {})", self.term(terms, inner)),
-            Term::Binary(operator, left, right) => {
-                arithmetic(operator, &self.term(terms, left), &self.term(terms, right))
+            SymbolicTerm::Known(value) => encode_integer(self.place(value)),
+            SymbolicTerm::Unknown(number) => unknown_constant(number),
+            SymbolicTerm::Negate(inner) => format!("(- {})", encode(inner)),
+            SymbolicTerm::Binary(operator, left, right) => {
+                encode_arithmetic(operator, &encode(left), &encode(right))
             }
         }
     }
 
     /// Translates a condition to SMT-LIB.
-    pub fn condition(&self, terms: &Terms, (question, holds): Condition) -> String {
-        let text = match question {
-            Question::Less(left, right) => {
-                format!("(< {} {})", self.term(terms, left), self.term(terms, right))
-            }
-            Question::Equal(left, right) => {
-                format!("(= {} {})", self.term(terms, left), self.term(terms, right))
-            }
-            Question::Integer(term) => format!("(< {} {SYMBOLS})", self.term(terms, term)),
-            Question::Fits(term) => {
-                let term = self.term(terms, term);
-                format!("(and (<= (- {SYMBOLS}) {term}) (< {term} {SYMBOLS}))")
-            }
+    pub(super) fn encode_condition(&self, terms: &TermTable, condition: BranchCondition) -> String {
+        let encode = |id| self.encode_term(terms, id);
+        let formula = match condition.question {
+            ValueQuestion::Less(left, right) => format!("(< {} {})", encode(left), encode(right)),
+            ValueQuestion::Equal(left, right) => format!("(= {} {})", encode(left), encode(right)),
+            ValueQuestion::Integer(term) => encode_is_integer(&encode(term)),
+            ValueQuestion::Fits(term) => encode_range(&encode(term), FIRST_SYMBOL_PLACE),
         };
-        if holds { text } else { format!("(not {text})") }
+        if condition.answer { formula } else { format!("(not {formula})") }
     }
 }
 
-/// Describes a condition for users.
+/// Describes a condition for users, such as `?y >= ?x`. `names` has the names of the unknowns.
+// RENAME: show_condition
 pub fn show(
-    (question, holds): Condition,
-    terms: &Terms,
+    condition: BranchCondition,
+    terms: &TermTable,
     program: &Program,
     names: &[String],
 ) -> String {
     let term = |id: TermId| terms.show(id, program, names);
-    match question {
-        Question::Less(left, right) => {
-            format!("{} {} {}", term(left), if holds { "<" } else { ">=" }, term(right))
-        }
-        Question::Equal(left, right) => {
-            format!("{} {} {}", term(left), if holds { "==" } else { "!=" }, term(right))
-        }
-        Question::Integer(id) => {
-            format!("{} is {}", term(id), if holds { "an integer" } else { "a symbol" })
-        }
-        Question::Fits(id) => {
-            format!("{} {} in 64 bits", term(id), if holds { "fits" } else { "does not fit" })
-        }
+    match (condition.question, condition.answer) {
+        (ValueQuestion::Less(left, right), true) => format!("{} < {}", term(left), term(right)),
+        (ValueQuestion::Less(left, right), false) => format!("{} >= {}", term(left), term(right)),
+        (ValueQuestion::Equal(left, right), true) => format!("{} == {}", term(left), term(right)),
+        (ValueQuestion::Equal(left, right), false) => format!("{} != {}", term(left), term(right)),
+        (ValueQuestion::Integer(id), true) => format!("{} is an integer", term(id)),
+        (ValueQuestion::Integer(id), false) => format!("{} is a symbol", term(id)),
+        (ValueQuestion::Fits(id), true) => format!("{} fits in 64 bits", term(id)),
+        (ValueQuestion::Fits(id), false) => format!("{} does not fit in 64 bits", term(id)),
     }
 }
 
-/// Returns the number of symbols between two symbols, or before the second one. `usize::MAX` stands
-/// for infinitely many. The next symbol after `s` is `s` with a zero byte, so only such symbols
-/// have finitely many between them.
-fn between(before: Option<&str>, symbol: &str) -> usize {
-    let (rest, own) = match before {
-        None => (Some(symbol), 0),
-        Some(before) => (symbol.strip_prefix(before), 1),
-    };
-    match rest {
-        Some(zeros) if zeros.bytes().all(|byte| byte == 0) => zeros.len() - own,
+/// Returns how many symbols lie strictly between two symbols, or below `upper` if there is no
+/// `lower`. `usize::MAX` stands for infinitely many.
+///
+/// The successor of `s` is `s` with a zero byte appended. So the number is finite only if `upper`
+/// is `lower` followed by zero bytes.
+fn count_symbols_between(lower: Option<&str>, upper: &str) -> usize {
+    let is_all_zeros = |text: &str| text.bytes().all(|byte| byte == 0);
+    match lower {
+        None if is_all_zeros(upper) => upper.len(),
+        Some(lower) if upper.strip_prefix(lower).is_some_and(is_all_zeros) => {
+            upper.len() - lower.len() - 1
+        }
         _ => usize::MAX,
     }
 }
 
+fn is_computed(expr: &ast::Expr) -> bool {
+    !matches!(expr.kind, ExprKind::Term(_))
+}
+
+/// Returns the name under which the solver knows an unknown.
+pub(super) fn unknown_constant(number: usize) -> String {
+    format!("u{number}")
+}
+
+fn encode_is_integer(term: &str) -> String {
+    format!("(< {term} {FIRST_SYMBOL_PLACE})")
+}
+
+/// Returns the formula `i64::MIN <= term < end`.
+fn encode_range(term: &str, end: i128) -> String {
+    format!("(and (<= {} {term}) (< {term} {end}))", encode_integer(i64::MIN.into()))
+}
+
 /// Returns an integer in SMT-LIB, which has no negative literals.
-pub fn number(value: i128) -> String {
+pub(super) fn encode_integer(value: i128) -> String {
     if value < 0 { format!("(- {})", value.unsigned_abs()) } else { value.to_string() }
 }
 
-fn compared(comparator: Comparator, left: &str, right: &str) -> String {
+fn encode_comparison(comparator: Comparator, left: &str, right: &str) -> String {
     match comparator {
         Comparator::Eq => format!("(= {left} {right})"),
         Comparator::Ne => format!("(not (= {left} {right}))"),
@@ -281,9 +326,9 @@ fn compared(comparator: Comparator, left: &str, right: &str) -> String {
     }
 }
 
-/// Translates an arithmetic operation. Division truncates toward zero, and the remainder has the
-/// sign of the dividend. In SMT-LIB, the remainder is never negative.
-fn arithmetic(operator: BinaryOperator, left: &str, right: &str) -> String {
+/// Translates an arithmetic operation. Division in Dedalus truncates toward zero, whereas `div` in
+/// SMT-LIB is Euclidean. They agree unless the dividend is negative, so that case is mirrored.
+fn encode_arithmetic(operator: BinaryOperator, left: &str, right: &str) -> String {
     let quotient =
         || format!("(ite (>= {left} 0) (div {left} {right}) (- (div (- {left}) {right})))");
     match operator {

@@ -4,15 +4,19 @@
 //! conditions and earlier answers of the case, and then by a solver. If both answers are possible,
 //! the question stays open, and the case must be split.
 
-use crate::path_conditions::condition::{Condition, Line, Question};
-use crate::path_conditions::term::{Term, TermId, Terms};
-use crate::smt::stack::{Answer, Questions};
-use dedalus::program::Value;
+use crate::path_conditions::condition::{
+    BranchCondition, Line, ValueQuestion, encode_integer, unknown_constant,
+};
+use crate::path_conditions::term::{SymbolicTerm, TermId, TermTable};
+use crate::smt::answer::Satisfiability;
+use crate::smt::stack::StackSolver;
+use dedalus::program::{NodeId, Program, Value};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 
 /// How many questions were answered in which way.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: OracleStatistics
 pub struct Counts {
     /// The number of path conditions that the solver checked.
     pub solved: u64,
@@ -36,63 +40,88 @@ impl Counts {
 
 /// The reason why an evaluation ended early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: SymbolicHalt
 pub enum Halt {
-    /// Both answers to this question are possible.
-    Open(Question),
+    /// Both answers to this question are possible, so the case must be split.
+    Open(ValueQuestion),
     /// A limit was reached.
     Stopped(Bound),
 }
 
 /// A case: a set of valuations that agree on some questions.
 #[derive(Debug, Clone, Default)]
+// RENAME: PathCondition
 pub struct Case {
     /// The conditions that define the case, in the order in which cases were split.
-    pub path: Vec<Condition>,
-    answers: FxHashMap<Question, bool>,
+    pub path: Vec<BranchCondition>,
+    /// The answers on the path, and those that the solver has shown to follow from them.
+    answers: FxHashMap<ValueQuestion, bool>,
 }
 
 impl Case {
     /// Returns the part of the case in which the question has this answer.
     #[must_use]
-    pub fn with(&self, question: Question, answer: bool) -> Case {
+    pub fn with(&self, question: ValueQuestion, answer: bool) -> Case {
         let mut part = self.clone();
-        part.path.push((question, answer));
+        part.path.push(BranchCondition { question, answer });
         part.answers.insert(question, answer);
         part
+    }
+
+    /// Returns an answer that is already known, or that follows from one because `<`, `=` and `>`
+    /// exclude each other.
+    fn cached_answer(&self, question: ValueQuestion) -> Option<bool> {
+        if let Some(&answer) = self.answers.get(&question) {
+            return Some(answer);
+        }
+
+        let holds = |question| self.answers.get(&question) == Some(&true);
+        let is_excluded = match question {
+            ValueQuestion::Less(left, right) => {
+                holds(ValueQuestion::equal(left, right)) || holds(ValueQuestion::Less(right, left))
+            }
+            ValueQuestion::Equal(left, right) => {
+                holds(ValueQuestion::Less(left, right)) || holds(ValueQuestion::Less(right, left))
+            }
+            ValueQuestion::Integer(_) | ValueQuestion::Fits(_) => false,
+        };
+        if is_excluded { Some(false) } else { None }
     }
 }
 
 /// Answers questions about the current case.
 #[derive(Debug)]
+// RENAME: CaseOracle
 pub struct Oracle<'l> {
     /// The terms of all questions.
-    pub terms: Terms,
+    pub terms: TermTable,
     /// The current case.
     pub case: Case,
     /// How questions were answered, in all cases together.
     pub counts: Counts,
-    line: &'l Line,
+    encoding: &'l Line,
     budget: &'l Budget,
-    solver: Questions,
+    solver: StackSolver,
 }
 
 impl<'l> Oracle<'l> {
-    /// Creates an oracle for the unknowns of `line`. Its first case contains all valuations.
-    pub fn new(line: &'l Line, budget: &'l Budget) -> Self {
-        let solver = Questions::new(line.declarations.clone());
+    /// Creates an oracle for the unknowns of `encoding`. Its first case contains all valuations.
+    pub fn new(encoding: &'l Line, budget: &'l Budget) -> Self {
+        let solver = StackSolver::new(encoding.declarations.clone());
         Oracle {
-            terms: Terms::default(),
+            terms: TermTable::default(),
             case: Case::default(),
             counts: Counts::default(),
-            line,
+            encoding,
             budget,
             solver,
         }
     }
 
-    /// Returns the unknowns.
+    /// Returns the unknowns, and the encoding of their values.
+    // RENAME: encoding
     pub fn line(&self) -> &'l Line {
-        self.line
+        self.encoding
     }
 
     /// Returns the limits.
@@ -104,152 +133,153 @@ impl<'l> Oracle<'l> {
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn spend(&self) -> Result<(), Halt> {
+    pub fn check_budget(&self) -> Result<(), Halt> {
         self.budget.check().map_err(Halt::Stopped)
     }
 
     /// Returns the term for a value of the program, which may stand for an unknown.
     pub fn term(&mut self, value: Value) -> TermId {
-        let term = match self.line.unknown(value) {
-            Some(number) => Term::Unknown(number),
-            None => Term::Known(value),
+        let term = match self.encoding.unknown(value) {
+            Some(number) => SymbolicTerm::Unknown(number),
+            None => SymbolicTerm::Known(value),
         };
-        self.terms.id(term)
+        self.terms.intern(term)
+    }
+
+    /// Returns the [terms](Self::term) for the columns of a fact.
+    pub fn row(&mut self, values: &[Value]) -> Box<[TermId]> {
+        values.iter().map(|&value| self.term(value)).collect()
+    }
+
+    /// Returns what the solver must assume for the current case and `more`.
+    fn assertions(&self, more: &[BranchCondition]) -> Vec<String> {
+        let mut assertions = self.encoding.base_assertions.clone();
+        for &condition in self.case.path.iter().chain(more) {
+            assertions.push(self.encoding.encode_condition(&self.terms, condition));
+        }
+        assertions
     }
 
     /// Returns whether some valuation satisfies the conditions of the case and `more`.
     ///
     /// # Errors
     /// Returns an error if the solver finds no answer.
-    pub fn is_possible(&mut self, more: &[Condition]) -> Result<bool, Halt> {
-        let conditions =
-            self.case.path.iter().chain(more).map(|&one| self.line.condition(&self.terms, one));
-        let assertions: Vec<String> = self.line.given.iter().cloned().chain(conditions).collect();
+    pub fn is_possible(&mut self, more: &[BranchCondition]) -> Result<bool, Halt> {
         self.counts.solved += 1;
-        match self.solver.ask(&assertions, self.budget) {
-            Answer::Possible => Ok(true),
-            Answer::Impossible => {
+        match self.solver.check(&self.assertions(more), self.budget) {
+            Satisfiability::Sat => Ok(true),
+            Satisfiability::Unsat => {
                 self.counts.cut += 1;
                 Ok(false)
             }
-            Answer::Unknown => {
-                self.budget.check().map_err(Halt::Stopped)?;
+            Satisfiability::Unknown => {
+                self.check_budget()?;
                 Err(Halt::Stopped(Bound::Solver))
             }
         }
     }
 
-    /// Returns a place for each unknown so that the conditions of the case hold. Small integers are
-    /// preferred.
+    /// Returns a valuation of the current case, as a [place](super::condition) for each unknown.
+    /// Small positive integers are preferred, because they make counterexamples easy to read.
     ///
     /// # Errors
-    /// Returns an error if the solver finds no places.
+    /// Returns an error if the solver finds no valuation.
+    // RENAME: sample
     pub fn places(&mut self) -> Result<Vec<i128>, Halt> {
-        let conditions = self.case.path.iter().map(|&one| self.line.condition(&self.terms, one));
-        let mut assertions: Vec<String> =
-            self.line.given.iter().cloned().chain(conditions).collect();
-        let unknowns = self.line.names.len();
+        let mut assertions = self.assertions(&[]);
         let mut places = Vec::new();
-        for number in 0..unknowns {
-            let mut place = None;
-            for candidate in 1..=unknowns {
-                assertions.push(format!("(= u{number} {candidate})"));
-                if self.solver.ask(&assertions, self.budget) == Answer::Possible {
-                    place = i128::try_from(candidate).ok();
-                    break;
-                }
-                assertions.pop();
-            }
-            let place = match place {
-                Some(place) => place,
-                None => {
-                    let name = format!("u{number}");
-                    let place = self
-                        .solver
-                        .value(&assertions, &name, self.budget)
-                        .ok_or(Halt::Stopped(Bound::Solver))?;
-                    assertions.push(format!("(= {name} {})", super::condition::number(place)));
-                    place
-                }
-            };
-            places.push(place);
+        for number in 0..self.encoding.names.len() {
+            places.push(self.fix_unknown(number, &mut assertions)?);
         }
         Ok(places)
     }
 
-    /// Returns further [places](Self::places) in the current case, at most `count` of them. Each
-    /// avoids one of the integers that were chosen before, for one unknown after another.
-    pub fn other_places(&mut self, count: usize) -> Vec<Vec<i128>> {
-        let whole = self.case.clone();
-        let mut found = Vec::new();
-        let Ok(mut latest) = self.places() else { return found };
+    /// Chooses a place for an unknown that the assertions allow, and appends this choice to them.
+    fn fix_unknown(&self, number: usize, assertions: &mut Vec<String>) -> Result<i128, Halt> {
+        let constant = unknown_constant(number);
+        for candidate in 1..=self.encoding.names.len() as i128 {
+            assertions.push(format!("(= {constant} {candidate})"));
+            if self.solver.check(assertions, self.budget) == Satisfiability::Sat {
+                return Ok(candidate);
+            }
+            assertions.pop();
+        }
 
-        for unknown in (0..latest.len()).cycle().take(count) {
-            let Ok(integer) = i64::try_from(latest[unknown]) else { continue };
-            let is_same = equal(
-                self.terms.id(Term::Unknown(unknown as u32)),
-                self.terms.id(Term::Known(Value::Int(integer))),
-            );
-            if self.is_possible(&[(is_same, false)]) == Ok(true) {
-                self.case = self.case.with(is_same, false);
+        let Some(place) = self.solver.value(assertions, &constant, self.budget) else {
+            return Err(Halt::Stopped(Bound::Solver));
+        };
+        assertions.push(format!("(= {constant} {})", encode_integer(place)));
+        Ok(place)
+    }
+
+    /// Returns at most `count` further [valuations](Self::places) of the current case. To get each,
+    /// it rules out the latest value of one unknown, taking the unknowns in turn.
+    // RENAME: further_samples
+    pub fn other_places(&mut self, count: usize) -> Vec<Vec<i128>> {
+        let original_case = self.case.clone();
+        let mut samples = Vec::new();
+        let Ok(mut latest) = self.places() else { return samples };
+
+        for number in (0..latest.len()).cycle().take(count) {
+            // Only integers are ruled out, because a new symbol has no term.
+            let Ok(integer) = i64::try_from(latest[number]) else { continue };
+            let unknown = self.terms.intern(SymbolicTerm::Unknown(number));
+            let value = self.terms.intern(SymbolicTerm::Known(Value::Int(integer)));
+            let is_unchanged = ValueQuestion::equal(unknown, value);
+            if self.allows_answer(is_unchanged, false) == Ok(true) {
+                self.case = self.case.with(is_unchanged, false);
                 let Ok(places) = self.places() else { break };
                 latest.clone_from(&places);
-                found.push(places);
+                samples.push(places);
             }
         }
-        self.case = whole;
-        found
+
+        self.case = original_case;
+        samples
     }
 
-    /// Answers a question from its terms and the case, without the solver.
-    pub fn glance(&mut self, question: Question) -> Option<bool> {
-        let known = |id: TermId| self.terms.known(id);
-        let simple = match question {
-            Question::Equal(left, right) if left == right => Some(true),
-            Question::Less(left, right) if left == right => Some(false),
-            Question::Equal(left, right) => {
-                known(left).zip(known(right)).map(|(left, right)| left == right)
-            }
-            Question::Less(left, right) => {
-                known(left).zip(known(right)).map(|(left, right)| left < right)
-            }
-            Question::Integer(term) => match self.terms.get(term) {
-                Term::Known(value) => Some(value.integer().is_some()),
-                Term::Unknown(_) => None,
-                // Arithmetic terms only occur after the question whether they fit in 64 bits.
-                Term::Negate(_) | Term::Binary(..) => Some(true),
+    fn allows_answer(&mut self, question: ValueQuestion, answer: bool) -> Result<bool, Halt> {
+        self.is_possible(&[BranchCondition { question, answer }])
+    }
+
+    fn answer_without_solver(&mut self, question: ValueQuestion) -> Option<bool> {
+        if let Some(answer) = self.answer_from_terms(question) {
+            return Some(answer);
+        }
+        let answer = self.case.cached_answer(question)?;
+        self.counts.cached += 1;
+        Some(answer)
+    }
+
+    fn answer_from_terms(&self, question: ValueQuestion) -> Option<bool> {
+        let terms = &self.terms;
+        match question {
+            ValueQuestion::Equal(left, right) if left == right => Some(true),
+            ValueQuestion::Less(left, right) if left == right => Some(false),
+            ValueQuestion::Equal(left, right) => Some(terms.known(left)? == terms.known(right)?),
+            ValueQuestion::Less(left, right) => Some(terms.known(left)? < terms.known(right)?),
+            ValueQuestion::Integer(term) => match terms.get(term) {
+                SymbolicTerm::Known(value) => Some(value.integer().is_some()),
+                SymbolicTerm::Unknown(_) => None,
+                // The result of arithmetic is used only once it is known to fit in 64 bits.
+                SymbolicTerm::Negate(_) | SymbolicTerm::Binary(..) => Some(true),
             },
-            Question::Fits(_) => None,
-        };
-        if simple.is_some() {
-            return simple;
+            ValueQuestion::Fits(_) => None,
         }
-        let answers = &self.case.answers;
-        let told = |question: Question, answer: bool| answers.get(&question) == Some(&answer);
-        let answer = answers.get(&question).copied().or_else(|| match question {
-            Question::Less(left, right) => (told(equal(left, right), true)
-                || told(Question::Less(right, left), true))
-            .then_some(false),
-            Question::Equal(left, right) => (told(Question::Less(left, right), true)
-                || told(Question::Less(right, left), true))
-            .then_some(false),
-            Question::Integer(_) | Question::Fits(_) => None,
-        });
-        self.counts.cached += u64::from(answer.is_some());
-        answer
     }
 
-    /// Answers a question.
+    /// Returns the answer that all valuations of the current case give to a question.
     ///
     /// # Errors
     /// Returns an error if both answers are possible, or if a limit is reached.
-    pub fn ask(&mut self, question: Question) -> Result<bool, Halt> {
-        if let Some(answer) = self.glance(question) {
+    pub fn ask(&mut self, question: ValueQuestion) -> Result<bool, Halt> {
+        if let Some(answer) = self.answer_without_solver(question) {
             return Ok(answer);
         }
-        let answer = if !self.is_possible(&[(question, true)])? {
+
+        let answer = if !self.allows_answer(question, true)? {
             false
-        } else if !self.is_possible(&[(question, false)])? {
+        } else if !self.allows_answer(question, false)? {
             true
         } else {
             return Err(Halt::Open(question));
@@ -263,7 +293,7 @@ impl<'l> Oracle<'l> {
     /// # Errors
     /// Returns the same errors as [`Oracle::ask`].
     pub fn equal(&mut self, left: TermId, right: TermId) -> Result<bool, Halt> {
-        self.ask(equal(left, right))
+        self.ask(ValueQuestion::equal(left, right))
     }
 
     /// Returns whether the first term is less than the second one.
@@ -271,18 +301,21 @@ impl<'l> Oracle<'l> {
     /// # Errors
     /// Returns the same errors as [`Oracle::ask`].
     pub fn less(&mut self, left: TermId, right: TermId) -> Result<bool, Halt> {
-        self.ask(Question::Less(left, right))
+        self.ask(ValueQuestion::Less(left, right))
     }
 
-    /// Returns whether the terms of each pair are equal. If one pair is known to differ, no
-    /// question is asked.
+    /// Returns whether the terms of each pair are equal.
     ///
     /// # Errors
     /// Returns the same errors as [`Oracle::ask`].
     pub fn all_equal(&mut self, pairs: &[(TermId, TermId)]) -> Result<bool, Halt> {
-        if pairs.iter().any(|&(left, right)| self.glance(equal(left, right)) == Some(false)) {
-            return Ok(false);
+        // If one pair is known to differ, asking about the others would split the case needlessly.
+        for &(left, right) in pairs {
+            if self.answer_without_solver(ValueQuestion::equal(left, right)) == Some(false) {
+                return Ok(false);
+            }
         }
+
         for &(left, right) in pairs {
             if !self.equal(left, right)? {
                 return Ok(false);
@@ -290,8 +323,25 @@ impl<'l> Oracle<'l> {
         }
         Ok(true)
     }
-}
 
-fn equal(left: TermId, right: TermId) -> Question {
-    Question::Equal(left.min(right), left.max(right))
+    /// Like [`Self::all_equal`], for the columns of two rows.
+    pub(super) fn equal_rows(&mut self, left: &[TermId], right: &[TermId]) -> Result<bool, Halt> {
+        let pairs: Vec<_> = left.iter().copied().zip(right.iter().copied()).collect();
+        self.all_equal(&pairs)
+    }
+
+    /// Returns the node whose name is equal to a term, if there is one.
+    pub(super) fn find_node(
+        &mut self,
+        program: &Program,
+        term: TermId,
+    ) -> Result<Option<NodeId>, Halt> {
+        for node in program.node_ids() {
+            let name = self.term(program.node_value(node));
+            if self.equal(term, name)? {
+                return Ok(Some(node));
+            }
+        }
+        Ok(None)
+    }
 }

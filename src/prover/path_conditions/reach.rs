@@ -1,196 +1,226 @@
-//! Evaluates the steps of all runs over terms. This is used if [`super::possible`] finds no end or
-//! too many facts.
+//! Settles a case by evaluating the steps of all runs over terms. This is more precise than
+//! [`super::possible`], and can terminate where that derives new facts forever.
 //!
-//! It is a breadth-first search of the transition system (semantics §2), with rows instead of
+//! It is a breadth-first search of the transition system (semantics §2), with symbolic
 //! facts. Each local step is evaluated exactly, so negated atoms are decided by the facts of the
 //! step. This makes a difference if a program removes facts: an amount that was withdrawn once is
 //! not withdrawn again.
 //!
-//! Deliveries are simplified. A step delivers at most one copy of each message. Two copies in
-//! flight stand for any number of copies, so this number never decreases. This adds steps, and
-//! leaves none out.
+//! Messages in flight are counted as none, one or many (a counter abstraction). A step delivers at
+//! most one copy of each message, and taking one from many leaves many. This adds steps, and leaves
+//! none out.
 
 use crate::path_conditions::oracle::{Halt, Oracle};
-use crate::path_conditions::possible::{Possible, Row, relevant};
+use crate::path_conditions::possible::{TermFact, TermRow, local_step, relevant};
 use dedalus::program::{NodeId, Program, RelationId, When};
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::Bound;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The maximum number of states.
 const MAX_STATES: usize = 5_000;
-/// The maximum number of different messages in flight to one node. All subsets of them are
-/// delivered.
+
+/// The maximum number of different messages in flight to one node. It is small because each subset
+/// of them is delivered.
 const MAX_IN_FLIGHT: usize = 10;
-/// This number of copies stands for any larger number, too.
-const MANY: u8 = 2;
 
-/// A fact at some node.
-type Fact = (RelationId, Row);
+/// How many copies of a message are in flight.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Copies {
+    One,
+    Many,
+}
 
-/// The local state of a node.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-struct Local {
-    carried: BTreeSet<Fact>,
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct NodeState {
+    carried: BTreeSet<TermFact>,
     /// The number of the node's next step. It stops increasing after the last event.
     step: u64,
 }
 
-/// A state of the whole system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-struct State {
-    nodes: Vec<Local>,
-    in_flight: Vec<BTreeMap<Fact, u8>>,
+struct GlobalState {
+    nodes: Vec<NodeState>,
+    /// The messages in flight to each node.
+    in_flight: Vec<BTreeMap<TermFact, Copies>>,
 }
 
-/// The result of a local step.
-#[derive(Debug, Clone)]
-struct StepResult {
-    next: BTreeSet<Fact>,
-    sent: BTreeSet<(NodeId, Fact)>,
+/// Everything that a local step depends on.
+#[derive(PartialEq, Eq, Hash)]
+struct StepInput {
+    node: NodeId,
+    state: NodeState,
+    delivered: BTreeSet<TermFact>,
 }
 
-struct Reach<'p, 'o, 'l> {
-    program: &'p Program,
-    oracle: &'o mut Oracle<'l>,
-    relevant: Vec<bool>,
-    /// For each node, the facts that occurred. No two of them are equal.
-    met: Vec<FxHashMap<RelationId, Vec<Row>>>,
-    steps: FxHashMap<(NodeId, Local, BTreeSet<Fact>), StepResult>,
+#[derive(Debug, Clone, Default)]
+struct StepOutput {
+    carried: BTreeSet<TermFact>,
+    /// The messages, each with its addressee.
+    sent: BTreeSet<(NodeId, TermFact)>,
 }
 
-/// Settles the current case of the oracle.
+/// Asks the oracle every question that a run may ask. If this succeeds, its current case is
+/// settled.
 ///
 /// # Errors
-/// Returns the first question with two possible answers, or the limit that was reached.
+/// Returns the first question with two possible answers, or the limit that was reached. Observer
+/// rules are not supported, and are reported as a limit so that the caller tries the other method.
 pub fn decide_conditions(program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
     if !program.observers.is_empty() {
         return Err(Halt::Stopped(Bound::Facts));
     }
-    let met = vec![FxHashMap::default(); program.nodes.len()];
-    let mut reach =
-        Reach { program, oracle, relevant: relevant(program), met, steps: FxHashMap::default() };
-    let local = Local { carried: BTreeSet::new(), step: 1 };
-    let initial = State {
-        nodes: vec![local; program.nodes.len()],
-        in_flight: vec![BTreeMap::new(); program.nodes.len()],
+    let mut search = SymbolicSearch {
+        program,
+        oracle,
+        is_relevant: relevant(program),
+        representatives: FxHashMap::default(),
+        step_cache: FxHashMap::default(),
     };
-    let mut seen: FxHashSet<State> = FxHashSet::default();
-    seen.insert(initial.clone());
-    let mut queue = VecDeque::from([initial]);
-    while let Some(state) = queue.pop_front() {
-        for node in program.node_ids() {
-            let waiting: Vec<Fact> = state.in_flight[node.0 as usize].keys().cloned().collect();
-            if waiting.len() > MAX_IN_FLIGHT {
-                return Err(Halt::Stopped(Bound::Transitions));
-            }
-            for part in 0..1usize << waiting.len() {
-                reach.oracle.spend()?;
-                let chosen = waiting.iter().enumerate().filter(|(i, _)| part >> i & 1 == 1);
-                let delivered: BTreeSet<Fact> = chosen.map(|(_, fact)| fact.clone()).collect();
-                let successor = reach.successor(&state, node, delivered)?;
-                if seen.insert(successor.clone()) {
-                    if seen.len() > MAX_STATES.min(reach.oracle.budget().max_states) {
-                        return Err(Halt::Stopped(Bound::States));
-                    }
-                    queue.push_back(successor);
-                }
-            }
-        }
-    }
-    Ok(())
+    search.run()
 }
 
-impl Reach<'_, '_, '_> {
-    fn successor(
-        &mut self,
-        state: &State,
-        node: NodeId,
-        delivered: BTreeSet<Fact>,
-    ) -> Result<State, Halt> {
-        let index = node.0 as usize;
-        let mut successor = state.clone();
-        let buffer = &mut successor.in_flight[index];
-        for fact in &delivered {
-            match buffer.get_mut(fact) {
-                Some(1) => {
-                    buffer.remove(fact);
+struct SymbolicSearch<'s, 'l> {
+    program: &'s Program,
+    oracle: &'s mut Oracle<'l>,
+    is_relevant: Vec<bool>,
+    /// The rows that have occurred in any step, of which no two are equal in the current case.
+    representatives: FxHashMap<(NodeId, RelationId), Vec<TermRow>>,
+    step_cache: FxHashMap<StepInput, StepOutput>,
+}
+
+impl SymbolicSearch<'_, '_> {
+    fn run(&mut self) -> Result<(), Halt> {
+        let max_states = MAX_STATES.min(self.oracle.budget().max_states);
+        let node_count = self.program.nodes.len();
+        let initial = GlobalState {
+            nodes: vec![NodeState { carried: BTreeSet::new(), step: 1 }; node_count],
+            in_flight: vec![BTreeMap::new(); node_count],
+        };
+        let mut seen = FxHashSet::from_iter([initial.clone()]);
+        let mut queue = VecDeque::from([initial]);
+
+        while let Some(state) = queue.pop_front() {
+            for node in self.program.node_ids() {
+                let inbox = &state.in_flight[node];
+                if inbox.len() > MAX_IN_FLIGHT {
+                    return Err(Halt::Stopped(Bound::Transitions));
                 }
-                Some(copies) if *copies < MANY => *copies -= 1,
-                _ => {}
+
+                for delivered in subsets(inbox) {
+                    self.oracle.check_budget()?;
+                    let successor = self.successor(&state, node, delivered)?;
+                    if seen.insert(successor.clone()) {
+                        if seen.len() > max_states {
+                            return Err(Halt::Stopped(Bound::States));
+                        }
+                        queue.push_back(successor);
+                    }
+                }
             }
         }
-        let StepResult { next, sent } = self.step(node, &state.nodes[index], delivered)?;
-        let step = (state.nodes[index].step + 1).min(self.program.last_event(node) + 1);
-        successor.nodes[index] = Local { carried: next, step };
-        for (addressee, fact) in sent {
-            let copies = successor.in_flight[addressee.0 as usize].entry(fact).or_insert(0);
-            *copies = (*copies + 1).min(MANY);
+        Ok(())
+    }
+
+    fn successor(
+        &mut self,
+        state: &GlobalState,
+        node: NodeId,
+        delivered: BTreeSet<TermFact>,
+    ) -> Result<GlobalState, Halt> {
+        let mut successor = state.clone();
+        let inbox = &mut successor.in_flight[node];
+        for message in &delivered {
+            if inbox.get(message) == Some(&Copies::One) {
+                inbox.remove(message);
+            }
+        }
+
+        let input = StepInput { node, state: state.nodes[node].clone(), delivered };
+        let StepOutput { carried, sent } = self.step(input)?;
+        let step = state.nodes[node].step.min(self.program.last_event(node)) + 1;
+        successor.nodes[node] = NodeState { carried, step };
+
+        for (addressee, message) in sent {
+            successor.in_flight[addressee]
+                .entry(message)
+                .and_modify(|copies| *copies = Copies::Many)
+                .or_insert(Copies::One);
         }
         Ok(successor)
     }
 
     /// Evaluates a local step (semantics §2).
-    fn step(
-        &mut self,
-        node: NodeId,
-        local: &Local,
-        delivered: BTreeSet<Fact>,
-    ) -> Result<StepResult, Halt> {
-        let key = (node, local.clone(), delivered);
-        if let Some(outcome) = self.steps.get(&key) {
-            return Ok(outcome.clone());
+    fn step(&mut self, input: StepInput) -> Result<StepOutput, Halt> {
+        if let Some(output) = self.step_cache.get(&input) {
+            return Ok(output.clone());
         }
-        let program = self.program;
-        let mut input: Vec<Fact> = key.2.iter().chain(&local.carried).cloned().collect();
-        for given in program.facts.iter().filter(|given| given.node == node) {
-            let due = match given.when {
-                When::Always => true,
-                When::Step(step) => step == local.step,
-            };
-            if due && self.relevant[given.fact.relation.0 as usize] {
-                let row = given.fact.values.iter().map(|&value| self.oracle.term(value)).collect();
-                input.push((given.fact.relation, row));
-            }
+
+        let facts = self.input_facts(&input);
+        let step = local_step(self.program, self.oracle, &self.is_relevant, input.node, facts)?;
+        // Whether a fact is permanently true depends on which facts of different steps are equal,
+        // so the oracle must be asked even about those that are neither carried nor sent.
+        for fact in step.holds {
+            self.canonicalize(input.node, fact)?;
         }
-        let derived = Possible::local_step(program, self.oracle, &self.relevant, node, input)?;
-        // Facts of different steps must also be compared, because a permanently true fact holds in
-        // many steps.
-        for (relation, row) in derived.holds {
-            self.one(node, relation, row)?;
+
+        let mut output = StepOutput::default();
+        for fact in step.carried {
+            output.carried.insert(self.canonicalize(input.node, fact)?);
         }
-        let mut outcome = StepResult { next: BTreeSet::new(), sent: BTreeSet::new() };
-        for (_, relation, row) in derived.next {
-            let row = self.one(node, relation, row)?;
-            outcome.next.insert((relation, row));
+        for (addressee, message) in step.sent {
+            output.sent.insert((addressee, self.canonicalize(addressee, message)?));
         }
-        for (addressee, relation, row) in derived.sent {
-            let row = self.one(addressee, relation, row)?;
-            outcome.sent.insert((addressee, (relation, row)));
-        }
-        self.steps.insert(key, outcome.clone());
-        Ok(outcome)
+        self.step_cache.insert(input, output.clone());
+        Ok(output)
     }
 
-    /// Returns the row that represents all rows equal to this one.
-    fn one(&mut self, node: NodeId, relation: RelationId, row: Row) -> Result<Row, Halt> {
-        let met = self.met[node.0 as usize].entry(relation).or_default();
-        if met.contains(&row) {
-            return Ok(row);
-        }
-        let is_known = |oracle: &Oracle<'_>, row: &Row| {
-            row.iter().all(|&term| oracle.terms.known(term).is_some())
-        };
-        for other in met.iter() {
-            if is_known(self.oracle, &row) && is_known(self.oracle, other) {
-                continue;
-            }
-            let pairs: Vec<_> = row.iter().copied().zip(other.iter().copied()).collect();
-            if self.oracle.all_equal(&pairs)? {
-                return Ok(other.clone());
+    /// Returns the facts that a step starts with: the delivered, the carried and the given ones.
+    fn input_facts(&mut self, input: &StepInput) -> Vec<TermFact> {
+        let mut facts: Vec<TermFact> =
+            input.delivered.iter().chain(&input.state.carried).cloned().collect();
+        for given in self.program.facts.iter().filter(|given| given.node == input.node) {
+            let relation = given.fact.relation;
+            let holds_now = match given.when {
+                When::Always => true,
+                When::Step(step) => step == input.state.step,
+            };
+            if holds_now && self.is_relevant[relation.0 as usize] {
+                facts.push(TermFact { relation, row: self.oracle.row(&given.fact.values) });
             }
         }
-        met.push(row.clone());
-        Ok(row)
+        facts
     }
+
+    /// Returns the first fact at this node that was equal to `fact`. In a case with `?x == ?y`, for
+    /// example, `r(?y)` becomes `r(?x)` if that has occurred before.
+    fn canonicalize(&mut self, node: NodeId, fact: TermFact) -> Result<TermFact, Halt> {
+        let representatives = self.representatives.entry((node, fact.relation)).or_default();
+        if representatives.contains(&fact.row) {
+            return Ok(fact);
+        }
+
+        let has_unknowns = self.oracle.terms.has_unknowns(&fact.row);
+        for row in representatives.iter() {
+            let may_be_equal = has_unknowns || self.oracle.terms.has_unknowns(row);
+            if may_be_equal && self.oracle.equal_rows(&fact.row, row)? {
+                return Ok(TermFact { row: row.clone(), ..fact });
+            }
+        }
+        representatives.push(fact.row.clone());
+        Ok(fact)
+    }
+}
+
+/// Iterates over all subsets of the messages in an inbox, by counting in binary.
+fn subsets(inbox: &BTreeMap<TermFact, Copies>) -> impl Iterator<Item = BTreeSet<TermFact>> {
+    let subset_count: usize = 1 << inbox.len();
+    (0..subset_count).map(|mask| {
+        let mut subset = BTreeSet::new();
+        for (bit, message) in inbox.keys().enumerate() {
+            if mask & (1 << bit) != 0 {
+                subset.insert(message.clone());
+            }
+        }
+        subset
+    })
 }

@@ -1,21 +1,21 @@
-//! Terms over unknown constants. Equal terms have the same number, so a term is never compared with
-//! itself.
+//! Symbolic values, such as `?x + 1`. They are hash-consed, so identical terms have the same
+//! [`TermId`] and are known to be equal without a solver.
 
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{Program, Value};
 use rustc_hash::FxHashMap;
 
-/// The number of a term.
+/// Identifies a term in a [`TermTable`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TermId(u32);
 
 /// A value that may depend on unknown constants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Term {
+pub enum SymbolicTerm {
     /// A known value.
     Known(Value),
     /// The unknown constant with this number.
-    Unknown(u32),
+    Unknown(usize),
     /// Unary minus.
     Negate(TermId),
     /// An arithmetic operation on two integers.
@@ -24,50 +24,60 @@ pub enum Term {
 
 /// The terms that an evaluation uses.
 #[derive(Debug, Clone, Default)]
-pub struct Terms {
-    list: Vec<Term>,
-    index: FxHashMap<Term, TermId>,
+pub struct TermTable {
+    list: Vec<SymbolicTerm>,
+    index: FxHashMap<SymbolicTerm, TermId>,
 }
 
-impl Terms {
-    /// Returns the number of a term. Adds the term if it is new.
-    pub fn id(&mut self, term: Term) -> TermId {
+impl TermTable {
+    /// Returns the identifier of a term, adding the term if it is new.
+    pub fn intern(&mut self, term: SymbolicTerm) -> TermId {
         *self.index.entry(term).or_insert_with(|| {
+            let id = TermId(self.list.len() as u32);
             self.list.push(term);
-            TermId(self.list.len() as u32 - 1)
+            id
         })
     }
 
-    /// Returns the term with this number.
-    pub fn get(&self, id: TermId) -> Term {
-        self.list[id.0 as usize]
+    /// Returns the term with this identifier.
+    pub fn get(&self, TermId(index): TermId) -> SymbolicTerm {
+        self.list[index as usize]
     }
 
     /// Returns the value of a term without unknowns.
     pub fn known(&self, id: TermId) -> Option<Value> {
         match self.get(id) {
-            Term::Known(value) => Some(value),
+            SymbolicTerm::Known(value) => Some(value),
             _ => None,
         }
+    }
+
+    /// Returns the value of a term that is a known integer.
+    pub fn known_integer(&self, id: TermId) -> Option<i64> {
+        self.known(id)?.integer()
+    }
+
+    /// Whether any of these terms depends on an unknown.
+    pub fn has_unknowns(&self, row: &[TermId]) -> bool {
+        row.iter().any(|&term| self.known(term).is_none())
     }
 
     /// Returns the term in the syntax of the language. `names` has the names of the unknowns.
     pub fn show(&self, id: TermId, program: &Program, names: &[String]) -> String {
         match self.get(id) {
-            Term::Known(value) => program.show_value(value),
-            Term::Unknown(number) => format!("?{}", names[number as usize]),
-            Term::Negate(inner) => format!("-({})", self.show(inner, program, names)),
-            Term::Binary(operator, left, right) => {
-                let side = |id: TermId| {
-                    let shown = self.show(id, program, names);
-                    if matches!(self.get(id), Term::Binary(..)) {
-                        format!("({shown})")
-                    } else {
-                        shown
-                    }
-                };
-                format!("{} {operator} {}", side(left), side(right))
+            SymbolicTerm::Known(value) => program.show_value(value),
+            SymbolicTerm::Unknown(number) => format!("?{}", names[number]),
+            SymbolicTerm::Negate(inner) => format!("-({})", self.show(inner, program, names)),
+            SymbolicTerm::Binary(operator, left, right) => {
+                let left = self.show_operand(left, program, names);
+                let right = self.show_operand(right, program, names);
+                format!("{left} {operator} {right}")
             }
         }
+    }
+
+    fn show_operand(&self, id: TermId, program: &Program, names: &[String]) -> String {
+        let text = self.show(id, program, names);
+        if matches!(self.get(id), SymbolicTerm::Binary(..)) { format!("({text})") } else { text }
     }
 }

@@ -1,210 +1,244 @@
-//! Computes the possible values of aggregates. In a run, a group may contain any subset of its
-//! possible facts, so there is a row for each possible value.
+//! Computes the possible values of aggregates over symbolic facts.
+//!
+//! A step of a run may have any subset of the possible facts, so a group can have several results.
+//! If `bid(?x)` and `bid(?y)` are possible and differ, then `total(sum<B>) :- bid(B);` gives
+//! `total(?x)`, `total(?y)` and `total(?x + ?y)`. In [`Mode::OneStep`], it gives only the last.
 
-use crate::path_conditions::condition::Question;
+use super::{Binding, Mode, Site, SymbolicEvaluator, TermRow};
+use crate::path_conditions::condition::ValueQuestion;
 use crate::path_conditions::oracle::Halt;
-use crate::path_conditions::possible::{Binding, Possible, index};
-use crate::path_conditions::term::{Term, TermId};
+use crate::path_conditions::term::{SymbolicTerm, TermId};
 use dedalus::program::rule::{AggregateFunction, Behavior, BinaryOperator};
-use dedalus::program::{Aggregate, HeadTerm, NodeId, Rule, Value};
+use dedalus::program::{Aggregate, HeadTerm, Rule};
+use itertools::Itertools as _;
 use semantics::budget::Bound;
 use std::cmp::Ordering;
 
 /// The maximum number of tuples in a sum. Each subset of them may have a different sum.
 const MAX_SUMMED: usize = 12;
+
 /// The maximum number of rows for one group.
 const MAX_ROWS: usize = 1 << 14;
 
-/// The bindings whose heads have the same destination and the same columns without aggregates.
+/// What an aggregate ranges over: the aggregated value followed by its keys, as in `sum<W; N>`.
+type Tuple = Vec<TermId>;
+
+/// The matches of a rule whose heads agree in everything but their aggregates.
 struct Group {
-    place: Option<NodeId>,
-    plain: Vec<TermId>,
-    /// For each aggregate, the distinct tuples that it may range over.
-    members: Vec<Vec<Vec<TermId>>>,
+    destination: Site,
+    /// The columns of the head that are not aggregates.
+    key: Vec<TermId>,
+    /// For each aggregate of the head, its distinct tuples.
+    tuples: Vec<Vec<Tuple>>,
 }
 
-impl Possible<'_, '_, '_> {
-    /// Adds what a rule with aggregates may derive.
-    pub(super) fn aggregate(
+impl SymbolicEvaluator<'_, '_> {
+    /// Adds what a rule with aggregates may derive from these matches of its body.
+    pub(super) fn apply_aggregates(
         &mut self,
         rule: &Rule,
-        node: Option<NodeId>,
+        site: Site,
         bindings: &[Binding],
     ) -> Result<(), Halt> {
-        let aggregates: Vec<&Aggregate> = (rule.head.terms.iter())
-            .filter_map(|term| match term {
-                HeadTerm::Aggregate(aggregate) => Some(aggregate),
-                HeadTerm::Expr(_) => None,
-            })
-            .collect();
-        let mut groups: Vec<Group> = Vec::new();
-        for binding in bindings {
-            let Some(plain) = self.plain(rule, binding)? else { continue };
-            let Some(places) = self.destinations(rule, node, binding)? else { continue };
-            for place in places {
-                let group = self.group(&mut groups, place, &plain, aggregates.len())?;
-                for (number, aggregate) in aggregates.iter().enumerate() {
-                    let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-                    let tuple: Vec<TermId> =
-                        variables.filter_map(|&variable| binding[index(variable)]).collect();
-                    let members = &mut groups[group].members[number];
-                    if !self.is_member(members, &tuple)? {
-                        members.push(tuple);
-                    }
-                }
+        for group in self.group_matches(rule, site, bindings)? {
+            let mut results = Vec::new();
+            for (aggregate, tuples) in aggregates_of(rule).zip(&group.tuples) {
+                let values: Vec<TermId> = tuples.iter().map(|tuple| tuple[0]).collect();
+                results.push(self.possible_results(aggregate.function, &values)?);
             }
-        }
-        for group in groups {
-            let mut values = Vec::new();
-            for (aggregate, members) in aggregates.iter().zip(&group.members) {
-                values.push(self.values(aggregate.function, members)?);
-            }
-            if values.iter().map(Vec::len).product::<usize>() > MAX_ROWS {
+
+            let row_count: usize = results.iter().map(Vec::len).product();
+            if row_count > MAX_ROWS {
                 return Err(Halt::Stopped(Bound::Facts));
             }
-            for chosen in combinations(&values) {
-                let (mut plain, mut chosen) = (group.plain.iter(), chosen.into_iter());
-                let column = |term: &HeadTerm| match term {
-                    HeadTerm::Expr(_) => plain.next().copied(),
-                    HeadTerm::Aggregate(_) => chosen.next(),
-                };
-                let row = rule.head.terms.iter().filter_map(column).collect();
-                self.insert(group.place, rule.head.relation, row)?;
+            for combination in results.into_iter().multi_cartesian_product() {
+                let row = head_row(rule, &group.key, &combination);
+                self.insert(group.destination, rule.head.relation, row)?;
             }
         }
         Ok(())
     }
 
-    /// Returns the index of the group with these columns. Adds the group if it is new.
-    fn group(
+    fn group_matches(
         &mut self,
-        groups: &mut Vec<Group>,
-        place: Option<NodeId>,
-        plain: &[TermId],
-        aggregates: usize,
-    ) -> Result<usize, Halt> {
-        for (i, group) in groups.iter().enumerate().filter(|(_, group)| group.place == place) {
-            let pairs: Vec<(TermId, TermId)> =
-                group.plain.iter().copied().zip(plain.iter().copied()).collect();
-            if self.oracle.all_equal(&pairs)? {
-                return Ok(i);
+        rule: &Rule,
+        site: Site,
+        bindings: &[Binding],
+    ) -> Result<Vec<Group>, Halt> {
+        let mut groups = Vec::new();
+        for binding in bindings {
+            let Some(key) = self.unaggregated_columns(rule, binding)? else { continue };
+            for destination in self.destinations(rule, site, binding)? {
+                let index = match self.find_group(&groups, destination, &key)? {
+                    Some(index) => index,
+                    None => {
+                        let tuples = vec![Vec::new(); aggregates_of(rule).count()];
+                        groups.push(Group { destination, key: key.clone(), tuples });
+                        groups.len() - 1
+                    }
+                };
+                for (aggregate, tuples) in aggregates_of(rule).zip(&mut groups[index].tuples) {
+                    self.add_if_distinct(tuples, tuple_of(aggregate, binding))?;
+                }
             }
         }
-        groups.push(Group { place, plain: plain.to_vec(), members: vec![Vec::new(); aggregates] });
-        Ok(groups.len() - 1)
+        Ok(groups)
     }
 
-    fn is_member(&mut self, members: &[Vec<TermId>], tuple: &[TermId]) -> Result<bool, Halt> {
-        for member in members {
-            let pairs: Vec<(TermId, TermId)> =
-                member.iter().copied().zip(tuple.iter().copied()).collect();
-            if self.oracle.all_equal(&pairs)? {
-                return Ok(true);
+    fn find_group(
+        &mut self,
+        groups: &[Group],
+        destination: Site,
+        key: &[TermId],
+    ) -> Result<Option<usize>, Halt> {
+        for (index, group) in groups.iter().enumerate() {
+            if group.destination == destination && self.oracle.equal_rows(&group.key, key)? {
+                return Ok(Some(index));
             }
         }
-        Ok(false)
+        Ok(None)
     }
 
-    /// Returns the possible values of an aggregate over subsets of `members`.
-    fn values(
+    fn add_if_distinct(&mut self, tuples: &mut Vec<Tuple>, tuple: Tuple) -> Result<(), Halt> {
+        for existing in tuples.iter() {
+            if self.oracle.equal_rows(existing, &tuple)? {
+                return Ok(());
+            }
+        }
+        tuples.push(tuple);
+        Ok(())
+    }
+
+    /// Returns the results that an aggregate can have, given the value of each tuple in its group.
+    fn possible_results(
         &mut self,
         function: AggregateFunction,
-        members: &[Vec<TermId>],
+        values: &[TermId],
     ) -> Result<Vec<TermId>, Halt> {
-        match function.behavior() {
-            Behavior::Count => {
-                let least = if self.exact { members.len() } else { 1 };
-                let counts = i64::try_from(least).unwrap_or(i64::MAX)
-                    ..=i64::try_from(members.len()).unwrap_or(i64::MAX);
-                Ok(counts.map(|count| self.oracle.term(Value::Int(count))).collect())
+        let size = values.len() as i64;
+        match (function.behavior(), self.mode) {
+            (Behavior::Count, Mode::OneStep) => Ok(vec![self.integer_term(size)]),
+            (Behavior::Count, Mode::AllRuns) => {
+                Ok((1..=size).map(|count| self.integer_term(count)).collect())
             }
-            Behavior::Best(better) if self.exact => {
-                let mut chosen: Option<TermId> = None;
-                for member in members {
-                    chosen = Some(match chosen {
-                        None => member[0],
-                        Some(chosen) => {
-                            let less = self.oracle.less(member[0], chosen)?;
-                            let greater = self.oracle.less(chosen, member[0])?;
-                            let is_better = if better == Ordering::Less { less } else { greater };
-                            if is_better { member[0] } else { chosen }
-                        }
-                    });
-                }
-                Ok(chosen.into_iter().collect())
+            (Behavior::Best(direction), Mode::OneStep) => {
+                Ok(vec![self.extremum(direction, values)?])
             }
-            Behavior::Best(_) => {
-                let mut values: Vec<TermId> = Vec::new();
-                for member in members {
-                    let mut is_new = true;
-                    for &value in &values {
-                        // This question makes sure that the order of the two is the same in all
-                        // valuations of the case.
-                        is_new &= !self.oracle.equal(value, member[0])?;
-                        self.oracle.less(value, member[0])?;
-                    }
-                    if is_new {
-                        values.push(member[0]);
-                    }
-                }
-                Ok(values)
+            (Behavior::Best(_), Mode::AllRuns) => self.possible_extrema(values),
+            (Behavior::Arithmetic, _) if function == AggregateFunction::Sum => {
+                self.possible_sums(values)
             }
-            Behavior::Arithmetic if function == AggregateFunction::Sum => self.sums(members),
-            Behavior::Arithmetic => Err(Halt::Stopped(Bound::Integer)),
+            (Behavior::Arithmetic, _) => Err(Halt::Stopped(Bound::Integer)),
         }
     }
 
-    /// Returns the sums of all nonempty subsets of `members`, or only the sum of all members if
-    /// `self.exact` is set.
-    fn sums(&mut self, members: &[Vec<TermId>]) -> Result<Vec<TermId>, Halt> {
-        if members.len() > MAX_SUMMED && !self.exact {
+    /// Returns the minimum of a nonempty list if `direction` is `Less`, and otherwise its maximum.
+    fn extremum(&mut self, direction: Ordering, values: &[TermId]) -> Result<TermId, Halt> {
+        let mut best = values[0];
+        for &value in &values[1..] {
+            let is_less = self.oracle.less(value, best)?;
+            let is_greater = self.oracle.less(best, value)?;
+            let is_better = if direction == Ordering::Less { is_less } else { is_greater };
+            if is_better {
+                best = value;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Returns the distinct values, because each is the minimum and the maximum of some subset.
+    fn possible_extrema(&mut self, values: &[TermId]) -> Result<Vec<TermId>, Halt> {
+        let mut distinct = Vec::new();
+        for &value in values {
+            let mut is_new = true;
+            for &earlier in &distinct {
+                if self.oracle.equal(earlier, value)? {
+                    is_new = false;
+                }
+                // We ignore the answer, but a run does not, so all valuations must agree on it.
+                self.oracle.less(earlier, value)?;
+            }
+            if is_new {
+                distinct.push(value);
+            }
+        }
+        Ok(distinct)
+    }
+
+    /// Returns the sums of all nonempty subsets of `values`, or in [`Mode::OneStep`] only the
+    /// total. Symbols and sums that overflow are left out.
+    fn possible_sums(&mut self, values: &[TermId]) -> Result<Vec<TermId>, Halt> {
+        if self.mode == Mode::AllRuns && values.len() > MAX_SUMMED {
             return Err(Halt::Stopped(Bound::Facts));
         }
-        let mut sums: Vec<TermId> = Vec::new();
-        for member in members {
-            if !self.oracle.ask(Question::Integer(member[0]))? {
-                continue;
+
+        let mut sums = Vec::new();
+        for &value in values {
+            if self.is_integer(value)? {
+                sums = self.extend_sums(&sums, value)?;
             }
-            let before = std::mem::take(&mut sums);
-            let starts = before.is_empty() || !self.exact;
-            for &so_far in &before {
-                sums.extend(self.sum(so_far, member[0])?);
-            }
-            if !self.exact {
-                sums.extend(before);
-            }
-            sums.extend(starts.then_some(member[0]));
         }
+
         let mut fitting = Vec::new();
         for sum in sums {
-            if self.oracle.terms.known(sum).is_some() || self.oracle.ask(Question::Fits(sum))? {
+            let is_known = self.oracle.terms.known(sum).is_some();
+            if is_known || self.oracle.ask(ValueQuestion::Fits(sum))? {
                 fitting.push(sum);
             }
         }
         Ok(fitting)
     }
 
-    /// Adds two terms. Only the final sum must fit in 64 bits. But known values beyond 64 bits are
-    /// no terms, so they end the evaluation.
-    fn sum(&mut self, left: TermId, right: TermId) -> Result<Option<TermId>, Halt> {
-        let known = |id| self.oracle.terms.known(id).and_then(Value::integer);
-        if let (Some(left), Some(right)) = (known(left), known(right)) {
-            return match left.checked_add(right) {
-                Some(sum) => Ok(Some(self.oracle.term(Value::Int(sum)))),
-                None => Err(Halt::Stopped(Bound::Integer)),
-            };
+    /// Returns the possible sums after one more value, given those before it.
+    fn extend_sums(&mut self, sums: &[TermId], value: TermId) -> Result<Vec<TermId>, Halt> {
+        if sums.is_empty() {
+            return Ok(vec![value]);
         }
-        Ok(Some(self.oracle.terms.id(Term::Binary(BinaryOperator::Add, left, right))))
+
+        let mut extended = Vec::new();
+        for &sum in sums {
+            extended.push(self.partial_sum(sum, value)?);
+        }
+        if self.mode == Mode::AllRuns {
+            // A subset can also lack this value, or have nothing else.
+            extended.extend_from_slice(sums);
+            extended.push(value);
+        }
+        Ok(extended)
+    }
+
+    /// Adds two terms without asking about overflow, because only the final sum must fit in 64
+    /// bits. But a term cannot hold a known integer beyond 64 bits, so that ends the evaluation.
+    fn partial_sum(&mut self, left: TermId, right: TermId) -> Result<TermId, Halt> {
+        if let Some(left) = self.oracle.terms.known_integer(left)
+            && let Some(right) = self.oracle.terms.known_integer(right)
+        {
+            let sum = left.checked_add(right).ok_or(Halt::Stopped(Bound::Integer))?;
+            return Ok(self.integer_term(sum));
+        }
+        Ok(self.oracle.terms.intern(SymbolicTerm::Binary(BinaryOperator::Add, left, right)))
     }
 }
 
-/// Returns all ways to choose one value from each list.
-fn combinations(lists: &[Vec<TermId>]) -> Vec<Vec<TermId>> {
-    lists.iter().fold(vec![Vec::new()], |chosen, list| {
-        let with = |before: &Vec<TermId>| {
-            let before = before.clone();
-            list.iter().map(move |&value| before.iter().copied().chain([value]).collect())
-        };
-        chosen.iter().flat_map(with).collect()
+fn aggregates_of(rule: &Rule) -> impl Iterator<Item = &Aggregate> {
+    rule.head.terms.iter().filter_map(|term| match term {
+        HeadTerm::Aggregate(aggregate) => Some(aggregate),
+        HeadTerm::Expr(_) => None,
     })
+}
+
+fn tuple_of(aggregate: &Aggregate, binding: &Binding) -> Tuple {
+    let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
+    variables.filter_map(|variable| binding[variable.0 as usize]).collect()
+}
+
+/// Interleaves the key of a group with the results of its aggregates, in the order of the head.
+fn head_row(rule: &Rule, key: &[TermId], results: &[TermId]) -> TermRow {
+    let mut key = key.iter().copied();
+    let mut results = results.iter().copied();
+    let columns = rule.head.terms.iter().filter_map(|term| match term {
+        HeadTerm::Expr(_) => key.next(),
+        HeadTerm::Aggregate(_) => results.next(),
+    });
+    columns.collect()
 }
