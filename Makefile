@@ -86,8 +86,8 @@ browser:
 
 book:
 	@.ci/setup --book
-	PATH="$(CURDIR)/target/mdbook/bin:$$PATH" mdbook build docs/book
-	python3 docs/book/links.py target/book
+	PATH="$(CURDIR)/target/mdbook/bin:$$PATH" mdbook build tools/book
+	python3 tools/book/links.py target/book
 
 fuzz:
 	@.ci/setup

@@ -51,4 +51,4 @@ else
   answers 0 prove "$directory/fixed.ded"
 fi
 
-plain "Next: 'make install', and the tutorial in docs/book/src/tutorial.md."
+plain "Next: 'make install', and the tutorial in docs/tutorial.md."

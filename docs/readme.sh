@@ -3,4 +3,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 WATERSHED_BLESS=1 cargo test --locked --test system -- readme:: book::
-git --no-pager diff --stat README.md docs/book
+git --no-pager diff --stat README.md docs

@@ -289,7 +289,7 @@ def main():
         print(line(results[-1]), flush=True)
     if arguments.write:
         rewrite("benchmarks/README.md", f"{table(results, len(HEADINGS))}\n\n{note}")
-        rewrite("docs/book/src/comparison.md", f"{table(results, 6)}\n\n{note}")
+        rewrite("docs/comparison.md", f"{table(results, 6)}\n\n{note}")
         rewrite("README.md", f"{table([results[ROWS.index(row)] for row in SHORT], 4)}\n\n{short_note}")
 
 

@@ -72,7 +72,7 @@ fn the_book_says_which_features_each_shortcut_supports() {
             .map(|&(name, supports)| row(name, "reduction", supports)),
     )
     .collect();
-    write_table("docs/book/src/methods.md", HEADER, &table);
+    write_table("docs/methods.md", HEADER, &table);
 }
 
 fn write_table(page: &str, header: &str, table: &str) {
@@ -199,7 +199,7 @@ fn the_book_lists_all_options_and_codes() {
             if is_global { "all".to_string() } else { commands.join(", ") }
         )
     };
-    let page = "docs/book/src/reference.md";
+    let page = "docs/reference.md";
     write_table(
         page,
         "| Option | Meaning | Commands |\n|---|---|---|\n",

@@ -1,4 +1,4 @@
-//! The example in docs/book/src/library.md. `tests/system/book.rs` checks that the chapter shows
+//! The example in docs/library.md. `tests/system/book.rs` checks that the chapter shows
 //! this code.
 
 use std::time::Duration;
