@@ -276,10 +276,11 @@ fn another_build_does_not_resume() {
     let ask = ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
     assert_eq!(watershed(&ask).code, Some(1));
     let other = at.join("watershed");
-    std::fs::copy(env!("CARGO_BIN_EXE_watershed"), &other).expect("copied");
-    let mut file = std::fs::OpenOptions::new().append(true).open(&other).expect("a file");
-    std::io::Write::write_all(&mut file, b"\n").expect("written");
-    drop(file);
+    // A child process writes the copy. If this one did, a process that another test starts could
+    // inherit the open file, and executing the copy would fail with "Text file busy".
+    let mut copy = std::process::Command::new("sh");
+    copy.args(["-c", r#"cp "$0" "$1" && echo >> "$1""#, env!("CARGO_BIN_EXE_watershed")]);
+    assert!(copy.arg(&other).status().expect("a shell").success());
     let output = std::process::Command::new(&other).args(ask).output().expect("it runs");
     let errors = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.code() == Some(2) && errors.contains("another build"), "{output:?}");
