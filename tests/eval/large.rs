@@ -101,3 +101,16 @@ fn recursive_bodies_of_a_thousand_atoms_are_planned() {
     let outcome = SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
     assert_eq!(outcome.derived.len(), 6);
 }
+
+/// Some of these keys share a bucket with the key 0 until the inner loop makes the index grow.
+#[test]
+fn a_join_keeps_its_matches_when_its_index_grows() {
+    let program = program("nodes n; p(#n, 0, 0)@1. p(X, Y) :- p(X, 0), p(Y, 1).");
+    for key in 1000..3000 {
+        let rows = (100..110).flat_map(|row| [(row, 0), (row, key), (row + 100, 1)]);
+        let input: BTreeSet<Fact> = rows.map(|row| pair(&program, "p", row)).collect();
+        let mut evaluator = SemiNaive::new(&program, Budget::default());
+        let outcome = evaluator.step(NodeId(0), &input).expect("no errors");
+        assert_eq!(outcome.derived.len(), 30 + 10 * 10, "with the key {key}");
+    }
+}

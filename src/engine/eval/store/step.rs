@@ -213,10 +213,13 @@ impl Extent {
                 let next = &self.indexes[index as usize].next;
                 while cursor.position != END && cursor.position >= cursor.low {
                     let position = cursor.position;
-                    cursor.position = next[position as usize];
                     if position < cursor.high && accepts(position) {
+                        // The cursor stays on this row, because its successor may have another key,
+                        // and would move to another chain if an inner loop made the index grow.
+                        cursor.high = position;
                         return Some(position);
                     }
+                    cursor.position = next[position as usize];
                 }
             }
         }
