@@ -4,9 +4,10 @@ use crate::lattice::Lattice;
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 
-/// Identifies a relation of a program: its index in [`super::Program::relations`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct RelationId(pub u32);
+crate::define_id! {
+    /// Identifies a relation of a program: its index in [`super::Program::relations`].
+    pub struct RelationId;
+}
 
 /// Where the facts of a relation come from (semantics §1, *EDB*).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -12,13 +12,13 @@ use crate::source::Span;
 pub use crate::syntax::ast::{BinaryOperator, Comparator};
 use serde::{Deserialize, Serialize};
 
-/// Identifies a rule: its index in a list of rules, such as [`super::Program::rules`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct RuleId(pub u32);
+crate::define_id! {
+    /// Identifies a rule: its index in a list of rules, such as [`super::Program::rules`].
+    pub struct RuleId;
 
-/// Identifies a variable of a rule: its index in [`Rule::variables`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct VariableId(pub u32);
+    /// Identifies a variable of a rule: its index in [`Rule::variables`].
+    pub struct VariableId;
+}
 
 /// When and where the head of a rule holds, relative to the body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
