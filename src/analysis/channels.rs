@@ -10,6 +10,7 @@ use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 
 /// The async rules whose messages influence a relation.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+// RENAME: FeedingRules
 pub struct Channels {
     /// The first rules in source order, at most [`Channels::SHOWN`].
     pub rules: Vec<RuleId>,
@@ -27,14 +28,12 @@ impl Channels {
     }
 
     fn add(&mut self, rule: RuleId) {
-        if let Err(at) = self.rules.binary_search(&rule) {
-            if at < Self::SHOWN {
-                self.rules.insert(at, rule);
-            }
-            if at >= Self::SHOWN || self.rules.len() > Self::SHOWN {
-                self.rules.truncate(Self::SHOWN);
-                self.more = true;
-            }
+        if let Err(position) = self.rules.binary_search(&rule) {
+            self.rules.insert(position, rule);
+        }
+        if self.rules.len() > Self::SHOWN {
+            self.rules.truncate(Self::SHOWN);
+            self.more = true;
         }
     }
 
@@ -49,20 +48,26 @@ impl Channels {
     /// Returns the names of the message relations as text, such as `` `ack` and `vote` ``.
     pub fn names(&self, program: &Program) -> String {
         let mut names: Vec<String> = Vec::new();
-        for rule in &self.rules {
-            let head = program.rules[rule.0 as usize].head.relation;
+        for &rule in &self.rules {
+            let head = program.rules[rule].head.relation;
             let name = format!("`{}`", program.relation(head).name);
             if !names.contains(&name) {
                 names.push(name);
             }
         }
-        let last = if self.more { Some("others".to_string()) } else { None };
-        names.extend(last);
-        match names.split_last() {
-            None => String::new(),
-            Some((only, [])) => only.clone(),
-            Some((last, rest)) => format!("{} and {last}", rest.join(", ")),
+        if self.more {
+            names.push("others".to_string());
         }
+        join_with_and(&names)
+    }
+}
+
+/// Joins names as in "a, b and c".
+pub(crate) fn join_with_and(names: &[String]) -> String {
+    match names {
+        [] => String::new(),
+        [only] => only.clone(),
+        [rest @ .., last] => format!("{} and {last}", rest.join(", ")),
     }
 }
 
@@ -77,26 +82,31 @@ pub fn channels(
     dependencies: &Dependencies,
     carries: impl Fn(RelationId) -> bool,
 ) -> Vec<Channels> {
-    let local = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && carries(head);
-    let mut found = vec![Channels::default(); program.relations.len()];
-    for (index, rule) in program.rules.iter().enumerate() {
+    let is_followed = |head: RelationId, kind: RuleKind| kind != RuleKind::Async && carries(head);
+
+    let mut by_relation = vec![Channels::default(); program.relations.len()];
+    for (id, rule) in RuleId::enumerate(&program.rules) {
         if rule.kind == RuleKind::Async && carries(rule.head.relation) {
-            found[rule.head.relation.0 as usize].add(RuleId(index as u32));
+            by_relation[rule.head.relation].add(id);
         }
     }
-    for members in dependencies.components_where(|head, dependency| local(head, dependency.kind)) {
+
+    // The members of a component share their rules, and inherit those of all that they read.
+    for members in
+        dependencies.components_where(|head, dependency| is_followed(head, dependency.kind))
+    {
         let mut joined = Channels::default();
         for &member in &members {
-            joined.join(&found[member.0 as usize]);
+            joined.join(&by_relation[member]);
             for (read, dependency) in dependencies.edges_into(member) {
-                if local(member, dependency.kind) {
-                    joined.join(&found[read.0 as usize]);
+                if is_followed(member, dependency.kind) {
+                    joined.join(&by_relation[read]);
                 }
             }
         }
         for member in members {
-            found[member.0 as usize] = joined.clone();
+            by_relation[member] = joined.clone();
         }
     }
-    found
+    by_relation
 }

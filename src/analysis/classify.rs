@@ -1,12 +1,17 @@
-//! Finds the smallest sublanguage that contains a program, and all reasons why no smaller one does.
+//! The classifier: finds the smallest sublanguage that contains a program, and all reasons why no
+//! smaller one does.
 //!
-//! The sublanguages are defined as in the paper: Dedalus⁺ ⊂ Dedalusˢ ⊂ Dedalus (*Confluence
-//! analysis for distributed programs*, §3–4; semantics §4). Observer rules do not matter. Proofs
-//! and extensions of the theorems have no influence on the result.
+//! The sublanguages Dedalus⁺ ⊂ Dedalusˢ ⊂ Dedalus are defined as in Marczak et al., *Confluence
+//! analysis for distributed programs*, §3–4 (semantics §4). Both require *guarded asynchrony*,
+//! which means that each message is persisted once it arrives ([`crate::persistence`]). The class
+//! depends only on the form of the operational rules and facts, and not on observer rules or on
+//! what we can prove.
 
-use crate::dependency::{CycleFinder, Dependencies, Sign};
+use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
 use crate::persistence;
-use dedalus::program::{InitialFact, Kind, Program, RelationId, RuleId, RuleKind, Spelling, When};
+use dedalus::program::{
+    InitialFact, Kind, Program, RelationId, RuleId, RuleKind, Spelling, Value, When,
+};
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -42,6 +47,7 @@ impl fmt::Display for Class {
 
 /// The kinds of reasons why a program is not in a sublanguage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: ExclusionKind
 pub enum ReasonKind {
     /// A fact with `@k`.
     EventFact,
@@ -67,6 +73,7 @@ pub enum ReasonKind {
 
 /// One reason why a program is not in a sublanguage: a literal, a rule or a fact.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: Exclusion
 pub struct Reason {
     /// The largest sublanguage that this excludes. Smaller ones are excluded, too.
     pub keeps_out_of: Class,
@@ -102,26 +109,15 @@ impl Classification {
 
 /// Classifies a program. The time is linear in its size.
 pub fn classify(program: &Program, dependencies: &Dependencies) -> Classification {
-    let mut reasons = Vec::new();
-    events(program, &mut reasons);
-    unguarded(program, &mut reasons);
-    nonmonotone(program, dependencies, &mut reasons);
-    for (relation, found) in
-        (0..).map(RelationId).zip(&program.relations).filter(|(_, one)| one.lattice.is_some())
-    {
-        reasons.push(Reason {
-            keeps_out_of: Class::DedalusS,
-            kind: ReasonKind::Merges,
-            relation,
-            rule: None,
-            span: found.span,
-            message: format!("`{}` merges a column, which plain Dedalus does not have", found.name),
-            remedy: "use a plain relation with a fact for each contribution".to_string(),
-        });
-    }
+    let mut reasons = event_reasons(program);
+    reasons.extend(unguarded_async_reasons(program));
+    reasons.extend(nonmonotonic_reasons(program, dependencies));
+    reasons.extend(lattice_reasons(program));
     reasons.retain(|reason| !program.is_hidden(reason.relation));
     reasons.sort_by_key(|reason| (reason.span, reason.kind, reason.rule));
-    let class = match reasons.iter().map(|reason| reason.keeps_out_of).max() {
+
+    let largest_excluded = reasons.iter().map(|reason| reason.keeps_out_of).max();
+    let class = match largest_excluded {
         None => Class::DedalusPlus,
         Some(Class::DedalusPlus) => Class::DedalusS,
         Some(_) => Class::Dedalus,
@@ -129,187 +125,228 @@ pub fn classify(program: &Program, dependencies: &Dependencies) -> Classificatio
     Classification { class, reasons }
 }
 
+/// Finds the relations with a column that merges.
+fn lattice_reasons(program: &Program) -> Vec<Reason> {
+    let mut reasons = Vec::new();
+    for (id, relation) in RelationId::enumerate(&program.relations) {
+        if relation.lattice.is_none() {
+            continue;
+        }
+        let name = &relation.name;
+        reasons.push(Reason {
+            keeps_out_of: Class::DedalusS,
+            kind: ReasonKind::Merges,
+            relation: id,
+            rule: None,
+            span: relation.span,
+            message: format!("`{name}` merges a column, which plain Dedalus does not have"),
+            remedy: "use a plain relation with a fact for each contribution".to_string(),
+        });
+    }
+    reasons
+}
+
 /// Finds facts with `@k`, and relations that have such facts only in other instances.
 #[expect(
     clippy::disallowed_fields,
     reason = "the instance only supplies examples: each relation gets a reason either way"
 )]
-fn events(program: &Program, reasons: &mut Vec<Reason>) {
-    let mut given: BTreeMap<(RelationId, u64, &[dedalus::program::Value]), (&InitialFact, usize)> =
-        BTreeMap::new();
-    let mut has_event = vec![false; program.relations.len()];
+fn event_reasons(program: &Program) -> Vec<Reason> {
+    // Facts that differ only in their node share one reason.
+    let mut copies: BTreeMap<(RelationId, u64, &[Value]), Vec<&InitialFact>> = BTreeMap::new();
     for initial in &program.facts {
         let relation = initial.fact.relation;
         if let When::Step(step) = initial.when
             && !program.relation(relation).normalised
         {
-            has_event[relation.0 as usize] = true;
-            given.entry((relation, step, &initial.fact.values)).or_insert((initial, 0)).1 += 1;
+            copies.entry((relation, step, &initial.fact.values)).or_default().push(initial);
         }
     }
-    for ((relation, step, _), (initial, copies)) in given {
-        let elsewhere = match copies - 1 {
-            0 => String::new(),
-            1 => " (and the same at another node)".to_string(),
-            n => format!(" (and the same at {n} other nodes)"),
-        };
-        let fact = program.show_fact(initial.node, &initial.fact);
-        let how = if program.relation(relation).is_edb() {
-            format!(
-                "give it without `@{step}`, so that it holds at every step; or with `@1` like all facts of `{0}`, and \
-                 let `{1}` be the only rule of `{0}`",
-                program.relation(relation).name,
-                persistence_rule(program, relation)
-            )
-        } else {
-            format!("give it without `@{step}`, so that it holds at every step")
-        };
-        reasons.push(Reason {
-            keeps_out_of: Class::DedalusS,
-            kind: ReasonKind::EventFact,
-            relation,
-            rule: None,
-            span: initial.span,
-            message: format!("the fact `{fact}@{step}`{elsewhere} is given at a single step"),
-            remedy: how,
-        });
+
+    let mut reasons = Vec::new();
+    let mut has_reason = vec![false; program.relations.len()];
+    for ((relation, step, _), copies) in copies {
+        has_reason[relation] = true;
+        reasons.push(event_fact_reason(program, step, &copies));
     }
-    let derived =
+
+    let given_at_a_step =
         program.given_in_any_instance().filter(|(_, when)| *when != When::Always).map(|(id, _)| id);
-    let inputs = (0..)
-        .map(RelationId)
-        .zip(&program.relations)
-        .filter(|(_, relation)| relation.kind == Kind::Event);
-    for id in derived.chain(inputs.map(|(id, _)| id)) {
-        if std::mem::replace(&mut has_event[id.0 as usize], true) {
+    let declared_events = RelationId::range(program.relations.len())
+        .filter(|&id| program.relation(id).kind == Kind::Event);
+    for relation in given_at_a_step.chain(declared_events) {
+        if !has_reason[relation] {
+            has_reason[relation] = true;
+            reasons.push(event_relation_reason(program, relation));
+        }
+    }
+    reasons
+}
+
+/// Returns the reason for a fact `@step`, given its copies at one or more nodes.
+fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> Reason {
+    let first = copies[0];
+    let relation = first.fact.relation;
+    let fact = program.show_fact(first.node, &first.fact);
+    let elsewhere = match copies.len() - 1 {
+        0 => String::new(),
+        1 => " (and the same at another node)".to_string(),
+        others => format!(" (and the same at {others} other nodes)"),
+    };
+
+    let mut remedy = format!("give it without `@{step}`, so that it holds at every step");
+    if program.relation(relation).is_edb() {
+        let name = &program.relation(relation).name;
+        let rule = persistence_rule(program, relation);
+        remedy += &format!(
+            "; or with `@1` like all facts of `{name}`, and let `{rule}` be the only rule of \
+             `{name}`"
+        );
+    }
+
+    Reason {
+        keeps_out_of: Class::DedalusS,
+        kind: ReasonKind::EventFact,
+        relation,
+        rule: None,
+        span: first.span,
+        message: format!("the fact `{fact}@{step}`{elsewhere} is given at a single step"),
+        remedy,
+    }
+}
+
+/// Returns the reason for a relation that can have facts with `@k`, although this instance has
+/// none.
+fn event_relation_reason(program: &Program, id: RelationId) -> Reason {
+    let relation = program.relation(id);
+    let reason = |kind, problem: &str, remedy: &str| Reason {
+        keeps_out_of: Class::DedalusS,
+        kind,
+        relation: id,
+        rule: None,
+        span: relation.span,
+        message: format!("`{}` {problem}", relation.name),
+        remedy: remedy.to_string(),
+    };
+
+    if relation.is_edb() {
+        reason(
+            ReasonKind::EventRelation,
+            "is declared `event`: its facts are given at single steps",
+            "drop the declaration if its facts hold at every step",
+        )
+    } else {
+        reason(
+            ReasonKind::EventFact,
+            "has a fact that is given at a single step",
+            "give it without `@`, so that it holds at every step",
+        )
+    }
+}
+
+/// Finds the async rules whose messages are not persisted.
+fn unguarded_async_reasons(program: &Program) -> Vec<Reason> {
+    let guarded = persistence::guarded(program);
+    let mut reasons = Vec::new();
+    for (id, rule) in RuleId::enumerate(&program.rules) {
+        let relation = rule.head.relation;
+        if rule.kind != RuleKind::Async || guarded[relation] {
             continue;
         }
-        let relation = program.relation(id);
-        let (kind, message, remedy) = if relation.is_edb() {
-            let message = "is declared `event`: its facts are given at single steps";
-            (
-                ReasonKind::EventRelation,
-                message,
-                "drop the declaration if its facts hold at every step",
-            )
+
+        let name = &program.relation(relation).name;
+        let message;
+        let remedy;
+        if program.is_message(relation) || program.is_timer(relation) {
+            let why = "a message is visible only in the step it arrives in";
+            message = format!("`{name}` is sent but never persisted: {why}");
+            remedy = format!("add `{};`", persistence_rule(program, relation));
         } else {
-            let message = "has a fact that is given at a single step";
-            (ReasonKind::EventFact, message, "give it without `@`, so that it holds at every step")
-        };
+            // Inputs from the environment are implemented as async rules too.
+            message = format!("`{name}` is an extension of Dedalus");
+            remedy = "use facts and messages instead".to_string();
+        }
+
         reasons.push(Reason {
             keeps_out_of: Class::DedalusS,
-            kind,
-            relation: id,
-            rule: None,
-            span: relation.span,
-            message: format!("`{}` {message}", relation.name),
-            remedy: remedy.to_string(),
-        });
-    }
-}
-
-fn unguarded(program: &Program, reasons: &mut Vec<Reason>) {
-    let guarded = persistence::guarded(program);
-    for (index, rule) in program.rules.iter().enumerate() {
-        let relation = rule.head.relation;
-        if rule.kind == RuleKind::Async && !guarded[relation.0 as usize] {
-            let name = &program.relation(relation).name;
-            let (message, remedy) = if program.is_message(relation) || program.is_timer(relation) {
-                let why = "a message is visible only in the step it arrives in";
-                (
-                    format!("`{name}` is sent but never persisted: {why}"),
-                    format!("add `{};`", persistence_rule(program, relation)),
-                )
-            } else {
-                (
-                    format!("`{name}` is an extension of Dedalus"),
-                    "use facts and messages instead".to_string(),
-                )
-            };
-            reasons.push(Reason {
-                keeps_out_of: Class::DedalusS,
-                kind: ReasonKind::UnguardedAsync,
-                relation,
-                rule: Some(RuleId(index as u32)),
-                span: rule.head.span,
-                message,
-                remedy,
-            });
-        }
-    }
-}
-
-/// Finds negation and aggregation on IDB relations, and on cycles.
-fn nonmonotone(program: &Program, dependencies: &Dependencies, reasons: &mut Vec<Reason>) {
-    let mut cycles = CycleFinder::new(dependencies);
-    for (relation, head, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive
-            || program.relation(relation).is_edb()
-            || program.is_hidden(head)
-        {
-            continue;
-        }
-        let name = &program.relation(relation).name;
-        let cyclic = dependencies.on_cycle(relation, head);
-        let (does, advice, off_cycle, on_cycle) = match dependency.sign {
-            Sign::Negated => {
-                ("negates", "negate", ReasonKind::NegatedIdb, ReasonKind::NegatedCycle)
-            }
-            Sign::Exact => (
-                "reads the final value of",
-                "use `exact` on",
-                ReasonKind::ExactIdb,
-                ReasonKind::ExactCycle,
-            ),
-            Sign::Positive | Sign::Aggregated => (
-                "aggregates over",
-                "aggregate over",
-                ReasonKind::AggregatedIdb,
-                ReasonKind::AggregatedCycle,
-            ),
-        };
-        let (kind, message, remedy) = if program.table_written_by(relation).is_some() {
-            let message = format!(
-                "`{}` is a table, whose updates are defined with negation",
-                program.source_name(relation)
-            );
-            (
-                if cyclic { on_cycle } else { off_cycle },
-                message,
-                "`keep` the updates instead, and derive the rows from them".to_string(),
-            )
-        } else if cyclic {
-            let cycle = cycles.describe(program, relation, head);
-            (
-                on_cycle,
-                format!("this literal {does} `{name}` on a cycle: {cycle}"),
-                format!("make `{name}` independent of `{}`", program.relation(head).name),
-            )
-        } else {
-            (
-                off_cycle,
-                format!("this literal {does} the derived relation `{name}`"),
-                format!("{advice} inputs only"),
-            )
-        };
-        reasons.push(Reason {
-            keeps_out_of: if cyclic { Class::DedalusS } else { Class::DedalusPlus },
-            kind,
+            kind: ReasonKind::UnguardedAsync,
             relation,
-            rule: Some(dependency.rule),
-            span: dependency.span,
+            rule: Some(id),
+            span: rule.head.span,
             message,
             remedy,
         });
+    }
+    reasons
+}
+
+/// Finds the literals that read an IDB relation nonmonotonically. Each excludes Dedalus⁺, and if it
+/// is on a cycle, Dedalusˢ too.
+fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<Reason> {
+    let mut cycles = CycleFinder::new(dependencies);
+    let mut reasons = Vec::new();
+    for (relation, head, &Dependency { sign, rule, span, .. }) in dependencies.edges() {
+        let is_allowed = sign == Sign::Positive || program.relation(relation).is_edb();
+        if is_allowed || program.is_hidden(head) {
+            continue;
+        }
+
+        let name = &program.relation(relation).name;
+        let is_on_cycle = dependencies.on_cycle(relation, head);
+        let (verb, imperative) = match sign {
+            Sign::Negated => ("negates", "negate"),
+            Sign::Exact => ("reads the final value of", "use `exact` on"),
+            Sign::Positive | Sign::Aggregated => ("aggregates over", "aggregate over"),
+        };
+
+        let message;
+        let remedy;
+        if program.table_written_by(relation).is_some() {
+            let table = program.source_name(relation);
+            message = format!("`{table}` is a table, whose updates are defined with negation");
+            remedy = "`keep` the updates instead, and derive the rows from them".to_string();
+        } else if is_on_cycle {
+            let cycle = cycles.describe(program, relation, head);
+            message = format!("this literal {verb} `{name}` on a cycle: {cycle}");
+            remedy = format!("make `{name}` independent of `{}`", program.relation(head).name);
+        } else {
+            message = format!("this literal {verb} the derived relation `{name}`");
+            remedy = format!("{imperative} inputs only");
+        }
+
+        reasons.push(Reason {
+            keeps_out_of: if is_on_cycle { Class::DedalusS } else { Class::DedalusPlus },
+            kind: nonmonotonic_kind(sign, is_on_cycle),
+            relation,
+            rule: Some(rule),
+            span,
+            message,
+            remedy,
+        });
+    }
+    reasons
+}
+
+fn nonmonotonic_kind(sign: Sign, is_on_cycle: bool) -> ReasonKind {
+    match sign {
+        Sign::Negated if is_on_cycle => ReasonKind::NegatedCycle,
+        Sign::Negated => ReasonKind::NegatedIdb,
+        Sign::Exact if is_on_cycle => ReasonKind::ExactCycle,
+        Sign::Exact => ReasonKind::ExactIdb,
+        Sign::Positive | Sign::Aggregated if is_on_cycle => ReasonKind::AggregatedCycle,
+        Sign::Positive | Sign::Aggregated => ReasonKind::AggregatedIdb,
     }
 }
 
 /// Returns the exact persistence rule of a relation, as the program would spell it.
 pub fn persistence_rule(program: &Program, relation: RelationId) -> String {
     let relation = program.relation(relation);
-    let location = (program.spelling == Spelling::FirstColumn).then(|| "N".to_string());
-    let columns: Vec<String> =
-        location.into_iter().chain((1..=relation.arity).map(|i| format!("X{i}"))).collect();
+    let mut columns = Vec::new();
+    if program.spelling == Spelling::FirstColumn {
+        columns.push("N".to_string());
+    }
+    columns.extend((1..=relation.arity).map(|column| format!("X{column}")));
+
     let atom = format!("{}({})", relation.name, columns.join(", "));
     format!("{atom}@next :- {atom}")
 }

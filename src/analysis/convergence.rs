@@ -9,6 +9,7 @@ use dedalus::program::{Program, RuleKind, Spelling};
 /// Returns a warning for each `converge` whose relation must become empty once no message, timer or
 /// input arrives. A table that rules happen to drain gets none, because it could keep its rows.
 pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnostic> {
+    // Programs in Molly's dialect get no such warning.
     if program.convergences.is_empty() || program.spelling == Spelling::FirstColumn {
         return Vec::new();
     }
@@ -23,6 +24,7 @@ pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnosti
         if program.relation(relation).observer || while_idle.relation(relation) {
             continue;
         }
+
         let message = format!("nothing keeps `{name}`, so idle replicas agree on it trivially");
         let warning = Diagnostic::at(
             codes::VACUOUS_GOAL,

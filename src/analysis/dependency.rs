@@ -7,10 +7,13 @@
 
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
+use itertools::Itertools;
 use petgraph::Direction;
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::{EdgeFiltered, EdgeRef};
+use std::collections::VecDeque;
+use std::iter::successors;
 
 /// How a literal reads its relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -50,6 +53,7 @@ impl Dependency {
 pub struct Dependencies {
     graph: DiGraph<RelationId, Dependency>,
     components: Vec<Vec<RelationId>>,
+    /// For each relation, its index in `components`.
     component: Vec<usize>,
 }
 
@@ -57,34 +61,32 @@ impl Dependencies {
     /// Builds the graph of all operational rules of `program`, in linear time.
     pub fn of(program: &Program) -> Self {
         let mut graph = DiGraph::with_capacity(program.relations.len(), program.rules.len());
-        for index in 0..program.relations.len() {
-            graph.add_node(RelationId(index as u32));
+        for id in RelationId::range(program.relations.len()) {
+            graph.add_node(id);
         }
-        for (index, rule) in program.rules.iter().enumerate() {
+
+        for (id, rule) in RuleId::enumerate(&program.rules) {
             let head = node(rule.head.relation);
-            let positive =
-                if rule.head.is_aggregated() { Sign::Aggregated } else { Sign::Positive };
-            let sign =
-                |exact| if exact && positive == Sign::Positive { Sign::Exact } else { positive };
-            let literals =
-                rule.positive.iter().map(|atom| (atom.relation, sign(atom.exact), atom.span));
-            let negated =
-                rule.negative.iter().map(|atom| (atom.relation, Sign::Negated, atom.span));
-            for (relation, sign, span) in literals.chain(negated) {
-                let dependency =
-                    Dependency { kind: rule.kind, sign, rule: RuleId(index as u32), span };
-                graph.add_edge(node(relation), head, dependency);
+            let is_aggregated = rule.head.is_aggregated();
+            let edge = |sign, span| Dependency { kind: rule.kind, sign, rule: id, span };
+            for atom in &rule.positive {
+                let sign = if is_aggregated {
+                    Sign::Aggregated
+                } else if atom.exact {
+                    Sign::Exact
+                } else {
+                    Sign::Positive
+                };
+                graph.add_edge(node(atom.relation), head, edge(sign, atom.span));
+            }
+            for atom in &rule.negative {
+                graph.add_edge(node(atom.relation), head, edge(Sign::Negated, atom.span));
             }
         }
-        // Kosaraju's algorithm is used because petgraph's implementation of it is not recursive,
-        // unlike its implementation of Tarjan's algorithm.
+
+        // In petgraph, Tarjan's algorithm is recursive, whereas Kosaraju's is not.
         let components = in_order(kosaraju_scc(&graph));
-        let mut component = vec![0; program.relations.len()];
-        for (index, members) in components.iter().enumerate() {
-            for member in members {
-                component[member.0 as usize] = index;
-            }
-        }
+        let component = component_indices(&components);
         Dependencies { graph, components, component }
     }
 
@@ -93,7 +95,7 @@ impl Dependencies {
     pub fn edges(&self) -> impl Iterator<Item = (RelationId, RelationId, &Dependency)> {
         self.graph
             .edge_references()
-            .map(|e| (relation(e.source()), relation(e.target()), e.weight()))
+            .map(|edge| (relation(edge.source()), relation(edge.target()), edge.weight()))
     }
 
     /// Iterates over the edges into `head`, with the relation that each reads. The order is
@@ -101,7 +103,7 @@ impl Dependencies {
     pub fn edges_into(&self, head: RelationId) -> impl Iterator<Item = (RelationId, &Dependency)> {
         self.graph
             .edges_directed(node(head), Direction::Incoming)
-            .map(|e| (relation(e.source()), e.weight()))
+            .map(|edge| (relation(edge.source()), edge.weight()))
     }
 
     /// Returns the strongly connected components, each sorted. A component comes after those that
@@ -112,7 +114,7 @@ impl Dependencies {
 
     /// Returns the component of a relation, as index into [`Self::components`].
     pub fn component(&self, relation: RelationId) -> usize {
-        self.component[relation.0 as usize]
+        self.component[relation]
     }
 
     /// Returns the strongly connected components of a part of the graph: only the edges for which
@@ -151,29 +153,37 @@ impl Dependencies {
     ) -> Vec<bool> {
         let mut reached = vec![false; self.graph.node_count()];
         let mut stack: Vec<NodeIndex> = seeds.into_iter().map(node).collect();
-        while let Some(at) = stack.pop() {
-            if !std::mem::replace(&mut reached[at.index()], true) {
-                stack.extend(
-                    self.graph.neighbors_directed(at, direction).filter(|n| !reached[n.index()]),
-                );
+        while let Some(current) = stack.pop() {
+            if reached[current.index()] {
+                continue;
             }
+            reached[current.index()] = true;
+            let neighbors = self.graph.neighbors_directed(current, direction);
+            stack.extend(neighbors.filter(|neighbor| !reached[neighbor.index()]));
         }
         reached
     }
 }
 
-/// Finds shortest cycles for messages. The total time is linear in the size of the graph.
+/// Finds shortest cycles for diagnostics. The total time is linear in the size of the graph.
 ///
 /// One breadth-first search for each literal would take quadratic time in a large component. So
-/// after a certain amount of work, messages list members of the component instead of a cycle.
+/// after a certain amount of work, diagnostics list members of the component instead of a cycle.
 #[derive(Debug)]
 pub struct CycleFinder<'a> {
     dependencies: &'a Dependencies,
-    /// For each relation, the number of the last search that reached it, and the previous relation
-    /// on the path.
-    reached: Vec<(u32, NodeIndex)>,
+    /// For each relation, how it was last reached.
+    visits: Vec<Visit>,
+    /// The number of the current search, which saves clearing `visits` between searches.
     search: u32,
-    effort: usize,
+    /// How many more edges all searches together may follow.
+    edges_left: usize,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Visit {
+    search: u32,
+    parent: Option<RelationId>,
 }
 
 impl<'a> CycleFinder<'a> {
@@ -182,9 +192,9 @@ impl<'a> CycleFinder<'a> {
         let graph = &dependencies.graph;
         CycleFinder {
             dependencies,
-            reached: vec![(0, NodeIndex::end()); graph.node_count()],
+            visits: vec![Visit::default(); graph.node_count()],
             search: 0,
-            effort: 1000 + 8 * (graph.edge_count() + graph.node_count()),
+            edges_left: 1000 + 8 * (graph.edge_count() + graph.node_count()),
         }
     }
 
@@ -195,19 +205,20 @@ impl<'a> CycleFinder<'a> {
         if !self.dependencies.on_cycle(from, to) {
             return None;
         }
+
+        // The rest of the cycle is a shortest path back from `to` to `from`.
         self.search += 1;
-        let (start, goal) = (node(to), node(from));
-        self.reached[start.index()] = (self.search, NodeIndex::end());
-        let mut queue = std::collections::VecDeque::from([start]);
-        while let Some(at) = queue.pop_front() {
-            if at == goal {
-                return Some(self.path_to(goal, from));
+        self.visits[to] = Visit { search: self.search, parent: None };
+        let mut queue = VecDeque::from([to]);
+        while let Some(current) = queue.pop_front() {
+            if current == from {
+                return Some(self.cycle_back_to(from));
             }
-            for next in self.dependencies.graph.neighbors(at) {
-                self.effort = self.effort.checked_sub(1)?;
-                let inside = self.dependencies.on_cycle(relation(next), from);
-                if inside && self.reached[next.index()].0 != self.search {
-                    self.reached[next.index()] = (self.search, at);
+            for next in self.dependencies.graph.neighbors(node(current)).map(relation) {
+                self.edges_left = self.edges_left.checked_sub(1)?;
+                let is_new = self.visits[next].search != self.search;
+                if is_new && self.dependencies.on_cycle(next, from) {
+                    self.visits[next] = Visit { search: self.search, parent: Some(current) };
                     queue.push_back(next);
                 }
             }
@@ -215,48 +226,45 @@ impl<'a> CycleFinder<'a> {
         None
     }
 
-    fn path_to(&self, goal: NodeIndex, from: RelationId) -> Vec<RelationId> {
-        let mut path = Vec::new();
-        let mut at = goal;
-        while at != NodeIndex::end() {
-            path.push(relation(at));
-            at = self.reached[at.index()].1;
-        }
-        path.push(from);
-        path.reverse();
-        path
+    /// Returns `from`, followed by the path on which the current search reached it.
+    fn cycle_back_to(&self, from: RelationId) -> Vec<RelationId> {
+        let mut cycle = Vec::from_iter(successors(Some(from), |&child| self.visits[child].parent));
+        cycle.push(from);
+        cycle.reverse();
+        cycle
     }
 
     /// Describes the cycle as text, such as `a → b → a`. Long cycles are shortened. If no cycle was
     /// found, the text lists members of the component.
     pub fn describe(&mut self, program: &Program, from: RelationId, to: RelationId) -> String {
         const SHOWN: usize = 8;
-        let name = |id: &RelationId| program.relation(*id).name.clone();
-        match self.through(from, to) {
-            Some(path) if path.len() <= SHOWN => {
-                path.iter().map(name).collect::<Vec<_>>().join(" → ")
-            }
-            Some(path) => {
-                let start: Vec<String> = path[..SHOWN - 2].iter().map(name).collect();
-                let end: Vec<String> = path[path.len() - 2..].iter().map(name).collect();
-                format!(
-                    "{} → … ({} more) → {}",
-                    start.join(" → "),
-                    path.len() - SHOWN,
-                    end.join(" → ")
-                )
-            }
-            None => {
-                let members = &self.dependencies.components[self.dependencies.component(from)];
-                let shown: Vec<String> = members.iter().take(SHOWN).map(name).collect();
-                format!(
-                    "{} relations that depend on each other, among them {}",
-                    members.len(),
-                    shown.join(", ")
-                )
-            }
+        let name = |&id: &RelationId| &program.relation(id).name;
+
+        let Some(cycle) = self.through(from, to) else {
+            let members = &self.dependencies.components[self.dependencies.component(from)];
+            let count = members.len();
+            let examples = members.iter().take(SHOWN).map(name).join(", ");
+            return format!("{count} relations that depend on each other, among them {examples}");
+        };
+        if cycle.len() <= SHOWN {
+            return cycle.iter().map(name).join(" → ");
+        }
+
+        let start = cycle[..SHOWN - 2].iter().map(name).join(" → ");
+        let end = cycle[cycle.len() - 2..].iter().map(name).join(" → ");
+        format!("{start} → … ({} more) → {end}", cycle.len() - SHOWN)
+    }
+}
+
+/// Returns for each relation the index of its component. The components must cover all relations.
+pub(crate) fn component_indices(components: &[Vec<RelationId>]) -> Vec<usize> {
+    let mut indices = vec![0; components.iter().map(Vec::len).sum()];
+    for (index, members) in components.iter().enumerate() {
+        for &member in members {
+            indices[member] = index;
         }
     }
+    indices
 }
 
 /// Sorts the members of each component, and puts components after those that they read.
@@ -270,9 +278,9 @@ fn in_order(components: Vec<Vec<NodeIndex>>) -> Vec<Vec<RelationId>> {
 }
 
 fn node(relation: RelationId) -> NodeIndex {
-    NodeIndex::new(relation.0 as usize)
+    NodeIndex::new(relation.index())
 }
 
 fn relation(node: NodeIndex) -> RelationId {
-    RelationId(node.index() as u32)
+    RelationId::new(node.index())
 }

@@ -12,7 +12,6 @@ use crate::persistence;
 use dedalus::escape;
 use dedalus::program::{Kind, Program, RelationId, RuleKind};
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
 /// An edge of the drawing. It stands for all dependencies that look the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,17 +20,35 @@ struct DrawnEdge {
     read: RelationId,
     /// The relation that is derived.
     head: RelationId,
-    /// The kind of the rule.
     kind: RuleKind,
     /// How the literal reads its relation.
     sign: Sign,
-    /// Whether the literal is a point of order.
-    point: bool,
+    is_point_of_order: bool,
 }
 
 impl DrawnEdge {
-    /// Returns the words of the label.
-    fn words(&self) -> Vec<&'static str> {
+    /// Returns the statement that draws the edge.
+    fn to_dot(self) -> String {
+        let style = match self.kind {
+            RuleKind::Deductive => "solid",
+            RuleKind::Inductive => "dashed",
+            RuleKind::Async => "dotted",
+        };
+        let label = self.label_lines().join("\\n");
+        let arrowhead = if self.is_point_of_order {
+            "dot, color=red, penwidth=2"
+        } else if self.sign == Sign::Positive {
+            "normal"
+        } else {
+            "odot"
+        };
+
+        let read = self.read.index();
+        let head = self.head.index();
+        format!("  r{read} -> r{head} [style={style}, label=\"{label}\", arrowhead={arrowhead}];\n")
+    }
+
+    fn label_lines(&self) -> Vec<&'static str> {
         let when = match self.kind {
             RuleKind::Deductive => "",
             RuleKind::Inductive => "next",
@@ -43,7 +60,7 @@ impl DrawnEdge {
             Sign::Exact => "exact",
             Sign::Aggregated => "agg",
         };
-        let order = if self.point { "point of order" } else { "" };
+        let order = if self.is_point_of_order { "point of order" } else { "" };
         [when, reads, order].into_iter().filter(|word| !word.is_empty()).collect()
     }
 }
@@ -52,8 +69,8 @@ impl DrawnEdge {
 fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> {
     let asynchronous = asynchronous(program, dependencies);
     let drawn = |(read, head, edge): (RelationId, RelationId, &Dependency)| {
-        let point = edge.sign != Sign::Positive && asynchronous[read.0 as usize];
-        DrawnEdge { read, head, kind: edge.kind, sign: edge.sign, point }
+        let is_point_of_order = edge.sign != Sign::Positive && asynchronous[read];
+        DrawnEdge { read, head, kind: edge.kind, sign: edge.sign, is_point_of_order }
     };
     dependencies.edges().map(drawn).filter(|edge| !program.is_hidden(edge.head)).collect()
 }
@@ -64,8 +81,9 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
     let outputs: BTreeSet<RelationId> = program.outputs.iter().copied().collect();
     let mut text =
         String::from("digraph dependencies {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
-    for (index, relation) in program.relations.iter().enumerate() {
-        if relation.observer || program.is_hidden(RelationId(index as u32)) {
+
+    for (id, relation) in RelationId::enumerate(&program.relations) {
+        if relation.observer || program.is_hidden(id) {
             continue;
         }
         let shape = match relation.kind {
@@ -73,29 +91,14 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
             Kind::Event => "shape=box, style=dashed",
             Kind::Idb => "shape=ellipse",
         };
-        let border = if persisted[index] || relation.normalised { ", peripheries=2" } else { "" };
-        let output = if outputs.contains(&RelationId(index as u32)) { ", penwidth=2" } else { "" };
+        let border = if persisted[id] || relation.normalised { ", peripheries=2" } else { "" };
+        let output = if outputs.contains(&id) { ", penwidth=2" } else { "" };
         let name = escape::dot(&format!("{}/{}", relation.name, relation.arity));
-        let _ = writeln!(text, "  r{index} [label={name}, {shape}{border}{output}];");
+        text += &format!("  r{} [label={name}, {shape}{border}{output}];\n", id.index());
     }
+
     for edge in edges(program, dependencies) {
-        let DrawnEdge { read: RelationId(read), head: RelationId(head), kind, sign, point } = edge;
-        let style = match kind {
-            RuleKind::Deductive => "solid",
-            RuleKind::Inductive => "dashed",
-            RuleKind::Async => "dotted",
-        };
-        let words = edge.words();
-        let (arrow, color) = match (sign, point) {
-            (Sign::Positive, _) => ("normal", ""),
-            (_, false) => ("odot", ""),
-            (_, true) => ("dot", ", color=red, penwidth=2"),
-        };
-        let _ = writeln!(
-            text,
-            "  r{read} -> r{head} [style={style}, label=\"{}\", arrowhead={arrow}{color}];",
-            words.join("\\n")
-        );
+        text += &edge.to_dot();
     }
     text.push_str("}\n");
     text

@@ -1,8 +1,9 @@
 //! Checks that no rule of an instance can fail with a runtime error, for any order of deliveries.
 //!
-//! The analysis finds for each column what kinds of value it can contain ([`Content`]). It starts
-//! without any values, and adds those of facts and of rules until nothing changes. This is sound:
-//! each value reaches a column through a chain of rules that starts at a fact or a constant.
+//! This is an abstract interpretation, which finds for each column what kinds of value it can
+//! contain ([`Content`]). It starts without any values, and adds those of facts and of rules until
+//! nothing changes. This is sound: each value reaches a column through a chain of rules that starts
+//! at a fact or a constant.
 //!
 //! A rule cannot fail under these conditions. All values that it uses in arithmetic and in checked
 //! comparisons are integers. It divides only by constants other than 0. It reads and merges only
@@ -23,6 +24,7 @@ const MAX_ROUNDS: usize = 64;
 /// The kinds of value that a column or an expression can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
+    /// No value has reached the column so far.
     Nothing,
     /// Integers, all of them at least 0 if `natural`.
     Integers {
@@ -38,9 +40,10 @@ enum Content {
 use Content::{Anything, Collections, Integers, Nothing};
 
 impl Content {
+    /// Returns the least upper bound.
     fn or(self, other: Content) -> Content {
         match (self, other) {
-            (Nothing, one) | (one, Nothing) => one,
+            (Nothing, content) | (content, Nothing) => content,
             (Integers { natural: a }, Integers { natural: b }) => Integers { natural: a && b },
             (Collections { natural: a }, Collections { natural: b }) => {
                 Collections { natural: a && b }
@@ -62,6 +65,7 @@ impl Content {
         if let Collections { natural } = self { Integers { natural } } else { Anything }
     }
 
+    /// A set with such elements, or a map with such values.
     fn collected(self) -> Content {
         match self {
             Nothing => Collections { natural: true },
@@ -71,15 +75,14 @@ impl Content {
     }
 
     fn of(value: Value) -> Content {
-        match (value.integer(), value.elements(), value.entries()) {
-            (Some(integer), ..) => Integers { natural: integer >= 0 },
-            (_, Some(elements), _) => {
-                elements.iter().map(|&one| Self::of(one)).fold(Nothing, Content::or).collected()
-            }
-            (.., Some(entries)) => {
-                entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::or).collected()
-            }
-            _ => Anything,
+        if let Some(integer) = value.integer() {
+            Integers { natural: integer >= 0 }
+        } else if let Some(elements) = value.elements() {
+            elements.iter().copied().map(Self::of).fold(Nothing, Content::or).collected()
+        } else if let Some(entries) = value.entries() {
+            entries.map(|(_, value)| Self::of(value)).fold(Nothing, Content::or).collected()
+        } else {
+            Anything
         }
     }
 }
@@ -93,45 +96,16 @@ pub fn is_faultless(program: &Program) -> bool {
 }
 
 /// Like [`is_faultless`], but only for the expressions in some rules of the program.
-#[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
 pub fn are_faultless<'r>(program: &Program, asked: impl IntoIterator<Item = &'r Rule>) -> bool {
     let suspects: Vec<&Rule> = asked.into_iter().filter(|rule| rule.can_err).collect();
     if suspects.is_empty() {
         return true;
     }
 
-    let rules = || program.rules.iter().chain(&program.observers);
-    let contents = program.relations.iter();
-    let contents = contents
-        .map(|relation| vec![if relation.builtin { Anything } else { Nothing }; relation.arity]);
-    let mut columns = Columns { program, contents: contents.collect() };
-    for (relation, contents) in program.relations.iter().zip(&mut columns.contents) {
-        if let (true, Some(last)) =
-            (relation.lattice.as_ref().is_some_and(creates_values), contents.last_mut())
-        {
-            *last = Anything;
-        }
-    }
-    for given in &program.facts {
-        for (column, &value) in given.fact.values.iter().enumerate() {
-            let known = &mut columns.contents[given.fact.relation.0 as usize][column];
-            *known = known.or(Content::of(value));
-        }
-    }
+    let mut columns = Columns::from_facts(program);
     for _ in 0..MAX_ROUNDS {
-        let mut changed = false;
-        for rule in rules() {
-            // In an observer rule, the location comes before the columns.
-            let locations = rule.head.terms.len() - program.relation(rule.head.relation).arity;
-            for (column, term) in rule.head.terms[locations..].iter().enumerate() {
-                let more = columns.of_term(rule, term);
-                let known = &mut columns.contents[rule.head.relation.0 as usize][column];
-                let joined = known.or(more);
-                changed |= *known != joined;
-                *known = joined;
-            }
-        }
-        if !changed {
+        let has_changed = columns.apply_rules();
+        if !has_changed {
             return suspects.iter().all(|rule| columns.cannot_err(rule));
         }
     }
@@ -147,15 +121,59 @@ fn creates_values(lattice: &Lattice) -> bool {
     }
 }
 
+/// The abstract state: what each column of each relation can contain.
 struct Columns<'p> {
     program: &'p Program,
     contents: Vec<Vec<Content>>,
 }
 
-impl Columns<'_> {
+impl<'p> Columns<'p> {
+    #[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
+    fn from_facts(program: &'p Program) -> Self {
+        let mut contents = Vec::new();
+        for relation in &program.relations {
+            let initial = if relation.builtin { Anything } else { Nothing };
+            let mut columns = vec![initial; relation.arity];
+            if relation.lattice.as_ref().is_some_and(creates_values)
+                && let Some(merged) = columns.last_mut()
+            {
+                *merged = Anything;
+            }
+            contents.push(columns);
+        }
+
+        for initial in &program.facts {
+            for (column, &value) in initial.fact.values.iter().enumerate() {
+                let content = &mut contents[initial.fact.relation][column];
+                *content = content.or(Content::of(value));
+            }
+        }
+        Columns { program, contents }
+    }
+
+    /// Adds what each rule can derive to the columns of its head. Returns whether any has changed.
+    fn apply_rules(&mut self) -> bool {
+        let program = self.program;
+        let mut has_changed = false;
+        for rule in program.rules.iter().chain(&program.observers) {
+            let head = rule.head.relation;
+            // In an observer rule, the location comes before the columns.
+            let first_column = rule.head.terms.len() - program.relation(head).arity;
+            for (column, term) in rule.head.terms[first_column..].iter().enumerate() {
+                let old = self.contents[head][column];
+                let new = old.or(self.of_term(rule, term));
+                if new != old {
+                    self.contents[head][column] = new;
+                    has_changed = true;
+                }
+            }
+        }
+        has_changed
+    }
+
     fn of_term(&self, rule: &Rule, term: &HeadTerm) -> Content {
         match term {
-            HeadTerm::Expr(expr) => self.of(rule, expr),
+            HeadTerm::Expr(expr) => self.of_expr(rule, expr),
             HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
                 Behavior::Count => Integers { natural: true },
                 Behavior::Arithmetic => {
@@ -167,9 +185,9 @@ impl Columns<'_> {
     }
 
     /// Returns what an expression can be whenever its evaluation succeeds.
-    fn of(&self, rule: &Rule, expr: &Expr) -> Content {
-        let all = |parts: &[Expr]| {
-            parts.iter().map(|part| self.of(rule, part)).fold(Nothing, Content::or)
+    fn of_expr(&self, rule: &Rule, expr: &Expr) -> Content {
+        let any_of = |parts: &[Expr]| {
+            parts.iter().map(|part| self.of_expr(rule, part)).fold(Nothing, Content::or)
         };
         match expr {
             Expr::Constant(value) => Content::of(*value),
@@ -178,15 +196,20 @@ impl Columns<'_> {
                 Integers { natural: false }
             }
             Expr::Binary(_, left, right) => Integers {
-                natural: self.of(rule, left).is_natural() && self.of(rule, right).is_natural(),
+                natural: self.of_expr(rule, left).is_natural()
+                    && self.of_expr(rule, right).is_natural(),
             },
             Expr::Apply(function, parts) => match function {
                 Function::Size | Function::Sum | Function::Above(_) => Integers { natural: true },
                 Function::Join(lattice) if creates_values(lattice) => Anything,
-                Function::Min | Function::Max | Function::Join(_) | Function::Merge => all(parts),
-                Function::Set => all(parts).collected(),
+                Function::Min | Function::Max | Function::Join(_) | Function::Merge => {
+                    any_of(parts)
+                }
+                Function::Set => any_of(parts).collected(),
                 Function::Map => {
-                    let values = parts.iter().skip(1).step_by(2).map(|value| self.of(rule, value));
+                    // Keys and values alternate.
+                    let values =
+                        parts.iter().skip(1).step_by(2).map(|value| self.of_expr(rule, value));
                     values.fold(Nothing, Content::or).collected()
                 }
                 Function::Tuple
@@ -198,34 +221,36 @@ impl Columns<'_> {
         }
     }
 
+    /// Returns what the first atom or condition that binds a variable can give it.
     fn of_variable(&self, rule: &Rule, variable: VariableId) -> Content {
         for atom in &rule.positive {
-            let contents = &self.contents[atom.relation.0 as usize];
+            let contents = &self.contents[atom.relation];
             let mut columns = atom.terms[atom.terms.len() - contents.len()..].iter().zip(contents);
             if let Some((_, content)) = columns.find(|(term, _)| **term == Term::Variable(variable))
             {
                 return *content;
             }
         }
+
         // The recursion ends, because an equation can use only variables that are bound before it.
         for condition in &rule.conditions {
             match condition {
-                Condition::Bind { variable: own, value, .. } if *own == variable => {
-                    return self.of(rule, value);
+                Condition::Bind { variable: bound, value, .. } if *bound == variable => {
+                    return self.of_expr(rule, value);
                 }
-                Condition::Member { pattern: Pattern::Bind(own), value, each: true, .. }
-                    if *own == variable =>
+                Condition::Member { pattern: Pattern::Bind(bound), value, each: true, .. }
+                    if *bound == variable =>
                 {
                     // The keys of a map can be anything.
                     let is_set = self.lattice(rule, value) == Some(&Lattice::Set);
-                    return if is_set { self.of(rule, value).inside() } else { Anything };
+                    return if is_set { self.of_expr(rule, value).inside() } else { Anything };
                 }
                 Condition::Member {
                     pattern: Pattern::Tuple(parts),
                     value: Expr::Apply(Function::Entries, map),
                     ..
-                } if matches!(parts.last(), Some(Pattern::Bind(own)) if *own == variable) => {
-                    return self.of(rule, &map[0]).inside();
+                } if matches!(parts.last(), Some(Pattern::Bind(bound)) if *bound == variable) => {
+                    return self.of_expr(rule, &map[0]).inside();
                 }
                 _ => {}
             }
@@ -236,11 +261,10 @@ impl Columns<'_> {
     /// Returns the declared type of a variable that an atom binds in a column that merges.
     fn lattice(&self, rule: &Rule, expr: &Expr) -> Option<&Lattice> {
         let Expr::Variable(variable) = expr else { return None };
-        let atoms = rule
-            .positive
+        rule.positive
             .iter()
-            .filter(|atom| atom.terms.last() == Some(&Term::Variable(*variable)));
-        atoms.into_iter().find_map(|atom| self.program.relation(atom.relation).lattice.as_ref())
+            .filter(|atom| atom.terms.last() == Some(&Term::Variable(*variable)))
+            .find_map(|atom| self.program.relation(atom.relation).lattice.as_ref())
     }
 
     /// Whether the value of an expression certainly belongs to a lattice.
@@ -263,20 +287,30 @@ impl Columns<'_> {
                     && self.fits(rule, &entry[0], &types.0)
                     && self.fits(rule, &entry[1], &types.1)
             }
-            (Expr::Apply(Function::Join(own), parts), _) => {
-                own == lattice && parts.iter().all(|part| self.fits(rule, part, lattice))
+            (Expr::Apply(Function::Join(joined), parts), _) => {
+                joined == lattice && parts.iter().all(|part| self.fits(rule, part, lattice))
             }
             _ => self.lattice(rule, expr) == Some(lattice),
         }
     }
 
     fn cannot_err(&self, rule: &Rule) -> bool {
-        let conditions = rule.conditions.iter().all(|condition| match condition {
+        let mut negated_terms = rule.negative.iter().flat_map(|atom| &atom.terms);
+        let are_negations_safe = negated_terms.all(|term| match term {
+            NegatedTerm::Expr(expr) => self.is_safe(rule, expr),
+            NegatedTerm::Existential(_) => true,
+        });
+        are_negations_safe
+            && rule.conditions.iter().all(|condition| self.is_condition_safe(rule, condition))
+            && self.is_head_safe(rule)
+    }
+
+    fn is_condition_safe(&self, rule: &Rule, condition: &Condition) -> bool {
+        match condition {
             Condition::Compare { left, right, checked, .. } => {
-                self.is_safe(rule, left)
-                    && self.is_safe(rule, right)
-                    && (!checked
-                        || (self.of(rule, left).is_integer() && self.of(rule, right).is_integer()))
+                let are_comparable =
+                    !checked || (self.is_integer(rule, left) && self.is_integer(rule, right));
+                are_comparable && self.is_safe(rule, left) && self.is_safe(rule, right)
             }
             Condition::Bind { value, .. } => self.is_safe(rule, value),
             Condition::Member { pattern, value, each, .. } => {
@@ -284,75 +318,80 @@ impl Columns<'_> {
                     Expr::Apply(Function::Entries | Function::Values, _) => true,
                     _ => matches!(self.lattice(rule, value), Some(Lattice::Set | Lattice::Map(_))),
                 };
+                if *each && !is_collection {
+                    return false;
+                }
                 self.is_safe(rule, value)
-                    && (!each || is_collection)
                     && pattern.exprs().into_iter().all(|expr| self.is_safe(rule, expr))
             }
-        });
-        let negated = rule.negative.iter().flat_map(|atom| &atom.terms).all(|term| match term {
-            NegatedTerm::Expr(expr) => self.is_safe(rule, expr),
-            NegatedTerm::Existential(_) => true,
-        });
-        let head = rule.head.terms.iter().all(|term| match term {
+        }
+    }
+
+    fn is_head_safe(&self, rule: &Rule) -> bool {
+        let are_terms_safe = rule.head.terms.iter().all(|term| match term {
             HeadTerm::Expr(expr) => self.is_safe(rule, expr),
             HeadTerm::Aggregate(aggregate) => {
                 aggregate.function.behavior() != Behavior::Arithmetic
                     || self.of_variable(rule, aggregate.variable).is_integer()
             }
         });
-        let merges =
-            match (&self.program.relation(rule.head.relation).lattice, rule.head.terms.last()) {
-                (Some(lattice), Some(HeadTerm::Expr(expr))) => self.fits(rule, expr, lattice),
-                (Some(lattice), _) => matches!(lattice, Lattice::Max | Lattice::Min),
-                (None, _) => true,
-            };
-        let destination = match &rule.head.destination {
+
+        let lattice = &self.program.relation(rule.head.relation).lattice;
+        let fits_lattice = match (lattice, rule.head.terms.last()) {
+            (Some(lattice), Some(HeadTerm::Expr(expr))) => self.fits(rule, expr, lattice),
+            (Some(lattice), _) => matches!(lattice, Lattice::Max | Lattice::Min),
+            (None, _) => true,
+        };
+
+        let is_destination_safe = match &rule.head.destination {
             Destination::At(expr) => self.is_safe(rule, expr),
             Destination::Here | Destination::Everywhere => true,
         };
-        conditions && negated && head && merges && destination
+        are_terms_safe && fits_lattice && is_destination_safe
+    }
+
+    fn is_integer(&self, rule: &Rule, expr: &Expr) -> bool {
+        self.of_expr(rule, expr).is_integer()
     }
 
     /// Whether the evaluation of the expression cannot fail.
     fn is_safe(&self, rule: &Rule, expr: &Expr) -> bool {
-        let is_collection = |expr: &Expr| {
-            matches!(
-                self.lattice(rule, expr),
-                Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_))
-            )
-        };
         expr.parts().all(|part| match part {
             Expr::Constant(_) | Expr::Variable(_) => true,
-            Expr::Negate(inner) => self.of(rule, inner).is_integer(),
+            Expr::Negate(operand) => self.is_integer(rule, operand),
             Expr::Binary(operator, left, right) => {
                 let divides =
                     matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
-                let by_number =
-                    matches!(&**right, Expr::Constant(Value::Int(number)) if *number != 0);
-                (!divides || by_number)
-                    && self.of(rule, left).is_integer()
-                    && self.of(rule, right).is_integer()
+                let is_nonzero =
+                    matches!(**right, Expr::Constant(Value::Int(number)) if number != 0);
+                let may_divide_by_zero = divides && !is_nonzero;
+                !may_divide_by_zero && self.is_integer(rule, left) && self.is_integer(rule, right)
             }
-            Expr::Apply(function, parts) => match function {
-                Function::Tuple | Function::Set | Function::Min | Function::Max => true,
-                Function::Map => parts.len() <= 2,
-                Function::Merge | Function::Own(_) => false,
-                Function::Versions(_) | Function::Values => {
-                    matches!(self.lattice(rule, &parts[0]), Some(Lattice::Dom(_)))
-                }
-                Function::Size => is_collection(&parts[0]),
-                Function::Sum => {
-                    is_collection(&parts[0])
-                        && matches!(
-                            self.of(rule, &parts[0]),
-                            Nothing | Collections { natural: true }
-                        )
-                }
-                Function::Entries => matches!(self.lattice(rule, &parts[0]), Some(Lattice::Map(_))),
-                Function::Above(lattice) | Function::Join(lattice) => {
-                    parts.iter().all(|part| self.fits(rule, part, lattice))
-                }
-            },
+            Expr::Apply(function, arguments) => self.is_defined_for(rule, function, arguments),
         })
+    }
+
+    /// Whether a function accepts all values that its arguments can have.
+    fn is_defined_for(&self, rule: &Rule, function: &Function, arguments: &[Expr]) -> bool {
+        let lattice = arguments.first().and_then(|first| self.lattice(rule, first));
+        let is_collection =
+            matches!(lattice, Some(Lattice::Set | Lattice::Map(_) | Lattice::Dom(_)));
+
+        match function {
+            Function::Tuple | Function::Set | Function::Min | Function::Max => true,
+            // With more than one entry, two keys could be equal.
+            Function::Map => arguments.len() <= 2,
+            Function::Merge | Function::Own(_) => false,
+            Function::Versions(_) | Function::Values => matches!(lattice, Some(Lattice::Dom(_))),
+            Function::Size => is_collection,
+            Function::Sum => {
+                let content = self.of_expr(rule, &arguments[0]);
+                is_collection && matches!(content, Nothing | Collections { natural: true })
+            }
+            Function::Entries => matches!(lattice, Some(Lattice::Map(_))),
+            Function::Above(expected) | Function::Join(expected) => {
+                arguments.iter().all(|argument| self.fits(rule, argument, expected))
+            }
+        }
     }
 }

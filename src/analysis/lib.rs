@@ -1,17 +1,23 @@
-//! Static analysis of programs.
+//! The classifier, and everything else that the rules of a program say without a search.
 //!
-//! All analyses read the dependency graph ([`dependency`]), and their time is linear in the size of
-//! the program.
+//! Start with [`analyse`]. Most analyses read the graph in [`dependency`], which [`dot`] draws, and
+//! their time is linear in the size of the program.
 //!
-//! - [`classify`](mod@classify) finds the smallest sublanguage that contains the program, exactly
-//!   as the papers define it. [`theorem`] decides whether this makes all instances confluent.
-//! - [`strata`] orders relations by negation.
-//! - [`safety`] and [`infinite`] warn about programs whose facts may never stop changing, or may
-//!   grow forever.
-//! - [`convergence`] warns about `converge` over a relation that nothing keeps.
-//! - [`order`] finds the literals whose value can depend on the order of deliveries.
-//! - [`polarity`] computes how the facts of each relation change over time.
-//! - [`dot`] draws the dependency graph.
+//! | Module | Question |
+//! |---|---|
+//! | [`classify`](mod@classify) | Is the program in Dedalus⁺ or Dedalusˢ? |
+//! | [`theorem`] | Does a theorem make all its instances confluent? |
+//! | [`polarity`] | Do the facts of a relation only grow, or only shrink? |
+//! | [`order`], [`channels`] | Where can the order of deliveries matter, and of which messages? |
+//! | [`safety`] | Do the facts of every node eventually stop changing? |
+//! | [`infinite`] | Can rules create new values forever? |
+//! | [`recurrence`] | Can a relation hold infinitely often? |
+//! | [`persistence`] | Which relations are copied to the next step? |
+//! | [`strata`] | In which order does negation force relations to be evaluated? |
+//! | [`convergence`] | Does a `converge` hold only because its relation ends up empty? |
+//! | [`faultless`] | Can a rule fail with a runtime error? |
+//!
+//! As usual in Datalog, an *EDB* relation is an input, and an *IDB* relation is derived by rules.
 //!
 //! Except for [`faultless`], the results are about every network, so they must not depend on the
 //! network and the facts that the file happens to have. `clippy.toml` therefore forbids this crate
@@ -64,6 +70,19 @@ pub struct Analysis {
 }
 
 /// Runs all analyses. The time is linear in the size of the program.
+///
+/// ```
+/// use analysis::{Class, analyse};
+/// use support::load::Source;
+///
+/// let text = "nodes a, b; output got; item(#a, x);
+///             got(#b, X)@async :- item(#a, X);
+///             got(X)@next :- got(X);";
+/// let analysis = analyse(&Source::text(text).program());
+/// assert_eq!(analysis.classification.class, Class::DedalusPlus);
+/// assert!(analysis.theorem.is_some());
+/// ```
+// RENAME: analyze
 pub fn analyse(program: &Program) -> Analysis {
     let dependencies = Dependencies::of(program);
     let classification = classify(program, &dependencies);
@@ -85,6 +104,7 @@ pub fn analyse(program: &Program) -> Analysis {
 impl Analysis {
     /// Returns whether every node stabilizes in every fair run of every instance: its facts
     /// eventually stop changing. The analysis is conservative, so `false` means "unknown".
+    // RENAME: always_stabilizes
     pub fn falls_quiet(&self) -> bool {
         self.instabilities.is_empty() && self.counters.is_empty()
     }
@@ -94,12 +114,13 @@ impl Analysis {
     ///
     /// A search that ends can refute some of these warnings. So print them only if no search ended.
     pub fn warnings(&self, program: &Program) -> Vec<Diagnostic> {
-        let counters = infinite::unlimited(program, &self.dependencies, &self.counters);
-        let mut warnings: Vec<_> =
-            counters.iter().map(|counter| infinite::warning(program, counter)).collect();
-        warnings.extend(
-            safety::unintended(program, self).iter().map(|found| safety::warning(program, found)),
-        );
+        let mut warnings = Vec::new();
+        for counter in infinite::unlimited(program, &self.dependencies, &self.counters) {
+            warnings.push(infinite::warning(program, &counter));
+        }
+        for instability in safety::unintended(program, self) {
+            warnings.push(safety::warning(program, &instability));
+        }
         warnings.extend(polarity::distributive::warnings(program));
         warnings
     }

@@ -7,12 +7,13 @@
 //! depend on messages. Transient facts hold only in the step in which a message arrives. They
 //! belong to a message relation that is not persisted, or are derived from one and not persisted
 //! either. So even without negation, the schedule decides whether the facts of the body hold in the
-//! same step (semantics §6, erratum 2).
+//! same step (semantics §6, erratum 2). For example, `both() :- ping(), pong();` fires only if the
+//! two messages arrive together.
 //!
 //! One meeting is reported for each rule and kind, so the size of the report is linear in the size
 //! of the program.
 
-use crate::channels::{Channels, channels};
+use crate::channels::{Channels, channels, join_with_and};
 use crate::dependency::{Dependencies, Sign};
 use crate::persistence;
 use dedalus::program::{Program, RelationId, Rule, RuleId, RuleKind, Term};
@@ -40,7 +41,7 @@ pub struct PointOfOrder {
 pub enum MeetingKind {
     /// Two messages of the same relation: the body reads a transient relation twice.
     SameChannel,
-    /// Messages of two different transient relations.
+    /// Messages of two different transient relations, which Bloom calls *scratches*.
     Scratches,
     /// A transient relation, and one that persists facts from messages.
     Growing,
@@ -71,15 +72,14 @@ pub struct Meeting {
 pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<PointOfOrder> {
     let asynchronous = asynchronous(program, dependencies);
     let channels = channels(program, dependencies, |_| true);
+
     let mut points = Vec::new();
     for (relation, head, dependency) in dependencies.edges() {
-        if dependency.sign == Sign::Positive
-            || !asynchronous[relation.0 as usize]
-            || program.is_hidden(head)
-        {
+        if dependency.sign == Sign::Positive || !asynchronous[relation] || program.is_hidden(head) {
             continue;
         }
-        let channels = channels[relation.0 as usize].clone();
+
+        let channels = channels[relation].clone();
         let name = program.source_name(relation);
         let what = match dependency.sign {
             _ if program.table_written_by(relation).is_some() => "updating the table",
@@ -115,41 +115,24 @@ pub fn asynchronous(program: &Program, dependencies: &Dependencies) -> Vec<bool>
 /// Returns all unguarded meetings, sorted by rule and kind. The time is linear in the size of the
 /// program.
 pub fn meetings(program: &Program, dependencies: &Dependencies) -> Vec<Meeting> {
-    let persisted = persistence::persisted(program);
-    let asynchronous = asynchronous(program, dependencies);
-    let transient = channels(program, dependencies, |relation| !persisted[relation.0 as usize]);
-    let all = channels(program, dependencies, |_| true);
-    let carried = program
-        .rules
-        .iter()
-        .filter(|rule| rule.kind == RuleKind::Inductive)
-        .map(|rule| rule.head.relation);
-    let stateful = dependencies
-        .depending_on(carried.filter(|relation| !transient[relation.0 as usize].is_empty()));
-    let view = View {
-        program,
-        stateful: &stateful,
-        persisted: &persisted,
-        asynchronous: &asynchronous,
-        transient: &transient,
-        all: &all,
-    };
-    let mut meetings = Vec::new();
-    for (index, rule) in program.visible_rules().enumerate() {
-        view.meet(RuleId(index as u32), rule, &mut meetings);
-    }
-    meetings
+    let finder = MeetingFinder::new(program, dependencies);
+    RuleId::enumerate(program.visible_rules())
+        .flat_map(|(id, rule)| finder.meetings_in(id, rule))
+        .collect()
 }
 
-struct View<'a> {
+/// How each relation depends on messages. All lists are indexed by [`RelationId`].
+struct MeetingFinder<'a> {
     program: &'a Program,
-    /// Whether a relation depends on mutable state, such as a table, through which a message can
-    /// act in a later step.
-    stateful: &'a [bool],
-    persisted: &'a [bool],
-    asynchronous: &'a [bool],
-    transient: &'a [Channels],
-    all: &'a [Channels],
+    /// Whether it depends on mutable state, such as a table, through which a message can act in a
+    /// later step.
+    stateful: Vec<bool>,
+    persisted: Vec<bool>,
+    asynchronous: Vec<bool>,
+    /// The async rules that feed it without a persisted relation in between.
+    transient_feeds: Vec<Channels>,
+    /// All async rules that feed it.
+    all_feeds: Vec<Channels>,
 }
 
 /// A literal that depends on messages.
@@ -161,27 +144,50 @@ struct Literal {
     index: usize,
 }
 
-impl View<'_> {
-    fn meet(&self, id: RuleId, rule: &Rule, meetings: &mut Vec<Meeting>) {
+impl<'a> MeetingFinder<'a> {
+    fn new(program: &'a Program, dependencies: &Dependencies) -> Self {
+        let persisted = persistence::persisted(program);
+        let transient_feeds = channels(program, dependencies, |relation| !persisted[relation]);
+        let mutable_state = program
+            .rules
+            .iter()
+            .filter(|rule| rule.kind == RuleKind::Inductive)
+            .map(|rule| rule.head.relation)
+            .filter(|&relation| !transient_feeds[relation].is_empty());
+
+        MeetingFinder {
+            program,
+            stateful: dependencies.depending_on(mutable_state),
+            persisted,
+            asynchronous: asynchronous(program, dependencies),
+            transient_feeds,
+            all_feeds: channels(program, dependencies, |_| true),
+        }
+    }
+
+    fn meetings_in(&self, id: RuleId, rule: &Rule) -> Vec<Meeting> {
         let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span));
         let negative = rule.negative.iter().map(|atom| (atom.relation, atom.span));
         let mut transient: Vec<Literal> = Vec::new();
         let mut growing: Vec<Literal> = Vec::new();
         for (index, (relation, span)) in positive.chain(negative).enumerate() {
             let literal = Literal { relation, span, index };
-            if !self.transient[relation.0 as usize].is_empty() {
+            if !self.transient_feeds[relation].is_empty() {
                 transient.push(literal);
-            } else if self.asynchronous[relation.0 as usize] {
+            } else if self.asynchronous[relation] {
                 growing.push(literal);
             }
         }
         if transient.is_empty() {
-            return;
+            return Vec::new();
         }
+
         let mut by_relation = transient.clone();
         by_relation.sort_by_key(|literal| (literal.relation, literal.index));
         let groups: Vec<&[Literal]> =
             by_relation.chunk_by(|a, b| a.relation == b.relation).collect();
+
+        let mut meetings = Vec::new();
         for group in groups.iter().filter(|group| group.len() > 1 && !same_terms(rule, group)) {
             meetings.push(self.meeting(MeetingKind::SameChannel, id, rule, group, &[]));
         }
@@ -191,6 +197,7 @@ impl View<'_> {
         if !growing.is_empty() {
             meetings.push(self.meeting(MeetingKind::Growing, id, rule, &transient, &growing));
         }
+        meetings
     }
 
     fn meeting(
@@ -203,41 +210,19 @@ impl View<'_> {
     ) -> Meeting {
         let mut channels = Channels::default();
         for literal in transient {
-            channels.join(&self.transient[literal.relation.0 as usize]);
+            channels.join(&self.transient_feeds[literal.relation]);
         }
         for literal in growing {
-            channels.join(&self.all[literal.relation.0 as usize]);
+            channels.join(&self.all_feeds[literal.relation]);
         }
-        let names = |literals: &[Literal]| self.names(literals);
+
         let is_write = self.program.table_written_by(rule.head.relation).is_some();
-        let remembered = is_write
-            || rule.kind != RuleKind::Deductive
-            || self.persisted[rule.head.relation.0 as usize];
-        let lasts =
+        let remembered =
+            is_write || rule.kind != RuleKind::Deductive || self.persisted[rule.head.relation];
+        let duration =
             if remembered { "the result is persisted" } else { "the result lasts for one step" };
-        let reads_state =
-            transient.iter().any(|literal| self.stateful[literal.relation.0 as usize]);
-        let message = match kind {
-            _ if reads_state => format!(
-                "message order may decide which facts of {} hold at the same time; {lasts}",
-                names(&[transient, growing].concat())
-            ),
-            MeetingKind::SameChannel => format!(
-                "two facts of {} join only if their messages arrive in the same step; {lasts}",
-                names(transient)
-            ),
-            MeetingKind::Scratches => {
-                format!(
-                    "{} join only if their messages arrive in the same step; {lasts}",
-                    names(transient)
-                )
-            }
-            MeetingKind::Growing => format!(
-                "{} is joined on arrival with {}, whose contents depend on what has arrived before; {lasts}",
-                names(transient),
-                names(growing)
-            ),
-        };
+        let message = format!("{}; {duration}", self.describe(kind, transient, growing));
+
         let mut literals: Vec<Literal> = transient.iter().chain(growing).copied().collect();
         literals.sort_unstable_by_key(|literal| literal.index);
         Meeting {
@@ -251,6 +236,31 @@ impl View<'_> {
         }
     }
 
+    /// Says why the order of deliveries matters to these literals.
+    fn describe(&self, kind: MeetingKind, transient: &[Literal], growing: &[Literal]) -> String {
+        if transient.iter().any(|literal| self.stateful[literal.relation]) {
+            let names = self.names(&[transient, growing].concat());
+            return format!(
+                "message order may decide which facts of {names} hold at the same time"
+            );
+        }
+
+        let names = self.names(transient);
+        match kind {
+            MeetingKind::SameChannel => {
+                format!("two facts of {names} join only if their messages arrive in the same step")
+            }
+            MeetingKind::Scratches => {
+                format!("{names} join only if their messages arrive in the same step")
+            }
+            MeetingKind::Growing => format!(
+                "{names} is joined on arrival with {}, whose contents depend on what has arrived \
+                 before",
+                self.names(growing)
+            ),
+        }
+    }
+
     /// Returns the changes after which all joined relations only grow.
     fn guard(&self, transient: &[Literal], growing: &[Literal]) -> String {
         let program = self.program;
@@ -259,6 +269,7 @@ impl View<'_> {
             .map(|relation| format!("`{};`", crate::classify::persistence_rule(program, relation)))
             .take(Channels::SHOWN)
             .collect();
+
         let mut changes = Vec::new();
         if transient.iter().chain(growing).any(|literal| program.is_table(literal.relation)) {
             changes.push("`keep` every version instead of updating a table".to_string());
@@ -273,11 +284,7 @@ impl View<'_> {
         let names: Vec<String> = distinct(literals)
             .map(|relation| format!("`{}`", self.program.relation(relation).name))
             .collect();
-        match names.split_last() {
-            None => String::new(),
-            Some((only, [])) => only.clone(),
-            Some((last, rest)) => format!("{} and {last}", rest.join(", ")),
-        }
+        join_with_and(&names)
     }
 }
 

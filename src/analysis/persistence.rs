@@ -23,17 +23,17 @@ pub fn guarded(program: &Program) -> Vec<bool> {
 /// relations. So all guarded relations are included.
 pub fn persisted(program: &Program) -> Vec<bool> {
     heads(program, |rule| {
-        rule.repeated_atom().is_some_and(|kept| {
-            let fixed = |atom: &Atom| program.relation(atom.relation).kind == Kind::Static;
-            rule.positive.iter().enumerate().all(|(index, atom)| index == kept || fixed(atom))
-        })
+        let Some(copied) = rule.repeated_atom() else { return false };
+        let is_static = |atom: &Atom| program.relation(atom.relation).kind == Kind::Static;
+        rule.positive.iter().enumerate().all(|(index, atom)| index == copied || is_static(atom))
     })
 }
 
+/// Returns for each relation whether it is the head of a `wanted` rule.
 fn heads(program: &Program, wanted: impl Fn(&Rule) -> bool) -> Vec<bool> {
     let mut marked = vec![false; program.relations.len()];
     for rule in program.rules.iter().filter(|rule| wanted(rule)) {
-        marked[rule.head.relation.0 as usize] = true;
+        marked[rule.head.relation] = true;
     }
     marked
 }

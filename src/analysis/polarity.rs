@@ -1,5 +1,23 @@
 //! Temporal polarity: a type system for relations, and a theorem that follows from it.
 //!
+//! The theorem is our own. It extends the CALM theorem for Dedalus⁺ ([`crate::theorem`]) to
+//! programs with events, and with negation that timing cannot affect in the end:
+//!
+//! ```text
+//! start(#a)@1;  task(#b);
+//! done(#b)@async :- start(#a);
+//! done()@next :- done();
+//! waiting() :- task(), notin done();
+//! ```
+//!
+//! In every fair run, `a` sends `done` and `b` keeps it, so `done` is *up*. Negation turns this
+//! around: `waiting` is *down*, and disappears in every fair run. Timing decides only when, so the
+//! program is confluent. If `b` also had `gave_up() :- task(), notin done();` and persisted that,
+//! it would remember whether the message missed its first step. Such a rule is a *latch*, and
+//! `gave_up` gets no flag.
+//!
+//! # Flags
+//!
 //! Each relation has four flags. They are the greatest fixpoint of the conditions below, so a
 //! relation has every flag that all its rules allow. The flags make statements about all instances
 //! in which no rule fails with a runtime error. They apply to each fact f of the relation and each
@@ -148,10 +166,10 @@
 //!
 //! # Columns that merge
 //!
-//! If the last column of a relation merges, the flags speak of each cell x and each value c instead
-//! of each fact: f stands for c ⊑ x (lattices §5). The relation *occurs* if there is a set C of
-//! values that is the same in all fair runs. In each run, x must always be a join of members of C,
-//! and each member must be ⊑ x at some step.
+//! If the last column of a relation merges, the flags speak of each cell x (the merged value for
+//! one key) and each value c instead of each fact: f stands for c ⊑ x (lattices §5). The relation
+//! *occurs* if there is a set C of values that is the same in all fair runs. In each run, x must
+//! always be a join of members of C, and each member must be ⊑ x at some step.
 //!
 //! `exact r(…)` has all flags if r has all of them. Otherwise, it is timed if r is, and has no
 //! other flag. A body that occurs only because one of its literals is not constant must read this
@@ -196,15 +214,15 @@ pub use granted::Granted;
 pub use settled::{Cause, Spoiler, Standing};
 
 use crate::dependency::Dependencies;
-use crate::infinite::Counter;
+use crate::infinite::{Counter, Extent};
 use crate::recurrence::Recurrence;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Expr, Program, RelationId, RuleId};
-use settled::Counting;
 
 /// The flags of a relation, a literal or a rule. The module documentation defines them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Hash)]
+// RENAME: PolarityFlags
 pub struct Flags {
     /// Grow-only: a fact that holds once holds at all later steps.
     pub up: bool,
@@ -255,6 +273,7 @@ impl Flags {
 
 /// A deliberate bug in the type system, which tests must detect. No command uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+// RENAME: PolarityBug
 pub enum Mutation {
     /// Latches are ignored.
     Latches,
@@ -315,16 +334,19 @@ impl Mutation {
 /// Whether a value that merges may grow forever, so that it has no ultimate value, or whether the
 /// program declares a join or a function whose laws are not proved.
 fn is_unsupported(program: &Program, counters: &[Counter]) -> bool {
-    let promised = |part: &Expr| match part {
-        Expr::Apply(Function::Own(own), _) => {
-            own.meaning.role.is_some() && own.meaning.proved.get().is_none()
+    let is_unproved_function = |part: &Expr| match part {
+        Expr::Apply(Function::Own(declared), _) => {
+            declared.meaning.role.is_some() && declared.meaning.proved.get().is_none()
         }
         _ => false,
     };
-    let lattices = || program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    !counters.is_empty() && lattices().next().is_some()
-        || !lattices().all(Lattice::is_proved)
-        || program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts).any(promised)
+    let mut expressions = program.rules.iter().flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    let lattices: Vec<&Lattice> =
+        program.relations.iter().filter_map(|relation| relation.lattice.as_ref()).collect();
+
+    let may_grow_forever = !counters.is_empty() && !lattices.is_empty();
+    let has_unproved_join = lattices.iter().any(|lattice| !lattice.is_proved());
+    may_grow_forever || has_unproved_join || expressions.any(is_unproved_function)
 }
 
 /// The flags of every relation, and which relations settle.
@@ -333,7 +355,7 @@ pub struct Polarity {
     flags: Vec<Flags>,
     derived: Vec<Flags>,
     standing: Vec<Standing>,
-    infinite_step: Option<RuleId>,
+    has_infinite_step: bool,
     /// Whether the program has columns that merge for which the theorem is not known
     /// ([`is_unsupported`]).
     unsupported: bool,
@@ -348,10 +370,10 @@ impl Polarity {
         recurrence: &Recurrence,
         counters: &[Counter],
     ) -> Self {
-        Self::typed(program, dependencies, recurrence, counters, &Granted::nothing(program), None)
+        Self::infer(program, dependencies, recurrence, counters, &Granted::nothing(program), None)
     }
 
-    /// Like [`Polarity::of`], with additional properties that were proved elsewhere.
+    /// Like [`Polarity::of`], but assumes the `granted` flags without checking them.
     pub fn granted(
         program: &Program,
         dependencies: &Dependencies,
@@ -359,7 +381,7 @@ impl Polarity {
         counters: &[Counter],
         granted: &Granted,
     ) -> Self {
-        Self::typed(program, dependencies, recurrence, counters, granted, None)
+        Self::infer(program, dependencies, recurrence, counters, granted, None)
     }
 
     /// Like [`Polarity::of`], with a deliberate bug. Only for tests.
@@ -370,7 +392,7 @@ impl Polarity {
         counters: &[Counter],
         mutation: Option<Mutation>,
     ) -> Self {
-        Self::typed(
+        Self::infer(
             program,
             dependencies,
             recurrence,
@@ -380,7 +402,7 @@ impl Polarity {
         )
     }
 
-    fn typed(
+    fn infer(
         program: &Program,
         dependencies: &Dependencies,
         recurrence: &Recurrence,
@@ -388,33 +410,32 @@ impl Polarity {
         granted: &Granted,
         mutation: Option<Mutation>,
     ) -> Self {
-        let typed = fixpoint::types(program, dependencies, granted, mutation);
-        let counting = Counting { dependencies, recurrence, counters };
-        let standing = settled::standings(program, counting, &typed, mutation);
-        let infinite =
-            counters.iter().find(|counter| counter.extent == crate::infinite::Extent::OneStep);
+        let inferred = fixpoint::infer_flags(program, dependencies, granted, mutation);
+        let standing =
+            settled::standings(program, dependencies, recurrence, counters, &inferred, mutation);
+        let has_infinite_step = counters.iter().any(|counter| counter.extent == Extent::OneStep);
         Polarity {
-            flags: typed.relations,
-            derived: typed.derived,
+            flags: inferred.relations,
+            derived: inferred.derived,
             standing,
-            infinite_step: infinite.map(|counter| counter.rule),
+            has_infinite_step,
             unsupported: is_unsupported(program, counters),
         }
     }
 
     /// Returns the flags of a relation.
     pub fn flags(&self, relation: RelationId) -> Flags {
-        self.flags[relation.0 as usize]
+        self.flags[relation]
     }
 
     /// Returns the flags of the facts that a rule derives.
     pub fn derived(&self, rule: RuleId) -> Flags {
-        self.derived[rule.0 as usize]
+        self.derived[rule]
     }
 
     /// Returns whether a relation settles, and the reason if it does not.
     pub fn standing(&self, relation: RelationId) -> &Standing {
-        &self.standing[relation.0 as usize]
+        &self.standing[relation]
     }
 
     /// Returns whether the flags are correct: each local step is finite, and the lemma covers the
@@ -423,14 +444,14 @@ impl Polarity {
     /// The lemma does not cover synchronous rounds. So the result is false if rules join across
     /// nodes or name a round.
     pub fn is_valid(&self, program: &Program) -> bool {
-        let timeless = program.rules.iter().all(|rule| {
+        let names_no_round = program.rules.iter().all(|rule| {
             rule.positive.iter().all(|atom| atom.time.is_none())
                 && rule.negative.iter().all(|atom| atom.time.is_none())
         });
-        self.infinite_step.is_none()
+        !self.has_infinite_step
             && !self.unsupported
             && program.synchronous.is_empty()
-            && timeless
+            && names_no_round
     }
 
     /// Returns whether the theorem applies: the flags are correct, and all output relations settle.

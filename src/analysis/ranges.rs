@@ -27,8 +27,11 @@ pub struct Linear {
 /// The known bounds of the variables of a rule.
 #[derive(Debug, Clone)]
 pub struct Ranges {
+    /// Each variable in terms of its root. After `M = N + 1`, the root of M is N.
     linear: Vec<Linear>,
+    /// Whether a root has an upper bound.
     upper: Vec<bool>,
+    /// Whether a root has a lower bound.
     lower: Vec<bool>,
     /// Whether the variable is an integer whenever the rule derives a fact without a runtime error.
     integer: Vec<bool>,
@@ -38,20 +41,22 @@ impl Ranges {
     /// Analyzes a rule, in time linear in its size.
     pub fn of(program: &Program, rule: &Rule) -> Self {
         let count = rule.variables.len();
-        let linear = (0..count as u32).map(|v| Linear { root: VariableId(v), offset: 0 }).collect();
+        let linear = VariableId::range(count).map(|root| Linear { root, offset: 0 }).collect();
         let mut ranges = Ranges {
             linear,
             upper: vec![false; count],
             lower: vec![false; count],
             integer: vec![false; count],
         };
+
         // Arithmetic fails on all other values. A pattern may reject a value before it evaluates
         // its expressions, but then the rule derives nothing.
         for operand in rule.exprs().flat_map(Expr::parts).flat_map(operands) {
             if let Expr::Variable(variable) = operand {
-                ranges.integer[variable.0 as usize] = true;
+                ranges.integer[*variable] = true;
             }
         }
+
         if let Some(Term::Variable(location)) = rule.location {
             ranges.fix(location);
         }
@@ -62,20 +67,10 @@ impl Ranges {
                 }
             }
         }
+
+        // Bindings come first, because a comparison bounds the root of its variable.
         for condition in &rule.conditions {
-            if let Condition::Member { pattern, value, .. } = condition
-                && ranges.is_fixed(value)
-            {
-                pattern.binds().into_iter().for_each(|variable| ranges.fix(variable));
-            }
-            if let Condition::Bind { variable, value, .. } = condition {
-                ranges.integer[variable.0 as usize] |= ranges.is_integer(value);
-                if let Some(linear) = ranges.linear(value) {
-                    ranges.linear[variable.0 as usize] = linear;
-                } else if ranges.is_fixed(value) {
-                    ranges.fix(*variable);
-                }
-            }
+            ranges.bind(condition);
         }
         for condition in &rule.conditions {
             if let Condition::Compare { comparator, left, right, checked, .. } = condition {
@@ -91,11 +86,11 @@ impl Ranges {
     pub fn linear(&self, expr: &Expr) -> Option<Linear> {
         // Sums associate to the left, so only left operands can be sums.
         let mut offset: i128 = 0;
-        let mut at = expr;
+        let mut remaining = expr;
         loop {
-            match at {
+            match remaining {
                 Expr::Variable(variable) => {
-                    let base = self.linear[variable.0 as usize];
+                    let base = self.linear[*variable];
                     return Some(Linear {
                         root: base.root,
                         offset: base.offset.checked_add(offset)?,
@@ -105,14 +100,14 @@ impl Ranges {
                     (rest, Expr::Constant(Value::Int(c)))
                     | (Expr::Constant(Value::Int(c)), rest) => {
                         offset = offset.checked_add(i128::from(*c))?;
-                        at = rest;
+                        remaining = rest;
                     }
                     _ => return None,
                 },
                 Expr::Binary(BinaryOperator::Subtract, rest, right) => match &**right {
                     Expr::Constant(Value::Int(c)) => {
                         offset = offset.checked_sub(i128::from(*c))?;
-                        at = rest;
+                        remaining = rest;
                     }
                     _ => return None,
                 },
@@ -123,12 +118,12 @@ impl Ranges {
 
     /// Returns whether the variable has an upper bound that the rules cannot change.
     pub fn has_upper(&self, variable: VariableId) -> bool {
-        self.upper[self.linear[variable.0 as usize].root.0 as usize]
+        self.upper[self.linear[variable].root]
     }
 
     /// Returns whether the variable has a lower bound that the rules cannot change.
     pub fn has_lower(&self, variable: VariableId) -> bool {
-        self.lower[self.linear[variable.0 as usize].root.0 as usize]
+        self.lower[self.linear[variable].root]
     }
 
     /// Returns whether the variable has finitely many values.
@@ -138,7 +133,7 @@ impl Ranges {
 
     /// Returns whether the expression has finitely many values because each of its variables has.
     pub fn is_fixed(&self, expr: &Expr) -> bool {
-        variables(expr).into_iter().all(|variable| self.is_finite(variable))
+        unbounded_variables(expr).into_iter().all(|variable| self.is_finite(variable))
     }
 
     /// Returns whether the expression is an integer whenever the rule derives a fact without a
@@ -146,7 +141,7 @@ impl Ranges {
     pub fn is_integer(&self, expr: &Expr) -> bool {
         match expr {
             Expr::Constant(value) => value.integer().is_some(),
-            Expr::Variable(variable) => self.integer[variable.0 as usize],
+            Expr::Variable(variable) => self.integer[*variable],
             Expr::Negate(_) | Expr::Binary(..) | Expr::Apply(Function::Size | Function::Sum, _) => {
                 true
             }
@@ -155,8 +150,31 @@ impl Ranges {
         }
     }
 
+    /// Passes what is known about a value on to the variables that a condition binds to it.
+    fn bind(&mut self, condition: &Condition) {
+        match condition {
+            Condition::Member { pattern, value, .. } if self.is_fixed(value) => {
+                for variable in pattern.binds() {
+                    self.fix(variable);
+                }
+            }
+            Condition::Bind { variable, value, .. } => {
+                if self.is_integer(value) {
+                    self.integer[*variable] = true;
+                }
+                if let Some(linear) = self.linear(value) {
+                    self.linear[*variable] = linear;
+                } else if self.is_fixed(value) {
+                    self.fix(*variable);
+                }
+            }
+            Condition::Member { .. } | Condition::Compare { .. } => {}
+        }
+    }
+
+    /// Records that a variable has finitely many values.
     fn fix(&mut self, variable: VariableId) {
-        let root = self.linear[variable.0 as usize].root.0 as usize;
+        let root = self.linear[variable].root;
         self.upper[root] = true;
         self.lower[root] = true;
     }
@@ -168,16 +186,22 @@ impl Ranges {
         if !self.is_fixed(limit) {
             return;
         }
-        let (upper, lower) = match comparator {
+
+        match comparator {
             Comparator::Lt | Comparator::Le => {
-                (self.is_integer(limit) || checked && self.is_integer(bounded), false)
+                let is_integer_limit =
+                    self.is_integer(limit) || (checked && self.is_integer(bounded));
+                if is_integer_limit {
+                    self.upper[root] = true;
+                }
             }
-            Comparator::Gt | Comparator::Ge => (false, true),
-            Comparator::Eq => (true, true),
-            Comparator::Ne => (false, false),
-        };
-        self.upper[root.0 as usize] |= upper;
-        self.lower[root.0 as usize] |= lower;
+            Comparator::Gt | Comparator::Ge => self.lower[root] = true,
+            Comparator::Eq => {
+                self.upper[root] = true;
+                self.lower[root] = true;
+            }
+            Comparator::Ne => {}
+        }
     }
 }
 
@@ -203,13 +227,13 @@ pub(crate) fn mirrored(comparator: Comparator) -> Comparator {
 
 /// Returns the variables through which an expression may have infinitely many values, perhaps with
 /// repetitions. Variables inside `… % c` with a constant c are omitted.
-pub fn variables(expr: &Expr) -> Vec<VariableId> {
-    let mut found = Vec::new();
+pub fn unbounded_variables(expr: &Expr) -> Vec<VariableId> {
+    let mut variables = Vec::new();
     let mut stack = vec![expr];
     while let Some(expr) = stack.pop() {
         match expr {
             Expr::Constant(_) => {}
-            Expr::Variable(variable) => found.push(*variable),
+            Expr::Variable(variable) => variables.push(*variable),
             Expr::Negate(inner) => stack.push(inner),
             Expr::Binary(BinaryOperator::Remainder, _, divisor)
                 if matches!(**divisor, Expr::Constant(_)) => {}
@@ -217,5 +241,5 @@ pub fn variables(expr: &Expr) -> Vec<VariableId> {
             Expr::Apply(_, parts) => stack.extend(parts),
         }
     }
-    found
+    variables
 }

@@ -26,13 +26,15 @@ pub struct Recurrence {
 
 impl Recurrence {
     /// Returns whether the relation may hold at infinitely many steps of a node.
+    // RENAME: is_recurrent
     pub fn relation(&self, relation: RelationId) -> bool {
-        self.relations[relation.0 as usize]
+        self.relations[relation]
     }
 
     /// Returns whether the rule may fire at infinitely many steps of a node.
+    // RENAME: is_recurrent_rule
     pub fn rule(&self, rule: RuleId) -> bool {
-        self.rules[rule.0 as usize]
+        self.rules[rule]
     }
 
     /// Computes the recurrent relations and rules of a program.
@@ -47,42 +49,20 @@ impl Recurrence {
         dependencies: &Dependencies,
         ends: impl Fn(&Rule) -> bool,
     ) -> Self {
-        let mut relations = vec![false; program.relations.len()];
-        for (index, relation) in program.relations.iter().enumerate() {
-            relations[index] = relation.kind == Kind::Static;
-        }
-        for (relation, _) in
-            program.given_in_any_instance().filter(|(_, when)| *when == When::Always)
-        {
-            relations[relation.0 as usize] = true;
-        }
-        let mut headed_by = vec![Vec::new(); program.relations.len()];
-        for (index, rule) in program.rules.iter().enumerate() {
-            headed_by[rule.head.relation.0 as usize].push(index);
-        }
-        let temporal = temporal_components(dependencies);
-        let ending = program.rules.iter().map(&ends).collect();
-        let mut search = RecurrenceSearch {
-            program,
-            ending,
-            relations,
-            readers: vec![Vec::new(); program.relations.len()],
-        };
-        for (component, members) in dependencies.components().iter().enumerate() {
-            let rules: Vec<usize> =
-                members.iter().flat_map(|m| headed_by[m.0 as usize].iter().copied()).collect();
-            let inside = |relation: RelationId| dependencies.component(relation) == component;
-            if temporal[component] {
-                search.greatest(members, &rules, &headed_by, inside);
+        let mut search = RecurrenceSearch::new(program, dependencies, &ends);
+        let is_temporal = temporal_components(dependencies);
+        for (members, is_temporal) in dependencies.components().iter().zip(is_temporal) {
+            if is_temporal {
+                search.greatest_fixpoint(members);
             } else {
-                search.least(&rules, inside);
+                search.least_fixpoint(members);
             }
         }
-        let relations = search.relations;
-        let fires = |rule: &Rule| {
-            !ends(rule) && rule.positive.iter().all(|a| relations[a.relation.0 as usize])
-        };
-        let rules = program.rules.iter().map(fires).collect();
+
+        let relations = search.is_recurrent;
+        let recurs =
+            |rule: &Rule| !ends(rule) && rule.positive.iter().all(|atom| relations[atom.relation]);
+        let rules = program.rules.iter().map(recurs).collect();
         Recurrence { relations, rules }
     }
 }
@@ -99,97 +79,115 @@ pub fn temporal_components(dependencies: &Dependencies) -> Vec<bool> {
     temporal
 }
 
+/// Decides one component after another, each after those that it reads.
 struct RecurrenceSearch<'a> {
     program: &'a Program,
-    /// For each rule, whether it is assumed to end.
-    ending: Vec<bool>,
-    relations: Vec<bool>,
-    /// For each relation of the current component, the rules of the component that read it, once
-    /// for each atom.
-    readers: Vec<Vec<usize>>,
+    /// For each relation, the rules that derive it, apart from those that are assumed to end.
+    rules_of: Vec<Vec<RuleId>>,
+    /// For each relation, those of these rules in its own component that read it, once per atom.
+    readers: Vec<Vec<RuleId>>,
+    /// For each relation, whether it has facts that hold at every step.
+    is_given: Vec<bool>,
+    /// The current answer for each relation.
+    is_recurrent: Vec<bool>,
+    /// For each rule, how many of its positive atoms are not recurrent by the current answer.
+    missing_atoms: Vec<usize>,
+    /// For each relation in a greatest fixpoint, how many of its rules may still be recurrent.
+    rules_left: Vec<usize>,
 }
 
-impl RecurrenceSearch<'_> {
-    /// Least fixpoint: a relation of the component becomes true when all positive atoms of one of
-    /// its rules are true.
-    fn least(&mut self, rules: &[usize], inside: impl Fn(RelationId) -> bool) {
-        let mut missing = vec![0usize; rules.len()];
-        let mut ready = Vec::new();
-        for (local, &rule) in rules.iter().enumerate() {
-            if self.ending[rule] {
-                continue;
-            }
-            for atom in &self.program.rules[rule].positive {
-                if !self.relations[atom.relation.0 as usize] {
-                    missing[local] += 1;
-                    if inside(atom.relation) {
-                        self.readers[atom.relation.0 as usize].push(local);
-                    }
-                }
-            }
-            if missing[local] == 0 {
-                ready.push(local);
+impl<'a> RecurrenceSearch<'a> {
+    fn new(
+        program: &'a Program,
+        dependencies: &Dependencies,
+        ends: impl Fn(&Rule) -> bool,
+    ) -> Self {
+        let mut is_given: Vec<bool> =
+            program.relations.iter().map(|relation| relation.kind == Kind::Static).collect();
+        for (relation, when) in program.given_in_any_instance() {
+            if when == When::Always {
+                is_given[relation] = true;
             }
         }
-        while let Some(local) = ready.pop() {
-            let head = self.program.rules[rules[local]].head.relation.0 as usize;
-            if std::mem::replace(&mut self.relations[head], true) {
+
+        let mut rules_of = vec![Vec::new(); program.relations.len()];
+        let mut readers = vec![Vec::new(); program.relations.len()];
+        for (id, rule) in RuleId::enumerate(&program.rules) {
+            if ends(rule) {
                 continue;
             }
-            for reader in std::mem::take(&mut self.readers[head]) {
-                missing[reader] -= 1;
-                if missing[reader] == 0 {
-                    ready.push(reader);
+            rules_of[rule.head.relation].push(id);
+            for atom in &rule.positive {
+                if dependencies.on_cycle(atom.relation, rule.head.relation) {
+                    readers[atom.relation].push(id);
+                }
+            }
+        }
+
+        RecurrenceSearch {
+            program,
+            is_recurrent: is_given.clone(),
+            missing_atoms: vec![0; program.rules.len()],
+            rules_left: rules_of.iter().map(Vec::len).collect(),
+            rules_of,
+            readers,
+            is_given,
+        }
+    }
+
+    /// Makes a relation recurrent as soon as all positive atoms of one of its rules are.
+    fn least_fixpoint(&mut self, members: &[RelationId]) {
+        let mut recurrent_rules = self.count_missing_atoms(members);
+        recurrent_rules.retain(|&rule| self.missing_atoms[rule] == 0);
+
+        while let Some(rule) = recurrent_rules.pop() {
+            let head = self.program.rules[rule].head.relation;
+            if self.is_recurrent[head] {
+                continue;
+            }
+            self.is_recurrent[head] = true;
+            for &reader in &self.readers[head] {
+                self.missing_atoms[reader] -= 1;
+                if self.missing_atoms[reader] == 0 {
+                    recurrent_rules.push(reader);
                 }
             }
         }
     }
 
-    /// Greatest fixpoint: a relation of the component stays true until each of its rules has a
-    /// positive atom that is false.
-    fn greatest(
-        &mut self,
-        members: &[RelationId],
-        rules: &[usize],
-        headed_by: &[Vec<usize>],
-        inside: impl Fn(RelationId) -> bool,
-    ) {
-        let given: Vec<bool> = members.iter().map(|m| self.relations[m.0 as usize]).collect();
-        let mut supports = vec![0usize; members.len()];
-        for (local, member) in members.iter().enumerate() {
-            supports[local] = headed_by[member.0 as usize].len();
-            self.relations[member.0 as usize] = true;
+    /// Takes a relation to be recurrent until each of its rules has a positive atom that ends.
+    fn greatest_fixpoint(&mut self, members: &[RelationId]) {
+        for &member in members {
+            self.is_recurrent[member] = self.is_given[member] || self.rules_left[member] > 0;
         }
-        let place = |relation: RelationId| members.binary_search(&relation).ok();
-        let mut dead = vec![false; rules.len()];
-        let mut dying = Vec::new();
-        for (local, &rule) in rules.iter().enumerate() {
-            if self.ending[rule] {
-                dead[local] = true;
-                dying.push(local);
-            }
-            for atom in &self.program.rules[rule].positive {
-                if inside(atom.relation) {
-                    self.readers[atom.relation.0 as usize].push(local);
-                } else if !self.relations[atom.relation.0 as usize] && !dead[local] {
-                    dead[local] = true;
-                    dying.push(local);
-                }
-            }
-        }
-        while let Some(local) = dying.pop() {
-            let head = self.program.rules[rules[local]].head.relation;
-            let Some(at) = place(head) else { continue };
-            supports[at] -= 1;
-            if supports[at] > 0 || given[at] {
+        let mut ending_rules = self.count_missing_atoms(members);
+        ending_rules.retain(|&rule| self.missing_atoms[rule] > 0);
+
+        while let Some(rule) = ending_rules.pop() {
+            let head = self.program.rules[rule].head.relation;
+            self.rules_left[head] -= 1;
+            if self.rules_left[head] > 0 || self.is_given[head] {
                 continue;
             }
-            self.relations[head.0 as usize] = false;
-            for reader in std::mem::take(&mut self.readers[head.0 as usize]) {
-                if !std::mem::replace(&mut dead[reader], true) {
-                    dying.push(reader);
+            self.is_recurrent[head] = false;
+            for &reader in &self.readers[head] {
+                self.missing_atoms[reader] += 1;
+                if self.missing_atoms[reader] == 1 {
+                    ending_rules.push(reader);
                 }
             }
         }
+    }
+
+    /// Sets `missing_atoms` for the rules of a component, and returns these rules.
+    fn count_missing_atoms(&mut self, members: &[RelationId]) -> Vec<RuleId> {
+        let rules: Vec<RuleId> =
+            members.iter().flat_map(|&member| &self.rules_of[member]).copied().collect();
+        for &rule in &rules {
+            let atoms = self.program.rules[rule].positive.iter();
+            self.missing_atoms[rule] =
+                atoms.filter(|atom| !self.is_recurrent[atom.relation]).count();
+        }
+        rules
     }
 }

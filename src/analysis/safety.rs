@@ -1,7 +1,7 @@
 //! Temporal safety: checks whether every node stabilizes (*Dedalus: Datalog in time and space*,
 //! §4.2).
 //!
-//! A node stabilizes in a run if its facts D are the same at every step from some step on. Three
+//! A node stabilizes in a run if its facts are the same at every step from some step on. Three
 //! things can prevent this:
 //!
 //! 1. A component of the dependency graph that depends on itself through `@next` or `@async`, and
@@ -9,6 +9,9 @@
 //! 2. A message that is sent forever to a relation that does not persist it. Its fact comes and
 //!    goes.
 //! 3. A value that grows forever ([`crate::infinite`]).
+//!
+//! For example, `ping(#b)@async :- up(#a);` makes `a` send in every step, so `ping` comes and goes
+//! at `b` forever. With `ping()@next :- ping();`, `b` is stable once the first copy has arrived.
 //!
 //! **Claim.** If none of these is reported, every node stabilizes in every fair run.
 //!
@@ -37,14 +40,15 @@
 //! case.
 
 use crate::Analysis;
-use crate::dependency::{CycleFinder, Dependencies, Dependency};
+use crate::dependency::{CycleFinder, Dependencies};
 use crate::infinite::Extent;
 use crate::persistence::guarded;
 use crate::ranges::Ranges;
 use crate::recurrence::{Recurrence, temporal_components};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{HeadTerm, Program, RelationId, Rule, RuleId, RuleKind, Term};
-use std::collections::BTreeSet;
+use itertools::Itertools;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A reason why a node may not stabilize, apart from growing values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,41 +78,59 @@ pub fn instabilities(
 ) -> Vec<Instability> {
     let guarded = guarded(program);
     let mut finder = CycleFinder::new(dependencies);
-    let mut cycles = Vec::new();
-    let mut restless = vec![false; dependencies.components().len()];
-    for (component, temporal) in temporal_components(dependencies).into_iter().enumerate() {
-        if !temporal {
+
+    let mut cycles = BTreeMap::new();
+    let mut has_unstable_cycle = vec![false; dependencies.components().len()];
+    for (component, is_temporal) in temporal_components(dependencies).into_iter().enumerate() {
+        if !is_temporal {
             continue;
         }
-        let mut broken: BTreeSet<(RuleId, RelationId)> = BTreeSet::new();
+        let mut unkept_reads = BTreeSet::new();
         for &member in &dependencies.components()[component] {
-            if recurrence.relation(member) && !guarded[member.0 as usize] {
-                broken.extend(unkept(program, dependencies, recurrence, member));
+            if recurrence.relation(member) && !guarded[member] {
+                unkept_reads.extend(unkept(program, dependencies, recurrence, member));
             }
         }
-        let Some(&(first, read)) = broken.first() else { continue };
-        restless[component] = true;
-        let cycle = finder.describe(program, read, program.rules[first.0 as usize].head.relation);
-        let mut rules: Vec<RuleId> = broken.into_iter().map(|(rule, _)| rule).collect();
-        rules.dedup();
-        cycles.push((first, Instability::Cycle { rules, cycle }));
+        let Some(&(first_rule, read)) = unkept_reads.first() else { continue };
+
+        has_unstable_cycle[component] = true;
+        let cycle = finder.describe(program, read, program.rules[first_rule].head.relation);
+        let rules = unkept_reads.into_iter().map(|(rule, _)| rule).dedup().collect();
+        cycles.insert(first_rule, Instability::Cycle { rules, cycle });
     }
-    cycles.sort_unstable_by_key(|(first, _)| *first);
-    let mut resent = vec![Vec::new(); program.relations.len()];
-    for (index, rule) in program.rules.iter().enumerate() {
-        let (id, head) = (RuleId(index as u32), rule.head.relation);
-        let quiet = guarded[head.0 as usize] || restless[dependencies.component(head)];
-        if rule.kind == RuleKind::Async && !quiet && recurrence.rule(id) {
-            resent[head.0 as usize].push(id);
+
+    let mut resent: BTreeMap<RelationId, Vec<RuleId>> = BTreeMap::new();
+    for (id, rule) in RuleId::enumerate(&program.rules) {
+        let head = rule.head.relation;
+        let is_sent_forever = rule.kind == RuleKind::Async && recurrence.rule(id);
+        let is_reported = has_unstable_cycle[dependencies.component(head)];
+        if is_sent_forever && !guarded[head] && !is_reported {
+            resent.entry(head).or_default().push(id);
         }
     }
-    let cycles = cycles.into_iter().map(|(_, cycle)| cycle);
-    let resent = resent.into_iter().enumerate().filter(|(_, rules)| !rules.is_empty());
-    cycles
-        .chain(
-            resent.map(|(i, rules)| Instability::Resent { relation: RelationId(i as u32), rules }),
-        )
-        .collect()
+
+    let resent =
+        resent.into_iter().map(|(relation, rules)| Instability::Resent { relation, rules });
+    cycles.into_values().chain(resent).collect()
+}
+
+/// A recurrent rule that reads the component of its own head.
+struct RecursiveRule<'p> {
+    id: RuleId,
+    rule: &'p Rule,
+    /// The relations of the component that it reads, once per literal.
+    reads: Vec<RelationId>,
+}
+
+impl RecursiveRule<'_> {
+    fn is_narrowing(&self) -> bool {
+        self.rule.repeated_atom().is_some()
+    }
+
+    /// Whether it is a narrowing persistence whose other literals are outside the component.
+    fn is_constant_filter(&self) -> bool {
+        self.is_narrowing() && self.reads.len() == 1
+    }
 }
 
 /// Returns the inductive and async rules through which a relation depends on itself, each with a
@@ -120,66 +142,78 @@ fn unkept(
     recurrence: &Recurrence,
     relation: RelationId,
 ) -> Vec<(RuleId, RelationId)> {
-    let mut edges: Vec<(RelationId, &Dependency)> = dependencies
-        .edges_into(relation)
-        .filter(|(read, edge)| dependencies.on_cycle(*read, relation) && recurrence.rule(edge.rule))
+    let mut reads_by_rule: BTreeMap<RuleId, Vec<RelationId>> = BTreeMap::new();
+    for (read, edge) in dependencies.edges_into(relation) {
+        if dependencies.on_cycle(read, relation) && recurrence.rule(edge.rule) {
+            reads_by_rule.entry(edge.rule).or_default().push(read);
+        }
+    }
+    let mut rules: Vec<RecursiveRule<'_>> = reads_by_rule
+        .into_iter()
+        .map(|(id, reads)| RecursiveRule { id, rule: &program.rules[id], reads })
         .collect();
-    edges.sort_unstable_by_key(|(read, edge)| (edge.rule, edge.span, *read));
-    let narrowing: Vec<bool> = edges
-        .iter()
-        .map(|(_, e)| program.rules[e.rule.0 as usize].repeated_atom().is_some())
-        .collect();
-    let alone: Vec<bool> = edges
-        .iter()
-        .enumerate()
-        .map(|(i, (_, edge))| {
-            let same = |j: usize| edges.get(j).is_some_and(|(_, other)| other.rule == edge.rule);
-            !(same(i + 1) || i > 0 && same(i - 1))
-        })
-        .collect();
-    let filters = |i: usize| narrowing[i] && alone[i];
-    let temporal: Vec<usize> = (0..edges.len()).filter(|&i| edges[i].1.is_temporal()).collect();
-    let by_constant_filter = temporal.iter().all(|&i| filters(i));
-    let only_shrinks = narrowing.iter().all(|narrows| *narrows);
-    if by_constant_filter || only_shrinks {
+
+    // Condition (C).
+    if rules.iter().all(RecursiveRule::is_narrowing) {
         return Vec::new();
     }
-    let single = dependencies.components()[dependencies.component(relation)].len() == 1;
-    if single && alone.iter().all(|alone| *alone) {
-        let mut common: Option<BTreeSet<(usize, bool)>> = None;
-        for i in (0..edges.len()).filter(|&i| !filters(i)) {
-            let moves = bounded_moves(program, &program.rules[edges[i].1.rule.0 as usize]);
-            common = Some(match common {
-                None => moves,
-                Some(columns) => columns.intersection(&moves).copied().collect(),
-            });
-        }
-        if common.is_some_and(|columns| !columns.is_empty()) {
-            return Vec::new();
+
+    // Condition (D).
+    rules.retain(|rule| !rule.is_constant_filter());
+    let component = &dependencies.components()[dependencies.component(relation)];
+    if component.len() == 1 && share_a_bounded_move(program, &rules) {
+        return Vec::new();
+    }
+
+    // Condition (B) holds if only deductive rules are left.
+    let mut unkept = Vec::new();
+    for RecursiveRule { id, rule, reads } in rules {
+        if rule.kind != RuleKind::Deductive {
+            unkept.extend(reads.into_iter().map(|read| (id, read)));
         }
     }
-    temporal.into_iter().filter(|&i| !filters(i)).map(|i| (edges[i].1.rule, edges[i].0)).collect()
+    unkept
 }
 
-/// Returns the columns that a rule moves in one direction up to a bound. `true` means upward. The
-/// rule must read the relation of its head exactly once.
-fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
+/// A column whose value a rule moves in one direction, up to a bound.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct BoundedMove {
+    column: usize,
+    is_upward: bool,
+}
+
+/// Whether each rule reads its component once, and all move the same column in the same direction.
+fn share_a_bounded_move(program: &Program, rules: &[RecursiveRule<'_>]) -> bool {
+    if rules.iter().any(|rule| rule.reads.len() > 1) {
+        return false;
+    }
+    let moves = rules.iter().map(|recursive| bounded_moves(program, recursive.rule));
+    let shared = moves.reduce(|shared, next| shared.intersection(&next).copied().collect());
+    shared.is_some_and(|shared| !shared.is_empty())
+}
+
+/// Finds moves such as that of `p(N + 1)@next :- p(N), N < 3`. The rule must read the relation of
+/// its head exactly once.
+fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<BoundedMove> {
     let Some(atom) = rule.positive.iter().find(|atom| atom.relation == rule.head.relation) else {
         return BTreeSet::new();
     };
     if rule.head.is_aggregated() {
         return BTreeSet::new();
     }
+
     let ranges = Ranges::of(program, rule);
-    let step = |(column, (term, head)): (usize, (&Term, &HeadTerm))| {
-        let (Term::Variable(variable), HeadTerm::Expr(expr)) = (term, head) else { return None };
-        let linear = ranges.linear(expr)?;
-        let up = linear.offset > 0;
-        let bounded =
-            if up { ranges.has_upper(linear.root) } else { ranges.has_lower(linear.root) };
-        (linear.root == *variable && linear.offset != 0 && bounded).then_some((column, up))
-    };
-    atom.terms.iter().zip(&rule.head.terms).enumerate().filter_map(step).collect()
+    let mut moves = BTreeSet::new();
+    for (column, terms) in atom.terms.iter().zip(&rule.head.terms).enumerate() {
+        let (&Term::Variable(old), HeadTerm::Expr(new)) = terms else { continue };
+        let Some(new) = ranges.linear(new) else { continue };
+        let is_upward = new.offset > 0;
+        let is_bounded = if is_upward { ranges.has_upper(old) } else { ranges.has_lower(old) };
+        if new.root == old && new.offset != 0 && is_bounded {
+            moves.insert(BoundedMove { column, is_upward });
+        }
+    }
+    moves
 }
 
 /// Returns the instabilities that deserve a warning.
@@ -188,37 +222,47 @@ fn bounded_moves(program: &Program, rule: &Rule) -> BTreeSet<(usize, bool)> {
 /// left out. So is a cycle with a counter, which [`crate::infinite`] judges.
 pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let Analysis { dependencies, counters, instabilities, .. } = analysis;
-    let head = |rule: RuleId| program.rules[rule.0 as usize].head.relation;
+    let head = |rule: RuleId| program.rules[rule].head.relation;
     let over_time = counters.iter().filter(|counter| counter.extent == Extent::OverTime);
     let counting: BTreeSet<usize> =
         over_time.map(|counter| dependencies.component(head(counter.rule))).collect();
+    // What goes on forever even if no more timers fire and no more inputs come.
     let unprompted =
         Recurrence::assuming(program, dependencies, |rule| !program.is_message(rule.head.relation));
 
-    let mut unintended = instabilities.clone();
-    unintended.retain_mut(|instability| match instability {
-        Instability::Cycle { rules, .. } => {
-            let is_explained = |&rule: &RuleId| {
-                !program.is_message(head(rule))
-                    || counting.contains(&dependencies.component(head(rule)))
-            };
-            !rules.iter().any(is_explained) && rules.iter().any(|&rule| unprompted.rule(rule))
+    let is_explained = |&rule: &RuleId| {
+        !program.is_message(head(rule)) || counting.contains(&dependencies.component(head(rule)))
+    };
+
+    let mut unintended = Vec::new();
+    for instability in instabilities {
+        match instability {
+            Instability::Cycle { rules, .. } => {
+                let is_unprompted = rules.iter().any(|&rule| unprompted.rule(rule));
+                if is_unprompted && !rules.iter().any(is_explained) {
+                    unintended.push(instability.clone());
+                }
+            }
+            Instability::Resent { relation, rules } => {
+                let mut rules = rules.clone();
+                rules.retain(|&rule| unprompted.rule(rule));
+                if !rules.is_empty() {
+                    unintended.push(Instability::Resent { relation: *relation, rules });
+                }
+            }
         }
-        Instability::Resent { rules, .. } => {
-            rules.retain(|&rule| unprompted.rule(rule));
-            !rules.is_empty()
-        }
-    });
+    }
     unintended
 }
 
 /// Returns the warning about an instability.
 pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
-    let span = |rule: RuleId| program.rules[rule.0 as usize].head.span;
+    let span = |rule: RuleId| program.rules[rule].head.span;
     match instability {
         Instability::Cycle { rules, cycle } => {
             let message = format!(
-                "a node may never stabilize: this rule is part of the recursion {cycle} through `@next` or `@async`"
+                "a node may never stabilize: this rule is part of the recursion {cycle} through \
+                 `@next` or `@async`"
             );
             let mut warning = Diagnostic::at(
                 codes::NEVER_QUIET,
@@ -226,22 +270,24 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
                 message,
                 "its facts may change forever",
             );
-            for &other in rules[1..].iter().take(SHOWN) {
+            for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {
                 warning = warning.with(span(other), "part of the same recursion");
             }
             warning.help(
-                "this is not an error, but a search may take longer; it is certain to end if the relations are \
-                 only kept (`p(X)@next :- p(X)`), end with an event, or count up to a bound",
+                "this is not an error, but a search may take longer; it is certain to end if the \
+                 relations are only kept (`p(X)@next :- p(X)`), end with an event, or count up \
+                 to a bound",
             )
         }
         Instability::Resent { relation, rules } => {
             let name = &program.relation(*relation).name;
             let message = format!(
-                "`{name}` may be sent repeatedly, and holds only in the steps in which a copy arrives"
+                "`{name}` may be sent repeatedly, and holds only in the steps in which a copy \
+                 arrives"
             );
             let label = "sent in each step in which the body is true";
             let mut warning = Diagnostic::at(codes::SENT_FOR_EVER, span(rules[0]), message, label);
-            for &other in rules[1..].iter().take(SHOWN) {
+            for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {
                 warning = warning.with(span(other), "and here");
             }
             let rule = crate::classify::persistence_rule(program, *relation);
@@ -253,4 +299,4 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
 }
 
 /// Maximum number of further rules that a warning shows.
-const SHOWN: usize = 4;
+const MAX_FURTHER_RULES: usize = 4;

@@ -7,16 +7,18 @@ use dedalus::program::{Program, RelationId};
 /// Returns the relations of each stratum of the operational deductive rules, the lowest first.
 /// Observer relations are omitted.
 pub fn by_stratum(program: &Program) -> Vec<Vec<RelationId>> {
-    let ids = (0..program.relations.len() as u32).map(RelationId);
-    let operational = ids.filter(|id| !program.relation(*id).observer && !program.is_hidden(*id));
-    let strata: Vec<(RelationId, usize)> = operational
-        .map(|id| (id, program.strata.get(id.0 as usize).copied().unwrap_or(0)))
-        .collect();
-    let mut rows = vec![Vec::new(); strata.iter().map(|s| s.1 + 1).max().unwrap_or(0)];
-    for (id, stratum) in strata {
-        rows[stratum].push(id);
+    let mut strata: Vec<Vec<RelationId>> = Vec::new();
+    for (id, relation) in RelationId::enumerate(&program.relations) {
+        if relation.observer || program.is_hidden(id) {
+            continue;
+        }
+        let stratum = program.strata.get(id.index()).copied().unwrap_or(0);
+        if strata.len() <= stratum {
+            strata.resize(stratum + 1, Vec::new());
+        }
+        strata[stratum].push(id);
     }
-    rows
+    strata
 }
 
 /// Computes the stratum of each relation if inductive and async rules count, too. It is the maximum
@@ -31,17 +33,18 @@ pub fn of_all_rules(dependencies: &Dependencies) -> Option<Vec<usize>> {
         let mut stratum = 0;
         for &member in members {
             for (read, dependency) in dependencies.edges_into(member) {
-                let cyclic = dependencies.on_cycle(read, member);
-                match (dependency.sign, cyclic) {
-                    (Sign::Positive, true) => {}
-                    (_, true) => return None,
-                    (Sign::Positive, false) => stratum = stratum.max(strata[read.0 as usize]),
-                    (_, false) => stratum = stratum.max(strata[read.0 as usize] + 1),
+                let is_monotonic = dependency.sign == Sign::Positive;
+                if !dependencies.on_cycle(read, member) {
+                    let lowest = if is_monotonic { strata[read] } else { strata[read] + 1 };
+                    stratum = stratum.max(lowest);
+                } else if !is_monotonic {
+                    return None;
                 }
             }
         }
-        for member in members {
-            strata[member.0 as usize] = stratum;
+
+        for &member in members {
+            strata[member] = stratum;
         }
     }
     Some(strata)

@@ -1,10 +1,21 @@
 //! Theorems that make every instance of a program confluent.
 //!
-//! **Theorem 1** (*Confluence analysis for distributed programs*): every Dedalus⁺ program is
-//! confluent. This tool relies on the following argument. Let I(x, t) be the input of step t of
-//! node x, and D(x, t) the facts of that step.
+//! **Theorem 1** of Marczak et al., *Confluence analysis for distributed programs*
+//! (<https://doi.org/10.1007/978-3-642-32925-8_14>), says that every Dedalus⁺ program is confluent.
+//! It is a form of the CALM theorem: monotonic programs need no coordination.
 //!
-//! 1. No fact has `@k`, so static(x) is the same at every step.
+//! ```text
+//! item(#a, x);  item(#a, y);
+//! got(#b, X)@async :- item(#a, X);
+//! got(X)@next :- got(X);
+//! ```
+//!
+//! Whether `x` or `y` reaches `b` first, `b` keeps it, and no rule can notice that the other one is
+//! still missing. So every fair run ends with `got(x)` and `got(y)`.
+//!
+//! In general, let I(x, t) be the input of step t of node x, and D(x, t) the facts of that step.
+//!
+//! 1. No fact has `@k`, so the facts that the program gives to x are the same at every step.
 //! 2. The relation of a delivered fact is the head of an async rule, so it has its exact
 //!    persistence rule. So the fact is in D from then on.
 //! 3. Positive rules are monotone. The relations that they negate or aggregate are EDB, and
@@ -49,10 +60,13 @@ pub fn supports(feature: Feature) -> bool {
 
 /// How it is known that a theorem applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: TheoremGround
 pub enum Known {
     /// The syntax of the rules is sufficient.
+    // RENAME: Syntax
     Form,
     /// A solver proved conditions on the meaning of the rules.
+    // RENAME: Solver
     Meaning,
 }
 
@@ -62,6 +76,7 @@ pub struct Theorem {
     /// The name that reports use.
     pub name: &'static str,
     /// How it is known that it applies.
+    // RENAME: ground
     pub known: Known,
     /// The publication or file that states the theorem.
     pub source: &'static str,
@@ -114,8 +129,9 @@ pub fn applies(
     // of derived relations. Neither knows timers or inputs.
     let has_environment =
         !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
-    let is_endless = counters.iter().any(|counter| counter.extent == Extent::OneStep);
-    if has_environment || program.computed_facts.is_some() || is_endless {
+    let has_endless_step = counters.iter().any(|counter| counter.extent == Extent::OneStep);
+
+    if has_environment || program.computed_facts.is_some() || has_endless_step {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)

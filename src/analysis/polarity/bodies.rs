@@ -1,19 +1,19 @@
 //! Computes the flags of rule bodies and of derived facts.
 
 use crate::polarity::distributive::reads_distributively;
-use crate::polarity::thresholds::{Use, ValueColumn, use_of_atom, use_of_negated};
+use crate::polarity::thresholds::{ValueColumn, ValueUse, use_of_atom, use_of_negated};
 use crate::polarity::{Flags, Mutation};
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, Rule};
 use dedalus::source::Span;
 
 /// A literal that reads a relation.
 #[derive(Debug, Clone, Copy)]
-pub struct Literal {
+pub struct PolarLiteral {
     pub relation: RelationId,
     pub negated: bool,
     /// The part of the relation that it reads.
-    pub read: Use,
+    pub read: ValueUse,
     /// Whether it is a negated literal that holds until the head has held ([`super::late`]).
     pub late: bool,
     /// Whether it reads the final value of a column that merges (`exact`).
@@ -32,70 +32,85 @@ pub fn literals(
     rule: &Rule,
     late: &[bool],
     mutation: Option<Mutation>,
-) -> Vec<Literal> {
-    let positive = rule.positive.iter().enumerate().map(|(index, atom)| Literal {
-        relation: atom.relation,
-        negated: false,
-        read: use_of_atom(columns, rule, index),
-        late: false,
-        exact: atom.exact && !is_planted(mutation, Mutation::Exactness),
-        distributive: is_planted(mutation, Mutation::Distribution)
-            || reads_distributively(program, rule, index),
-        span: atom.span,
-    });
-    let negative = rule.negative.iter().zip(late).map(|(atom, &late)| Literal {
-        relation: atom.relation,
-        negated: true,
-        read: use_of_negated(columns, atom.relation, &atom.terms),
-        late,
-        exact: false,
-        distributive: true,
-        span: atom.span,
-    });
-    positive.chain(negative).collect()
+) -> Vec<PolarLiteral> {
+    let mut literals = Vec::new();
+    for (index, atom) in rule.positive.iter().enumerate() {
+        let exact = atom.exact;
+        let distributive = reads_distributively(program, rule, index);
+        plant_bug!(mutation, Mutation::Exactness, exact = false);
+        plant_bug!(mutation, Mutation::Distribution, distributive = true);
+        literals.push(PolarLiteral {
+            relation: atom.relation,
+            negated: false,
+            read: use_of_atom(columns, rule, index),
+            late: false,
+            exact,
+            distributive,
+            span: atom.span,
+        });
+    }
+
+    for (atom, &late) in rule.negative.iter().zip(late) {
+        literals.push(PolarLiteral {
+            relation: atom.relation,
+            negated: true,
+            read: use_of_negated(columns, atom.relation, &atom.terms),
+            late,
+            exact: false,
+            distributive: true,
+            span: atom.span,
+        });
+    }
+    literals
 }
 
 /// Returns the flags of a literal. `rows` and `groups` are the flags of its relation for complete
-/// rows and for groups.
+/// rows and for the groups of an aggregate ([`super::thresholds`]).
 pub fn of_literal(
-    literal: &Literal,
+    literal: &PolarLiteral,
     rows: Flags,
     groups: Flags,
     mutation: Option<Mutation>,
 ) -> Flags {
-    let read = match literal.read {
-        Use::Rows => rows,
-        Use::Place if !is_planted(mutation, Mutation::Thresholds) => rows,
-        Use::Group | Use::Threshold | Use::Place => rows.or(Flags { occurs: false, ..groups }),
-    };
-    if literal.exact && !read.is_constant() {
-        return Flags { timed: read.timed, ..Flags::default() };
+    let reads_group = matches!(literal.read, ValueUse::Group | ValueUse::Threshold);
+    plant_bug!(mutation, Mutation::Thresholds, reads_group = literal.read != ValueUse::Rows);
+    let atom = if reads_group { rows.or(Flags { occurs: false, ..groups }) } else { rows };
+
+    let is_negated = literal.negated;
+    plant_bug!(mutation, Mutation::Negation, is_negated = false);
+    if literal.exact && !atom.is_constant() {
+        Flags { timed: atom.timed, ..Flags::default() }
+    } else if is_negated {
+        Flags { up: atom.down, down: atom.up, timed: atom.timed, occurs: false }
+    } else {
+        Flags { occurs: atom.occurs && literal.distributive, ..atom }
     }
-    if !literal.negated || is_planted(mutation, Mutation::Negation) {
-        return Flags { occurs: read.occurs && literal.distributive, ..read };
-    }
-    Flags { up: read.down, down: read.up, timed: read.timed, occurs: false }
 }
 
 /// Returns the flags of a body, given those of its literals.
 pub fn of_body(literals: impl Iterator<Item = Flags>, mutation: Option<Mutation>) -> Flags {
-    let mut all = Flags::ALL;
-    let (mut changing, mut occurring) = (0usize, 0usize);
+    let mut body = Flags::ALL;
+    let mut changing_literals = 0;
+    let mut all_changing_occur = true;
     for flags in literals {
+        body = body.and(flags);
         if !flags.is_constant() {
-            changing += 1;
-            occurring += usize::from(flags.occurs);
+            changing_literals += 1;
+            all_changing_occur &= flags.occurs;
         }
-        all = all.and(Flags { occurs: true, ..flags });
     }
-    let alone = changing == 1 || is_planted(mutation, Mutation::Meetings);
-    all.occurs = all.up || all.timed || (alone && occurring == changing);
-    all
+
+    // Two literals that each hold at some step need not hold at the same one.
+    let only_one_changes = changing_literals == 1;
+    plant_bug!(mutation, Mutation::Meetings, only_one_changes = true);
+    let occurs = body.up || body.timed || (only_one_changes && all_changing_occur);
+    Flags { occurs, ..body }
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
 pub fn of_derived(rule: &Rule, body: Flags, mutation: Option<Mutation>) -> Flags {
-    if !rule.head.is_aggregated() || is_planted(mutation, Mutation::Aggregates) {
+    plant_bug!(mutation, Mutation::Aggregates, return body);
+    if !rule.head.is_aggregated() {
         return body;
     }
     let constant = body.is_constant();

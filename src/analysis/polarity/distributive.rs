@@ -1,18 +1,23 @@
 //! Decides whether a rule reads a value that merges *distributively* (lattices §5).
 //!
-//! Fix all literals of a rule but one atom. Let h(a) be what the rule derives if the value in this
-//! atom is a, and ⊥ if a condition is false. The rule reads the atom distributively if h(a ⊔ b) =
-//! h(a) ⊔ h(b). Then it does not matter which messages arrive in the same step. Two cases are
-//! recognized:
+//! Suppose that `a` sends the sets `{x}` and `{y}` to `b`, which merges those that arrive in the
+//! same step. `seen(E) :- batch(S), E in S` derives the same facts whether they arrive together or
+//! apart, whereas `full() :- batch(S), size(S) >= 2` fires only if they arrive together.
+//!
+//! In general, fix all literals of a rule but one atom. Let h(a) be what the rule derives if the
+//! value in this atom is a, and ⊥ if a condition is false. The rule reads the atom distributively
+//! if h(a ⊔ b) = h(a) ⊔ h(b). Then it does not matter which messages arrive in the same step. Two
+//! cases are recognized:
 //!
 //! - The lattice is a total order. Then a ⊔ b is a or b, and h keeps the order because rules read
 //!   values monotonically.
-//! - The value is used at most once, by functions that keep joins, or by `in`. Each element is then
-//!   read on its own.
+//! - The value is used at most once, by functions that preserve joins, or by `in`. Each element is
+//!   then read on its own.
 //!
-//! It is not sufficient that each function keeps joins. `let_in(S) :- batch(S), key in S` uses S
-//! twice. It derives everything that arrives together with the key.
+//! It is not sufficient that each function preserves joins. `let_in(S) :- batch(S), key in S` uses
+//! S twice. It derives everything that arrives together with the key.
 
+use super::thresholds::{condition_mentions, mentions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -22,7 +27,7 @@ use dedalus::program::{
 };
 
 /// Whether a rule reads a positive atom distributively. `index` is its position in
-/// [`Rule::positive`]. Atoms of other relations always are.
+/// [`Rule::positive`]. This is always true of relations that do not merge.
 pub fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> bool {
     let atom = &rule.positive[index];
     match (&program.relation(atom.relation).lattice, atom.terms.last()) {
@@ -37,29 +42,13 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
     if !program.merges() {
         return Vec::new();
     }
-    let persisted = crate::persistence::persisted(program);
-    let mut readers: Vec<Vec<RelationId>> = vec![Vec::new(); program.relations.len()];
-    for rule in program.rules.iter().filter(|rule| rule.kind != RuleKind::Async) {
-        rule.positive
-            .iter()
-            .for_each(|atom| readers[atom.relation.0 as usize].push(rule.head.relation));
-    }
-    // Whether a relation has only messages of one step, or values that are derived from them.
-    let mut arrives = vec![false; program.relations.len()];
-    let sent = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-    let mut open: Vec<RelationId> = sent.map(|rule| rule.head.relation).collect();
-    while let Some(RelationId(relation)) = open.pop() {
-        if !persisted[relation as usize]
-            && !std::mem::replace(&mut arrives[relation as usize], true)
-        {
-            open.extend(&readers[relation as usize]);
-        }
-    }
-    let mut found = Vec::new();
+
+    let is_transient = transient_relations(program);
+    let mut warnings = Vec::new();
     for rule in program.visible_rules() {
         for (index, atom) in rule.positive.iter().enumerate() {
             if atom.exact
-                || !arrives[atom.relation.0 as usize]
+                || !is_transient[atom.relation]
                 || reads_distributively(program, rule, index)
             {
                 continue;
@@ -68,96 +57,119 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
             let message = format!(
                 "`{name}` is not kept, so this depends on which messages arrive in the same step"
             );
-            let finding = Diagnostic::at(
-                codes::FORGOTTEN_VALUE,
-                atom.span,
-                message,
-                "has only the values of this step",
-            );
-            found.push(finding.help(format!("keep the value: `keep {name};`")));
+            let label = "has only the values of this step";
+            let warning = Diagnostic::at(codes::FORGOTTEN_VALUE, atom.span, message, label);
+            warnings.push(warning.help(format!("keep the value: `keep {name};`")));
         }
     }
-    found
+    warnings
 }
 
-fn distributes(rule: &Rule, value: VariableId, lattice: &Lattice) -> bool {
+/// Returns for each relation whether messages reach it without being persisted on the way.
+fn transient_relations(program: &Program) -> Vec<bool> {
+    let mut readers: Vec<Vec<RelationId>> = vec![Vec::new(); program.relations.len()];
+    let mut worklist = Vec::new();
+    for rule in &program.rules {
+        if rule.kind == RuleKind::Async {
+            worklist.push(rule.head.relation);
+        } else {
+            for atom in &rule.positive {
+                readers[atom.relation].push(rule.head.relation);
+            }
+        }
+    }
+
+    let persisted = crate::persistence::persisted(program);
+    let mut is_transient = vec![false; program.relations.len()];
+    while let Some(relation) = worklist.pop() {
+        if !persisted[relation] && !is_transient[relation] {
+            is_transient[relation] = true;
+            worklist.extend(&readers[relation]);
+        }
+    }
+    is_transient
+}
+
+/// Whether a rule uses the variable `merged`, a value of `lattice`, distributively.
+fn distributes(rule: &Rule, merged: VariableId, lattice: &Lattice) -> bool {
     if lattice.is_total() {
         return true;
     }
-    let count = |expr: &Expr| expr.variables().filter(|variable| *variable == value).count();
+
     let mut uses = 0;
     for condition in &rule.conditions {
-        match condition {
-            Condition::Member { pattern, value: Expr::Variable(all), each: true, .. }
-                if *all == value && pattern.exprs().into_iter().all(|expr| count(expr) == 0) =>
-            {
-                uses += 1;
-            }
-            Condition::Member {
-                pattern: Pattern::Tuple(parts),
-                value: Expr::Apply(Function::Entries, all),
-                ..
-            } if matches!(all[..], [Expr::Variable(all)] if all == value) => {
-                uses += 1;
-                if let (Some(Pattern::Bind(entry)), Lattice::Map(values)) = (parts.last(), lattice)
-                    && !distributes(rule, *entry, values)
-                {
-                    return false;
-                }
-            }
-            // Fields of a record merge on their own, so one of them can be read.
-            Condition::Member {
-                pattern: Pattern::Tuple(parts),
-                value: Expr::Variable(all),
-                each: false,
-                ..
-            } if *all == value && matches!(lattice, Lattice::Record(_)) => {
-                uses += 1;
-                let Lattice::Record(fields) = lattice else { return false };
-                let read = parts.iter().zip(fields).filter_map(|(part, field)| match part {
-                    Pattern::Bind(part) if is_used(rule, *part) => Some((*part, field)),
-                    _ => None,
-                });
-                let read: Vec<(VariableId, &Lattice)> = read.collect();
-                if read.len() > 1
-                    || !read.iter().all(|(part, field)| distributes(rule, *part, field))
-                {
-                    return false;
-                }
-            }
-            Condition::Member { pattern, value: all, .. } => {
-                if count(all) + pattern.exprs().into_iter().map(count).sum::<usize>() > 0 {
-                    return false;
-                }
-            }
-            Condition::Compare { left, right, .. } if count(left) + count(right) > 0 => {
-                return false;
-            }
-            Condition::Bind { value: bound, .. } if count(bound) > 0 => return false,
-            Condition::Compare { .. } | Condition::Bind { .. } => {}
+        if !condition_mentions(condition, merged) {
+            continue;
+        }
+        if !takes_apart(rule, condition, merged, lattice) {
+            return false;
+        }
+        uses += 1;
+    }
+
+    for term in rule.negative.iter().flat_map(|atom| &atom.terms) {
+        if let NegatedTerm::Expr(expr) = term
+            && mentions(expr, merged)
+        {
+            return false;
         }
     }
-    let in_negated = rule.negative.iter().flat_map(|atom| &atom.terms);
-    if in_negated.into_iter().any(|term| matches!(term, NegatedTerm::Expr(expr) if count(expr) > 0))
-    {
-        return false;
-    }
+
     for term in &rule.head.terms {
-        match term {
-            HeadTerm::Expr(expr) if count(expr) > 0 => {
-                uses += count(expr);
-                if expr.keeps_joins(value, lattice).is_none() {
-                    return false;
-                }
-            }
-            HeadTerm::Aggregate(_) => return false,
-            HeadTerm::Expr(_) => {}
+        let HeadTerm::Expr(expr) = term else { return false };
+        if mentions(expr, merged) && expr.keeps_joins(merged, lattice).is_none() {
+            return false;
         }
+        uses += expr.variables().filter(|&variable| variable == merged).count();
     }
     uses <= 1
 }
 
+/// Whether a condition selects a part of `merged` that merges on its own, and the rule uses that
+/// part distributively.
+fn takes_apart(rule: &Rule, condition: &Condition, merged: VariableId, lattice: &Lattice) -> bool {
+    let Condition::Member { pattern, value, each, .. } = condition else { return false };
+    let is_merged = |expr: &Expr| matches!(expr, Expr::Variable(variable) if *variable == merged);
+
+    // An element of a set.
+    if is_merged(value) && *each {
+        return !pattern.exprs().into_iter().any(|expr| mentions(expr, merged));
+    }
+
+    // An entry of a map.
+    let Pattern::Tuple(parts) = pattern else { return false };
+    if let Expr::Apply(Function::Entries, arguments) = value
+        && let [map] = &arguments[..]
+        && is_merged(map)
+    {
+        return match (parts.last(), lattice) {
+            (Some(Pattern::Bind(entry)), Lattice::Map(values)) => distributes(rule, *entry, values),
+            _ => true,
+        };
+    }
+
+    // At most one field of a record.
+    if is_merged(value)
+        && let Lattice::Record(fields) = lattice
+    {
+        let mut used_fields = Vec::new();
+        for (part, field) in parts.iter().zip(fields) {
+            if let Pattern::Bind(variable) = *part
+                && is_used(rule, variable)
+            {
+                used_fields.push((variable, field));
+            }
+        }
+        return match used_fields[..] {
+            [] => true,
+            [(variable, field)] => distributes(rule, variable, field),
+            _ => false,
+        };
+    }
+    false
+}
+
 /// Whether a rule reads a variable after it is bound.
 fn is_used(rule: &Rule, variable: VariableId) -> bool {
-    rule.exprs().any(|expr| expr.variables().any(|other| other == variable))
+    rule.exprs().any(|expr| mentions(expr, variable))
 }

@@ -2,23 +2,22 @@
 //! again when a relation that it reads has lost one.
 
 use crate::dependency::Dependencies;
-use crate::polarity::bodies::{Literal, literals, of_body, of_derived, of_literal};
-use crate::polarity::late::late;
+use crate::polarity::bodies::{PolarLiteral, literals, of_body, of_derived, of_literal};
+use crate::polarity::late::late_literals;
 use crate::polarity::thresholds::value_columns;
 use crate::polarity::{Flags, Granted, Mutation};
-use dedalus::mutation::is_planted;
-use dedalus::program::{Kind, Program, RelationId, RuleKind, When};
+use dedalus::plant_bug;
+use dedalus::program::{Kind, Program, RuleId, RuleKind, When};
 
+/// The flags of a program, with what was needed to compute them.
 #[derive(Debug)]
-pub struct Typed {
+pub struct InferredFlags {
     /// The flags of each relation.
     pub relations: Vec<Flags>,
-    /// The flags of each rule's body.
-    pub bodies: Vec<Flags>,
     /// The flags of the facts that each rule derives.
     pub derived: Vec<Flags>,
     /// The literals of each rule.
-    pub literals: Vec<Vec<Literal>>,
+    pub literals: Vec<Vec<PolarLiteral>>,
     /// Whether each rule is an exact persistence.
     pub persists: Vec<bool>,
     /// Whether each relation is guarded.
@@ -35,132 +34,112 @@ struct Shape {
     has_async: bool,
     all_deductive: bool,
     all_narrowing: bool,
-    /// Whether there are facts at single steps, and whether some of them are after the first step.
+    /// Whether it has facts `@k`.
     events: bool,
+    /// Whether it has such facts with k > 1.
     late_events: bool,
     kind: Kind,
 }
 
 /// Computes the flags of all relations and rules of a program.
-pub fn types(
+pub fn infer_flags(
     program: &Program,
     dependencies: &Dependencies,
     granted: &Granted,
     mutation: Option<Mutation>,
-) -> Typed {
-    let columns = value_columns(program);
-    let persists: Vec<bool> =
-        program.rules.iter().map(|rule| rule.is_exact_persistence()).collect();
-    let shapes = shapes(program, &persists);
-    let rule_literals: Vec<Vec<Literal>> = (program.rules.iter())
-        .zip(late(program, dependencies, mutation))
-        .map(|(rule, late)| literals(program, &columns, rule, &late, mutation))
-        .collect();
-    let mut readers: Vec<Vec<usize>> = vec![Vec::new(); program.relations.len()];
-    for (rule, literals) in rule_literals.iter().enumerate().filter(|(rule, _)| !persists[*rule]) {
-        for literal in literals {
-            let list = &mut readers[literal.relation.0 as usize];
-            if list.last() != Some(&rule) {
-                list.push(rule);
-            }
+) -> InferredFlags {
+    let shapes = shapes(program);
+    let mut flags = InferredFlags::optimistic(program, dependencies, &shapes, granted, mutation);
+    let mut common_to_all_rules = vec![Flags::ALL; program.relations.len()];
+
+    // Exact persistence rules have no flags of their own: they make their relation guarded.
+    let rules: Vec<RuleId> =
+        RuleId::range(program.rules.len()).filter(|&rule| !flags.persists[rule]).collect();
+    let mut readers: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
+    for &rule in &rules {
+        for literal in &flags.literals[rule] {
+            readers[literal.relation].push(rule);
         }
     }
-    let count = program.relations.len();
-    let mut typed = Typed {
-        relations: (shapes.iter().zip(&granted.relations))
-            .map(|(shape, given)| shape.allows(Flags::ALL, mutation).or(*given))
-            .collect(),
-        bodies: vec![Flags::ALL; program.rules.len()],
-        derived: vec![Flags::ALL; program.rules.len()],
-        literals: rule_literals,
-        persists,
-        guarded: shapes.iter().map(|shape| shape.guarded).collect(),
-        groups: (0..count)
-            .map(|index| if columns[index].is_some() { Flags::ALL } else { Flags::default() })
-            .collect(),
-    };
-    // For each relation, the flags that all its rules have.
-    let mut common = vec![Flags::ALL; count];
-    let mut open: Vec<usize> =
-        (0..program.rules.len()).filter(|&rule| !typed.persists[rule]).rev().collect();
-    let mut waiting: Vec<bool> = typed.persists.iter().map(|persists| !persists).collect();
-    while let Some(rule) = open.pop() {
-        waiting[rule] = false;
-        let of = |literal: &Literal| {
-            let at = literal.relation.0 as usize;
-            of_literal(literal, typed.relations[at], typed.groups[at], mutation)
-        };
-        let body = of_body(typed.literals[rule].iter().map(of), mutation);
-        let mut derived = of_derived(&program.rules[rule], body, mutation);
-        if !derived.occurs
-            && !granted.all_literals
-            && typed.literals[rule].iter().any(|literal| literal.late)
-        {
-            let rest = typed.literals[rule].iter().filter(|literal| !literal.late);
-            derived.occurs = of_body(rest.map(of), mutation).occurs;
-        }
-        if !program.always_arrives(program.rules[rule].head.relation) {
-            derived = Flags::default();
-        }
-        if (body, derived) == (typed.bodies[rule], typed.derived[rule]) {
+
+    let mut worklist: Vec<RuleId> = rules.into_iter().rev().collect();
+    let mut is_queued = vec![true; program.rules.len()];
+    while let Some(rule) = worklist.pop() {
+        is_queued[rule] = false;
+        let head = program.rules[rule].head.relation;
+        let body = flags.of_conjunction(flags.literals[rule].iter(), mutation);
+        flags.derived[rule] = flags.of_head(program, rule, body, granted, mutation);
+        common_to_all_rules[head] = common_to_all_rules[head].and(flags.derived[rule]);
+
+        let relation =
+            shapes[head].allows(common_to_all_rules[head], mutation).or(granted.relations[head]);
+        let group = flags.groups[head].and(body);
+        if relation == flags.relations[head] && group == flags.groups[head] {
             continue;
         }
-        (typed.bodies[rule], typed.derived[rule]) = (body, derived);
-        let head = program.rules[rule].head.relation.0 as usize;
-        common[head] = common[head].and(derived);
-        let relation = shapes[head].allows(common[head], mutation).or(granted.relations[head]);
-        let group = typed.groups[head].and(body);
-        if (relation, group) == (typed.relations[head], typed.groups[head]) {
-            continue;
-        }
-        (typed.relations[head], typed.groups[head]) = (relation, group);
+
+        flags.relations[head] = relation;
+        flags.groups[head] = group;
         for &reader in &readers[head] {
-            if !std::mem::replace(&mut waiting[reader], true) {
-                open.push(reader);
+            if !is_queued[reader] {
+                is_queued[reader] = true;
+                worklist.push(reader);
             }
         }
     }
-    typed
+    flags
 }
 
 impl Shape {
     /// Returns the flags of the relation if all its rules have the flags `common`.
     fn allows(self, common: Flags, mutation: Option<Mutation>) -> Flags {
         match self.kind {
-            Kind::Static => return Flags::ALL,
+            Kind::Static => Flags::ALL,
             Kind::Event => {
-                return Flags {
-                    up: is_planted(mutation, Mutation::Events),
-                    down: false,
-                    timed: true,
-                    occurs: true,
-                };
+                let event = Flags { up: false, down: false, timed: true, occurs: true };
+                plant_bug!(mutation, Mutation::Events, return Flags { up: true, ..event });
+                event
             }
-            Kind::Idb => {}
+            Kind::Idb => {
+                let timed = common.timed && !self.has_async;
+                plant_bug!(mutation, Mutation::Arrivals, timed = common.timed);
+                Flags {
+                    up: self.is_up(common, mutation),
+                    down: self.is_down(common, mutation),
+                    timed,
+                    occurs: common.occurs,
+                }
+            }
         }
-        let kept = if self.guarded {
-            common.occurs || is_planted(mutation, Mutation::Latches)
-        } else {
-            (!self.events || is_planted(mutation, Mutation::Events))
-                && (!self.has_async || is_planted(mutation, Mutation::Unkept))
-                && common.up
-        };
-        let sources = self.all_deductive
-            || (self.all_narrowing && !self.guarded)
-            || (is_planted(mutation, Mutation::Delays) && !self.has_async)
-            || (is_planted(mutation, Mutation::Narrowing) && !self.has_async);
-        let down = !self.late_events
-            && (!self.guarded || is_planted(mutation, Mutation::Narrowing))
-            && !self.has_async
-            && sources
-            && common.down;
-        let timed = (!self.has_async || is_planted(mutation, Mutation::Arrivals)) && common.timed;
-        Flags { up: kept, down, timed, occurs: common.occurs }
+    }
+
+    fn is_up(self, common: Flags, mutation: Option<Mutation>) -> bool {
+        let Shape { guarded, events, has_async, .. } = self;
+        if guarded {
+            plant_bug!(mutation, Mutation::Latches, return true);
+            return common.occurs;
+        }
+
+        plant_bug!(mutation, Mutation::Events, events = false);
+        plant_bug!(mutation, Mutation::Unkept, has_async = false);
+        common.up && !events && !has_async
+    }
+
+    fn is_down(self, common: Flags, mutation: Option<Mutation>) -> bool {
+        if !common.down || self.late_events || self.has_async {
+            return false;
+        }
+
+        plant_bug!(mutation, Mutation::Narrowing, return true);
+        plant_bug!(mutation, Mutation::Delays, return !self.guarded);
+        !self.guarded && (self.all_deductive || self.all_narrowing)
     }
 }
 
-fn shapes(program: &Program, persists: &[bool]) -> Vec<Shape> {
-    let mut shapes: Vec<Shape> = (program.relations.iter())
+fn shapes(program: &Program) -> Vec<Shape> {
+    let mut shapes: Vec<Shape> = program
+        .relations
+        .iter()
         .map(|relation| Shape {
             guarded: false,
             has_async: false,
@@ -171,9 +150,10 @@ fn shapes(program: &Program, persists: &[bool]) -> Vec<Shape> {
             kind: relation.kind,
         })
         .collect();
-    for (rule, persists) in program.rules.iter().zip(persists) {
-        let shape = &mut shapes[rule.head.relation.0 as usize];
-        if *persists {
+
+    for rule in &program.rules {
+        let shape = &mut shapes[rule.head.relation];
+        if rule.is_exact_persistence() {
             shape.guarded = true;
             continue;
         }
@@ -181,8 +161,9 @@ fn shapes(program: &Program, persists: &[bool]) -> Vec<Shape> {
         shape.all_deductive &= rule.kind == RuleKind::Deductive;
         shape.all_narrowing &= rule.repeated_atom().is_some();
     }
+
     for (relation, when) in program.given_in_any_instance() {
-        let shape = &mut shapes[relation.0 as usize];
+        let shape = &mut shapes[relation];
         if let When::Step(step) = when {
             shape.events = true;
             shape.late_events |= step > 1;
@@ -191,9 +172,75 @@ fn shapes(program: &Program, persists: &[bool]) -> Vec<Shape> {
     shapes
 }
 
-impl Typed {
-    pub fn literal(&self, literal: &Literal) -> Flags {
-        let RelationId(at) = literal.relation;
-        of_literal(literal, self.relations[at as usize], self.groups[at as usize], None)
+impl InferredFlags {
+    /// Returns the start of the fixpoint computation, in which every rule has all flags.
+    fn optimistic(
+        program: &Program,
+        dependencies: &Dependencies,
+        shapes: &[Shape],
+        granted: &Granted,
+        mutation: Option<Mutation>,
+    ) -> Self {
+        let columns = value_columns(program);
+        let late = late_literals(program, dependencies, mutation);
+        let literals = program
+            .rules
+            .iter()
+            .zip(late)
+            .map(|(rule, late)| literals(program, &columns, rule, &late, mutation));
+        let relations = shapes
+            .iter()
+            .zip(&granted.relations)
+            .map(|(shape, &granted)| shape.allows(Flags::ALL, mutation).or(granted));
+        let groups = columns
+            .iter()
+            .map(|column| if column.is_some() { Flags::ALL } else { Flags::default() });
+
+        InferredFlags {
+            relations: relations.collect(),
+            derived: vec![Flags::ALL; program.rules.len()],
+            literals: literals.collect(),
+            persists: program.rules.iter().map(|rule| rule.is_exact_persistence()).collect(),
+            guarded: shapes.iter().map(|shape| shape.guarded).collect(),
+            groups: groups.collect(),
+        }
+    }
+
+    pub fn of_literal(&self, literal: &PolarLiteral, mutation: Option<Mutation>) -> Flags {
+        let relation = literal.relation;
+        of_literal(literal, self.relations[relation], self.groups[relation], mutation)
+    }
+
+    fn of_conjunction<'l>(
+        &self,
+        literals: impl Iterator<Item = &'l PolarLiteral>,
+        mutation: Option<Mutation>,
+    ) -> Flags {
+        of_body(literals.map(|literal| self.of_literal(literal, mutation)), mutation)
+    }
+
+    /// Returns the flags of the facts that a rule derives, given those of its body.
+    fn of_head(
+        &self,
+        program: &Program,
+        rule: RuleId,
+        body: Flags,
+        granted: &Granted,
+        mutation: Option<Mutation>,
+    ) -> Flags {
+        // A timer can be cancelled, and an input need not come.
+        if !program.always_arrives(program.rules[rule].head.relation) {
+            return Flags::default();
+        }
+
+        let mut derived = of_derived(&program.rules[rule], body, mutation);
+        let literals = &self.literals[rule];
+        let can_skip_literals =
+            !granted.all_literals && literals.iter().any(|literal| literal.late);
+        if !derived.occurs && can_skip_literals {
+            let without_late = literals.iter().filter(|literal| !literal.late);
+            derived.occurs = self.of_conjunction(without_late, mutation).occurs;
+        }
+        derived
     }
 }

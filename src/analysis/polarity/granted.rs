@@ -8,13 +8,14 @@ use dedalus::program::Program;
 pub struct Granted {
     /// For each relation, flags of its facts.
     pub relations: Vec<Flags>,
-    /// Whether a relation occurs only if its rules occur with all their literals ([`super::late`]).
-    /// Then such a relation has no facts that come in every run, but stay in some only.
+    /// Whether to treat late literals ([`super::late`]) like all others. A message that is resent
+    /// until it is acknowledged then does not count as occurring, because timing decides for how
+    /// long it is sent.
     pub all_literals: bool,
 }
 
 impl Granted {
-    /// Creates an empty collection, without any proved properties.
+    /// Grants no flags to any relation.
     pub fn nothing(program: &Program) -> Self {
         Granted { relations: vec![Flags::default(); program.relations.len()], all_literals: false }
     }

@@ -19,12 +19,12 @@
 
 use super::Mutation;
 use crate::dependency::Dependencies;
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{
-    Destination, Expr, HeadTerm, Kind, NegatedTerm, Program, RelationId, Rule, RuleId, Term, Value,
-    VariableId,
+    Destination, Expr, HeadTerm, Kind, NegatedAtom, NegatedTerm, Program, RelationId, Rule, Term,
+    Value, VariableId,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of atoms that the search for one literal considers.
 const MAX_ATOMS: usize = 30;
@@ -32,6 +32,13 @@ const MAX_ATOMS: usize = 30;
 /// The maximum if the guard does not depend on the head. It is then late only if it never holds,
 /// which is rare.
 const MAX_UNRELATED_ATOMS: usize = 5;
+
+/// Unknown values get their numbers from three separate ranges. A computed column of a guard has
+/// the number of its column, and the guard's existential variables start here.
+const FIRST_EXISTENTIAL: u32 = 1000;
+
+/// The unknown values that the body of a rule introduces start here.
+const FIRST_FRESH: u32 = 1_000_000;
 
 /// A value in a derivation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,135 +56,163 @@ enum Symbol {
 
 /// An atom of a derivation. Its first value is the node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Located {
+struct SymbolicAtom {
     relation: RelationId,
     values: Vec<Symbol>,
 }
 
 /// Returns for each rule whether its negated literals are late.
-pub fn late(
+pub fn late_literals(
     program: &Program,
     dependencies: &Dependencies,
     mutation: Option<Mutation>,
 ) -> Vec<Vec<bool>> {
-    if is_planted(mutation, Mutation::Late) {
-        let all = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
-        return program.rules.iter().map(all).collect();
-    }
-    let mut rules: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
-    for (index, rule) in program.rules.iter().enumerate() {
-        rules[rule.head.relation.0 as usize].push(RuleId(index as u32));
-    }
-    // Facts that are given have no derivation.
-    let mut given: Vec<bool> =
-        program.relations.iter().map(|of| of.kind != Kind::Idb || of.builtin).collect();
-    for (relation, _) in program.given_in_any_instance() {
-        given[relation.0 as usize] = true;
-    }
-    // A merged value has no single derivation.
-    given
-        .iter_mut()
-        .zip(&program.relations)
-        .for_each(|(given, relation)| *given |= relation.lattice.is_some());
-    let search = GuardSearch { program, dependencies, rules, given };
-    program.rules.iter().map(|rule| search.of_rule(rule)).collect()
+    plant_bug!(mutation, Mutation::Late, {
+        let all_late = |rule: &Rule| vec![!rule.head.is_aggregated(); rule.negative.len()];
+        return program.rules.iter().map(all_late).collect();
+    });
+
+    let search = GuardSearch::new(program, dependencies);
+    program.rules.iter().map(|rule| search.late_guards(rule)).collect()
 }
+
+/// For each atom, the positive atoms of each body that can derive it.
+type Derivations = BTreeMap<SymbolicAtom, Vec<Vec<SymbolicAtom>>>;
 
 struct GuardSearch<'p> {
     program: &'p Program,
     dependencies: &'p Dependencies,
-    /// The rules of each relation.
-    rules: Vec<Vec<RuleId>>,
-    given: Vec<bool>,
+    rules_of: Vec<Vec<&'p Rule>>,
+    /// For each relation, whether the search cannot go back from it: its facts may be given, or be
+    /// merged from several derivations.
+    is_opaque: Vec<bool>,
 }
 
-impl GuardSearch<'_> {
-    fn of_rule(&self, rule: &Rule) -> Vec<bool> {
+impl<'p> GuardSearch<'p> {
+    fn new(program: &'p Program, dependencies: &'p Dependencies) -> Self {
+        let mut rules_of = vec![Vec::new(); program.relations.len()];
+        for rule in &program.rules {
+            rules_of[rule.head.relation].push(rule);
+        }
+
+        let mut is_opaque = Vec::new();
+        for relation in &program.relations {
+            let is_input = relation.kind != Kind::Idb || relation.builtin;
+            is_opaque.push(is_input || relation.lattice.is_some());
+        }
+        for (relation, _) in program.given_in_any_instance() {
+            is_opaque[relation] = true;
+        }
+
+        GuardSearch { program, dependencies, rules_of, is_opaque }
+    }
+
+    /// Returns for each negated atom of a rule whether it is late.
+    fn late_guards(&self, rule: &Rule) -> Vec<bool> {
         let merges = self.program.relation(rule.head.relation).lattice.is_some();
-        let Some(head) = head(rule).filter(|_| !merges) else {
-            return vec![false; rule.negative.len()];
-        };
-        let is_late = |atom: &dedalus::program::NegatedAtom| {
-            let mut values = vec![own_place(rule)];
-            values.extend(atom.terms.iter().zip(0..).map(|(term, column)| match term {
-                NegatedTerm::Expr(expr) => own(expr).unwrap_or(Symbol::Unknown(column)),
-                // Different numbers from those of expressions.
-                NegatedTerm::Existential(number) => Symbol::Unknown(1000 + number),
-            }));
-            atom.time.is_none()
-                && self.is_behind(Located { relation: atom.relation, values }, &head)
-        };
-        rule.negative.iter().map(is_late).collect()
+        match head(rule) {
+            Some(head) if !merges => rule
+                .negative
+                .iter()
+                .map(|atom| atom.time.is_none() && self.is_caused_by(guard(rule, atom), &head))
+                .collect(),
+            _ => vec![false; rule.negative.len()],
+        }
     }
 
     /// Returns whether `message` has held before `guard` holds, or in the same step.
-    fn is_behind(&self, guard: Located, message: &Located) -> bool {
+    fn is_caused_by(&self, guard: SymbolicAtom, message: &SymbolicAtom) -> bool {
         if guard == *message {
             return true;
         }
-        // For each atom, and for each rule that derives it, the atoms of the body, one of which
-        // must be behind.
-        let mut reasons: BTreeMap<Located, Vec<Vec<Located>>> = BTreeMap::new();
-        let is_related = self.dependencies.on_cycle(guard.relation, message.relation);
-        let most = if is_related { MAX_ATOMS } else { MAX_UNRELATED_ATOMS };
         let guard = renumbered(guard);
-        let mut open = vec![guard.clone()];
-        while let Some(atom) = open.pop() {
-            if reasons.contains_key(&atom) {
+        let Some(derivations) = self.derivations_without(message, &guard) else { return false };
+
+        // Collect the atoms that can be derived without the message, until there are no more.
+        let mut independent = BTreeSet::new();
+        loop {
+            let count_before = independent.len();
+            for (atom, bodies) in &derivations {
+                if bodies.iter().any(|body| body.iter().all(|part| independent.contains(part))) {
+                    independent.insert(atom);
+                }
+            }
+            if independent.len() == count_before {
+                return !independent.contains(&guard);
+            }
+        }
+    }
+
+    /// Goes back from `guard` through all bodies that do not contain `message`. Returns `None` if
+    /// this leads to too many atoms.
+    fn derivations_without(
+        &self,
+        message: &SymbolicAtom,
+        guard: &SymbolicAtom,
+    ) -> Option<Derivations> {
+        let is_related = self.dependencies.on_cycle(guard.relation, message.relation);
+        let max_atoms = if is_related { MAX_ATOMS } else { MAX_UNRELATED_ATOMS };
+
+        let mut derivations = Derivations::new();
+        let mut worklist = vec![guard.clone()];
+        while let Some(atom) = worklist.pop() {
+            if derivations.contains_key(&atom) {
                 continue;
             }
-            if reasons.len() >= most {
-                return false;
+            if derivations.len() >= max_atoms {
+                return None;
             }
-            let relation = atom.relation.0 as usize;
-            // A body without atoms is the reason for a fact that is given: nothing in it is behind
-            // the message.
-            let mut bodies = if self.given[relation] { vec![Vec::new()] } else { Vec::new() };
-            for rule in &self.rules[relation] {
-                let Some(body) = body(&self.program.rules[rule.0 as usize], &atom) else {
-                    continue;
-                };
-                if !body.contains(message) {
-                    let body: Vec<Located> = body.into_iter().map(renumbered).collect();
-                    open.extend(body.iter().cloned());
+
+            let mut bodies = Vec::new();
+            if self.is_opaque[atom.relation] {
+                // An empty body says that the atom may hold without any cause.
+                bodies.push(Vec::new());
+            }
+            for rule in &self.rules_of[atom.relation] {
+                if let Some(body) = body(rule, &atom)
+                    && !body.contains(message)
+                {
+                    let body: Vec<SymbolicAtom> = body.into_iter().map(renumbered).collect();
+                    worklist.extend(body.iter().cloned());
                     bodies.push(body);
                 }
             }
-            reasons.insert(atom, bodies);
+            derivations.insert(atom, bodies);
         }
-        let mut behind: BTreeMap<&Located, bool> =
-            reasons.keys().map(|atom| (atom, true)).collect();
-        loop {
-            let holds = |atom: &Located| {
-                reasons[atom].iter().all(|body| body.iter().any(|atom| behind[atom]))
-            };
-            let lost: Vec<&Located> = behind
-                .iter()
-                .filter(|(atom, is)| **is && !holds(atom))
-                .map(|(atom, _)| *atom)
-                .collect();
-            if lost.is_empty() {
-                return behind[&guard];
-            }
-            behind.extend(lost.into_iter().map(|atom| (atom, false)));
-        }
+        Some(derivations)
     }
 }
 
+/// Returns the facts that a negated atom of a rule looks for.
+fn guard(rule: &Rule, atom: &NegatedAtom) -> SymbolicAtom {
+    let mut values = vec![evaluating_node(rule)];
+    for (column, term) in (0..).zip(&atom.terms) {
+        values.push(match term {
+            NegatedTerm::Expr(expr) => symbol_of(expr).unwrap_or(Symbol::Unknown(column)),
+            NegatedTerm::Existential(number) => Symbol::Unknown(FIRST_EXISTENTIAL + number),
+        });
+    }
+    SymbolicAtom { relation: atom.relation, values }
+}
+
 /// Returns the fact that a rule derives, or `None` if a value of it is computed.
-fn head(rule: &Rule) -> Option<Located> {
-    let place = match &rule.head.destination {
-        Destination::Here => own_place(rule),
-        Destination::At(expr) => own(expr)?,
+fn head(rule: &Rule) -> Option<SymbolicAtom> {
+    let node = match &rule.head.destination {
+        Destination::Here => evaluating_node(rule),
+        Destination::At(expr) => symbol_of(expr)?,
         Destination::Everywhere => Symbol::Receiver,
     };
-    let column = |term: &HeadTerm| if let HeadTerm::Expr(expr) = term { own(expr) } else { None };
-    let columns: Option<Vec<Symbol>> = rule.head.terms.iter().map(column).collect();
-    Some(Located { relation: rule.head.relation, values: [vec![place], columns?].concat() })
+
+    let mut values = vec![node];
+    for term in &rule.head.terms {
+        let HeadTerm::Expr(expr) = term else { return None };
+        values.push(symbol_of(expr)?);
+    }
+    Some(SymbolicAtom { relation: rule.head.relation, values })
 }
 
 /// Returns the node at which a rule with a guard is evaluated.
-fn own_place(rule: &Rule) -> Symbol {
+fn evaluating_node(rule: &Rule) -> Symbol {
     match rule.location {
         Some(Term::Constant(value)) => Symbol::Constant(value),
         Some(Term::Variable(variable)) => Symbol::Variable(variable),
@@ -185,7 +220,7 @@ fn own_place(rule: &Rule) -> Symbol {
     }
 }
 
-fn own(expr: &Expr) -> Option<Symbol> {
+fn symbol_of(expr: &Expr) -> Option<Symbol> {
     match expr {
         Expr::Constant(value) => Some(Symbol::Constant(*value)),
         Expr::Variable(variable) => Some(Symbol::Variable(*variable)),
@@ -194,72 +229,78 @@ fn own(expr: &Expr) -> Option<Symbol> {
 }
 
 /// Returns the positive atoms of a rule that derives `atom`. Returns `None` if it cannot derive it.
-fn body(rule: &Rule, atom: &Located) -> Option<Vec<Located>> {
-    let mut bound: Vec<Option<Symbol>> = vec![None; rule.variables.len()];
-    let mut is_possible = true;
-    let mut bind = |term: Term, symbol: Symbol| match term {
-        Term::Constant(value) => {
-            is_possible &= !matches!(symbol, Symbol::Constant(other) if other != value)
+fn body(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<SymbolicAtom>> {
+    let mut bindings = match_head(rule, atom)?;
+
+    // Whatever the head does not determine is unknown.
+    let mut fresh = FIRST_FRESH;
+    let mut value_of = |term: Term| {
+        fresh += 1;
+        match term {
+            Term::Constant(value) => Symbol::Constant(value),
+            Term::Variable(variable) => *bindings[variable].get_or_insert(Symbol::Unknown(fresh)),
+            Term::Anonymous => Symbol::Unknown(fresh),
         }
-        Term::Variable(variable) => {
-            bound[variable.0 as usize].get_or_insert(symbol);
-        }
-        Term::Anonymous => {}
     };
-    let term = |expr: &Expr| match expr {
+    let node = match (rule.location, &rule.head.destination) {
+        (None | Some(Term::Anonymous), Destination::Here) => atom.values[0],
+        (location, _) => value_of(location.unwrap_or(Term::Anonymous)),
+    };
+
+    let mut body = Vec::new();
+    for atom in rule.positive.iter().filter(|atom| atom.time.is_none()) {
+        let mut values = vec![node];
+        values.extend(atom.terms.iter().map(|&term| value_of(term)));
+        body.push(SymbolicAtom { relation: atom.relation, values });
+    }
+    Some(body)
+}
+
+/// Returns the values that the variables of a rule have if it derives `atom`, as far as its head
+/// shows them. Returns `None` if the two have different constants in one place.
+fn match_head(rule: &Rule, atom: &SymbolicAtom) -> Option<Vec<Option<Symbol>>> {
+    // A computed value matches anything.
+    let as_term = |expr: &Expr| match expr {
         Expr::Constant(value) => Term::Constant(*value),
         Expr::Variable(variable) => Term::Variable(*variable),
         _ => Term::Anonymous,
     };
-    let (place, columns) = atom.values.split_first()?;
-    match &rule.head.destination {
-        Destination::Here => bind(rule.location.unwrap_or(Term::Anonymous), *place),
-        Destination::At(expr) => bind(term(expr), *place),
-        Destination::Everywhere => {}
-    }
-    for (head, symbol) in rule.head.terms.iter().zip(columns) {
-        if let HeadTerm::Expr(expr) = head {
-            bind(term(expr), *symbol);
-        }
-    }
-    if !is_possible {
-        return None;
-    }
-    // Numbers above those of the atom.
-    let mut unknown = 1_000_000;
-    let mut value = |term: Term| {
-        unknown += 1;
-        match term {
-            Term::Constant(value) => Symbol::Constant(value),
-            Term::Variable(variable) => {
-                *bound[variable.0 as usize].get_or_insert(Symbol::Unknown(unknown))
+    let node = match &rule.head.destination {
+        Destination::Here => rule.location.unwrap_or(Term::Anonymous),
+        Destination::At(expr) => as_term(expr),
+        Destination::Everywhere => Term::Anonymous,
+    };
+    let columns = rule.head.terms.iter().map(|term| match term {
+        HeadTerm::Expr(expr) => as_term(expr),
+        HeadTerm::Aggregate(_) => Term::Anonymous,
+    });
+
+    let mut bindings = vec![None; rule.variables.len()];
+    for (term, &value) in std::iter::once(node).chain(columns).zip(&atom.values) {
+        match (term, value) {
+            (Term::Constant(expected), Symbol::Constant(actual)) if expected != actual => {
+                return None;
             }
-            Term::Anonymous => Symbol::Unknown(unknown),
+            (Term::Variable(variable), _) if bindings[variable].is_none() => {
+                bindings[variable] = Some(value)
+            }
+            _ => {}
         }
-    };
-    let here = match (rule.location, &rule.head.destination) {
-        (None | Some(Term::Anonymous), Destination::Here) => *place,
-        (location, _) => value(location.unwrap_or(Term::Anonymous)),
-    };
-    let atoms = rule.positive.iter().filter(|atom| atom.time.is_none());
-    let located = |atom: &dedalus::program::Atom| Located {
-        relation: atom.relation,
-        values: std::iter::once(here).chain(atom.terms.iter().map(|&term| value(term))).collect(),
-    };
-    Some(atoms.map(located).collect())
+    }
+    Some(bindings)
 }
 
-/// Numbers the unknown values of an atom in the order in which they occur, so that equal questions
-/// are equal.
-fn renumbered(mut atom: Located) -> Located {
+/// Numbers the unknown values of an atom in the order in which they occur, so that atoms which
+/// differ only in these numbers become equal.
+fn renumbered(mut atom: SymbolicAtom) -> SymbolicAtom {
     let mut numbers: Vec<u32> = Vec::new();
     for value in &mut atom.values {
         if let Symbol::Unknown(number) = value {
-            let place = numbers.iter().position(|other| other == number).unwrap_or_else(|| {
+            let position = numbers.iter().position(|seen| seen == number).unwrap_or(numbers.len());
+            if position == numbers.len() {
                 numbers.push(*number);
-                numbers.len() - 1
-            });
-            *number = place as u32;
+            }
+            *number = position as u32;
         }
     }
     atom

@@ -1,27 +1,19 @@
-//! Finds the relations that settle. For each other relation, finds the rule that may prevent it.
+//! Finds the relations that *settle*, which means that they end up the same in all fair runs
+//! ([`super`] has the definition). For each other relation, finds the rule that may prevent it.
 
-use crate::dependency::Dependencies;
+use crate::dependency::{Dependencies, component_indices};
 use crate::infinite::Counter;
-use crate::polarity::bodies::Literal;
-use crate::polarity::fixpoint::Typed;
-use crate::polarity::{Flags, Mutation};
+use crate::polarity::Mutation;
+use crate::polarity::fixpoint::InferredFlags;
 use crate::recurrence::Recurrence;
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
-
-/// Results of earlier analyses.
-#[derive(Debug, Clone, Copy)]
-pub struct Counting<'a> {
-    pub dependencies: &'a Dependencies,
-    /// The relations and rules that may hold at infinitely many steps.
-    pub recurrence: &'a Recurrence,
-    /// The rules that may create infinitely many values.
-    pub counters: &'a [Counter],
-}
+use std::collections::VecDeque;
 
 /// The long-term behavior of a relation.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: Settling
 pub enum Standing {
     /// The relation is up, down or timed.
     Flagged,
@@ -46,6 +38,7 @@ impl Standing {
 
 /// The reason why a relation may not settle.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: SettlingObstacle
 pub struct Spoiler {
     /// The kind of problem.
     pub cause: Cause,
@@ -60,6 +53,7 @@ pub struct Spoiler {
 
 /// The kinds of problems that may keep a relation from settling.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: ObstacleCause
 pub enum Cause {
     /// The derived facts are kept forever, and the order of deliveries may decide whether the body
     /// ever holds.
@@ -87,182 +81,156 @@ impl Cause {
 /// Determines whether each relation settles, in linear time.
 pub fn standings(
     program: &Program,
-    counting: Counting<'_>,
-    typed: &Typed,
-
+    dependencies: &Dependencies,
+    recurrence: &Recurrence,
+    counters: &[Counter],
+    flags: &InferredFlags,
     mutation: Option<Mutation>,
 ) -> Vec<Standing> {
-    let Counting { dependencies, recurrence, counters } = counting;
-    let mut search = SettlingSearch { program, typed, standing: Vec::new(), open: Vec::new() };
-    for (index, relation) in program.relations.iter().enumerate() {
-        let flags = typed.relations[index];
-        search.standing.push(if relation.observer {
+    let mut standing = Vec::new();
+    for (id, relation) in RelationId::enumerate(&program.relations) {
+        let flags = flags.relations[id];
+        standing.push(if relation.observer {
             Standing::Observed
         } else if flags.up || flags.down || flags.timed {
             Standing::Flagged
-        } else if !recurrence.relation(RelationId(index as u32)) {
+        } else if !recurrence.relation(id) {
             Standing::Ends
         } else {
             Standing::Settles
         });
     }
-    search.spoil_locally(recurrence, mutation);
-    search.spoil_cycles(dependencies, recurrence, mutation);
-    if !is_planted(mutation, Mutation::Counters) {
-        search.spoil_counters(dependencies, counters);
-    }
-    search.spread(recurrence);
+
+    let worklist = VecDeque::new();
+    let mut search = SettlingSearch { program, recurrence, flags, mutation, standing, worklist };
+    search.reject_latches();
+    search.reject_endless_messages();
+    search.reject_inductive_cycles(dependencies);
+    search.reject_counters(dependencies, counters);
+    search.reject_readers();
     search.standing
 }
 
+/// A relation that is not up, down or timed and does not end is a *candidate*: it is taken to
+/// settle until the search finds an obstacle.
 struct SettlingSearch<'a> {
     program: &'a Program,
-    typed: &'a Typed,
-
+    recurrence: &'a Recurrence,
+    flags: &'a InferredFlags,
+    mutation: Option<Mutation>,
     standing: Vec<Standing>,
-    /// Relations that do not settle and whose readers are not processed yet.
-    open: Vec<RelationId>,
+    /// Rejected relations whose readers are not rejected yet.
+    worklist: VecDeque<(RelationId, Spoiler)>,
 }
 
 impl SettlingSearch<'_> {
-    fn spoil(&mut self, relation: RelationId, spoiler: Spoiler) {
-        let standing = &mut self.standing[relation.0 as usize];
-        if *standing == Standing::Settles {
-            *standing = Standing::Open(spoiler);
-            self.open.push(relation);
+    fn is_candidate(&self, relation: RelationId) -> bool {
+        self.standing[relation] == Standing::Settles
+    }
+
+    /// Records the first obstacle of a candidate. Other relations stay as they are.
+    fn reject(&mut self, relation: RelationId, obstacle: Spoiler) {
+        if self.is_candidate(relation) {
+            self.standing[relation] = Standing::Open(obstacle.clone());
+            self.worklist.push_back((relation, obstacle));
         }
     }
 
-    /// Returns the recurrent rules of relations that have no flag and do not end, in order. Exact
-    /// persistences are omitted.
-    fn loose_rules(&self, recurrence: &Recurrence) -> Vec<RuleId> {
-        let loose = |rule: RuleId| {
-            let head = self.program.rules[rule.0 as usize].head.relation.0 as usize;
-            self.standing[head] == Standing::Settles
-                && recurrence.rule(rule)
-                && !self.typed.persists[rule.0 as usize]
-        };
-        (0..self.program.rules.len() as u32).map(RuleId).filter(|&rule| loose(rule)).collect()
+    fn obstacle(&self, cause: Cause, rule: RuleId, literals: Vec<Span>) -> Spoiler {
+        Spoiler { cause, rule, relation: self.head(rule), literals }
     }
 
-    /// Finds latches, and messages that are sent forever but not persisted. A latch matters even if
-    /// its rule is not recurrent.
-    fn spoil_locally(&mut self, recurrence: &Recurrence, mutation: Option<Mutation>) {
-        for (index, rule) in self.program.rules.iter().enumerate() {
-            let head = rule.head.relation;
-            let latch = self.typed.guarded[head.0 as usize] && !self.typed.derived[index].occurs;
-            if latch && !self.typed.persists[index] {
-                let literals = self.undecided(index, |flags| flags.occurs || flags.is_constant());
-                let rule = RuleId(index as u32);
-                self.spoil(head, Spoiler { cause: Cause::Latch, rule, relation: head, literals });
-            }
-        }
-        for rule in self.loose_rules(recurrence) {
-            let head = &self.program.rules[rule.0 as usize].head;
-            let relation = head.relation;
-            if self.program.rules[rule.0 as usize].kind == RuleKind::Async
-                && !is_planted(mutation, Mutation::Endless)
-            {
-                self.spoil(
-                    relation,
-                    Spoiler { cause: Cause::Unkept, rule, relation, literals: Vec::new() },
-                );
+    fn head(&self, rule: RuleId) -> RelationId {
+        self.program.rules[rule].head.relation
+    }
+
+    /// Whether a rule derives a candidate, and may do so infinitely often.
+    fn feeds_candidate(&self, rule: RuleId) -> bool {
+        self.is_candidate(self.head(rule)) && self.recurrence.rule(rule)
+    }
+
+    /// A latch matters even if its rule is not recurrent, because its result is kept.
+    fn reject_latches(&mut self) {
+        for rule in RuleId::range(self.program.rules.len()) {
+            let is_kept = self.flags.guarded[self.head(rule)];
+            if is_kept && !self.flags.derived[rule].occurs && !self.flags.persists[rule] {
+                let obstacle = self.obstacle(Cause::Latch, rule, self.racing_literals(rule));
+                self.reject(self.head(rule), obstacle);
             }
         }
     }
 
-    /// Finds cycles of relations without flags that contain an inductive rule.
-    fn spoil_cycles(
-        &mut self,
-        dependencies: &Dependencies,
-        recurrence: &Recurrence,
-        mutation: Option<Mutation>,
-    ) {
-        if is_planted(mutation, Mutation::Cycles) {
-            return;
-        }
-        let loose: Vec<bool> =
-            self.standing.iter().map(|standing| *standing == Standing::Settles).collect();
-        let kept = |head: RelationId, rule: RuleId| loose[head.0 as usize] && recurrence.rule(rule);
-        let components =
-            dependencies.components_where(|head, dependency| kept(head, dependency.rule));
-        let mut component = vec![0; self.program.relations.len()];
-        for (index, members) in components.iter().enumerate() {
-            for member in members {
-                component[member.0 as usize] = index;
+    /// Rejects messages that are sent forever but not persisted.
+    fn reject_endless_messages(&mut self) {
+        plant_bug!(self.mutation, Mutation::Endless, return);
+        for (id, rule) in RuleId::enumerate(&self.program.rules) {
+            if rule.kind == RuleKind::Async && self.feeds_candidate(id) {
+                self.reject(rule.head.relation, self.obstacle(Cause::Unkept, id, Vec::new()));
             }
         }
-        let same =
-            |a: RelationId, b: RelationId| component[a.0 as usize] == component[b.0 as usize];
-        let passes: Vec<(RelationId, RuleId, Span)> = (dependencies.edges())
-            .filter(|&(read, head, dependency)| {
-                dependency.kind == RuleKind::Inductive
-                    && kept(head, dependency.rule)
-                    && same(read, head)
-            })
-            .map(|(_, head, dependency)| (head, dependency.rule, dependency.span))
-            .collect();
-        for (head, rule, span) in passes {
-            self.spoil(
-                head,
-                Spoiler { cause: Cause::Cycle, rule, relation: head, literals: vec![span] },
-            );
+    }
+
+    /// Rejects candidates that depend on their own past through a cycle of candidates.
+    fn reject_inductive_cycles(&mut self, dependencies: &Dependencies) {
+        plant_bug!(self.mutation, Mutation::Cycles, return);
+        let components = dependencies.components_where(|_, edge| self.feeds_candidate(edge.rule));
+        let component = component_indices(&components);
+
+        for (read, head, edge) in dependencies.edges() {
+            let is_on_cycle = self.feeds_candidate(edge.rule) && component[read] == component[head];
+            if is_on_cycle && edge.kind == RuleKind::Inductive {
+                self.reject(head, self.obstacle(Cause::Cycle, edge.rule, vec![edge.span]));
+            }
         }
     }
 
     /// A relation that depends on a counter may have infinitely many facts, and then it never
     /// settles.
-    fn spoil_counters(&mut self, dependencies: &Dependencies, counters: &[Counter]) {
+    fn reject_counters(&mut self, dependencies: &Dependencies, counters: &[Counter]) {
+        plant_bug!(self.mutation, Mutation::Counters, return);
         for counter in counters {
-            let head = self.program.rules[counter.rule.0 as usize].head.relation;
-            for (index, depends) in dependencies.depending_on([head]).into_iter().enumerate() {
-                if depends {
-                    let (rule, relation) = (counter.rule, head);
-                    let spoiler =
-                        Spoiler { cause: Cause::Counter, rule, relation, literals: Vec::new() };
-                    self.spoil(RelationId(index as u32), spoiler);
+            let dependents = dependencies.depending_on([self.head(counter.rule)]);
+            for (relation, is_dependent) in RelationId::enumerate(dependents) {
+                if is_dependent {
+                    self.reject(relation, self.obstacle(Cause::Counter, counter.rule, Vec::new()));
                 }
             }
         }
     }
 
-    /// If a relation does not settle, the relations that read it do not settle either, for the same
-    /// reason.
-    fn spread(&mut self, recurrence: &Recurrence) {
-        let mut readers: Vec<Vec<RuleId>> = vec![Vec::new(); self.program.relations.len()];
-        for rule in self.loose_rules(recurrence) {
-            for literal in &self.typed.literals[rule.0 as usize] {
-                readers[literal.relation.0 as usize].push(rule);
+    /// Passes each obstacle on to the candidates that read the rejected relation.
+    fn reject_readers(&mut self) {
+        let mut readers: Vec<Vec<RelationId>> = vec![Vec::new(); self.program.relations.len()];
+        for (rule, literals) in RuleId::enumerate(&self.flags.literals) {
+            if self.feeds_candidate(rule) {
+                for literal in literals {
+                    readers[literal.relation].push(self.head(rule));
+                }
             }
         }
-        let mut next = 0;
-        while let Some(&spoiled) = self.open.get(next) {
-            next += 1;
-            let Standing::Open(spoiler) = self.standing[spoiled.0 as usize].clone() else {
-                continue;
-            };
-            for rule in std::mem::take(&mut readers[spoiled.0 as usize]) {
-                let head = self.program.rules[rule.0 as usize].head.relation;
-                self.spoil(head, spoiler.clone());
+
+        while let Some((rejected, obstacle)) = self.worklist.pop_front() {
+            for &reader in &readers[rejected] {
+                self.reject(reader, obstacle.clone());
             }
         }
     }
 
-    /// Returns the literals of a rule whose flags are not sufficient. If each one alone is
-    /// sufficient, returns all literals that are not constant.
-    fn undecided(&self, rule: usize, enough: impl Fn(Flags) -> bool) -> Vec<Span> {
-        let literals: Vec<(&Literal, Flags)> = self.typed.literals[rule]
-            .iter()
-            .map(|literal| (literal, self.typed.literal(literal)))
-            .collect();
-        let pick = |wanted: &dyn Fn(Flags) -> bool| -> Vec<Span> {
-            literals
-                .iter()
-                .filter(|(_, flags)| wanted(*flags))
-                .map(|(literal, _)| literal.span)
-                .collect()
-        };
-        let missing = pick(&|flags| !enough(flags));
-        if missing.is_empty() { pick(&|flags| !flags.is_constant()) } else { missing }
+    /// Returns the literals to blame for a latch: those that change and do not occur. If there are
+    /// none, the question is whether the changing literals hold together, so it returns all of
+    /// them.
+    fn racing_literals(&self, rule: RuleId) -> Vec<Span> {
+        let mut changing = Vec::new();
+        let mut not_occurring = Vec::new();
+        for literal in &self.flags.literals[rule] {
+            let flags = self.flags.of_literal(literal, None);
+            if !flags.is_constant() {
+                changing.push(literal.span);
+                if !flags.occurs {
+                    not_occurring.push(literal.span);
+                }
+            }
+        }
+        if not_occurring.is_empty() { changing } else { not_occurring }
     }
 }

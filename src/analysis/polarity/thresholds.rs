@@ -1,8 +1,13 @@
 //! Finds columns of aggregates that only grow or only shrink, and literals that only compare such a
 //! column with a threshold.
 //!
-//! Let r be a relation without facts whose rules are all deductive and aggregate into the same
-//! single column.
+//! Suppose that `a` and `b` each send a vote to `a`, which keeps and counts them. The fact
+//! `votes(1)` holds for a while, or never if both arrive together. But
+//! `quorum() :- votes(N), N >= 2` becomes true in every fair run and stays so. Bloom^L calls this a
+//! monotone function into `lbool`.
+//!
+//! In general, let r be a relation without facts whose rules are all deductive and aggregate into
+//! the same single column, its *value column*. Its other columns Ḡ identify a *group*.
 //!
 //! If the bodies of these rules are up, a group that has a row keeps one. Its count and its maximum
 //! never decrease, and its minimum never increases. So these literals are up, for every k:
@@ -22,6 +27,7 @@
 //! Several rules create several rows, and one of them is sufficient. For sums, only the existence
 //! of a row matters, because terms may be negative.
 
+use crate::ranges::mirrored;
 use dedalus::program::rule::{Behavior, Comparator};
 use dedalus::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
@@ -51,7 +57,7 @@ pub struct ValueColumn {
 
 /// The part of a relation that a literal reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Use {
+pub enum ValueUse {
     /// Complete rows.
     Rows,
     /// Only whether the group has a row.
@@ -59,38 +65,46 @@ pub enum Use {
     /// Only whether the group has a row on the side of a threshold toward which the values move.
     Threshold,
     /// Whether the group has a row on the other side of a threshold, or with a certain value. This
-    /// is treated like [`Use::Rows`].
-    Place,
+    /// is treated like [`ValueUse::Rows`].
+    OtherComparison,
 }
 
 /// Returns the value column of each relation that has one. Indexed by [`RelationId`].
 pub fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
     let mut columns: Vec<Option<ValueColumn>> = vec![None; program.relations.len()];
-    let mut refused = vec![false; program.relations.len()];
-    refused
-        .iter_mut()
-        .zip(&program.relations)
-        .for_each(|(refused, relation)| *refused = relation.lattice.is_some());
+    let mut is_excluded: Vec<bool> =
+        program.relations.iter().map(|relation| relation.lattice.is_some()).collect();
     for (relation, _) in program.given_in_any_instance() {
-        refused[relation.0 as usize] = true;
+        is_excluded[relation] = true;
     }
+
     for rule in &program.rules {
-        let head = rule.head.relation.0 as usize;
+        let head = rule.head.relation;
+        if is_excluded[head] {
+            continue;
+        }
         match (value_column(rule), columns[head]) {
             (Some(new), None) => columns[head] = Some(new),
+            (Some(new), Some(old)) if new == old => {}
             (Some(new), Some(old)) if new.column == old.column => {
-                if new.direction != old.direction {
-                    columns[head] = Some(ValueColumn { direction: Direction::Unknown, ..new });
-                }
+                columns[head] = Some(ValueColumn { direction: Direction::Unknown, ..new });
             }
-            _ => refused[head] = true,
+            _ => {
+                columns[head] = None;
+                is_excluded[head] = true;
+            }
         }
     }
-    columns.into_iter().zip(refused).map(|(column, refused)| column.filter(|_| !refused)).collect()
+    columns
 }
 
+/// Returns the column of the aggregate, if the rule is deductive and has exactly one.
 fn value_column(rule: &Rule) -> Option<ValueColumn> {
-    let mut found = None;
+    if rule.kind != RuleKind::Deductive {
+        return None;
+    }
+
+    let mut aggregates = Vec::new();
     for (column, term) in rule.head.terms.iter().enumerate() {
         let HeadTerm::Aggregate(aggregate) = term else { continue };
         let direction = match aggregate.function.behavior() {
@@ -98,22 +112,20 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
             Behavior::Best(_) => Direction::Shrinks,
             Behavior::Arithmetic => Direction::Unknown,
         };
-        if found.replace(ValueColumn { column, direction }).is_some() {
-            return None;
-        }
+        aggregates.push(ValueColumn { column, direction });
     }
-    found.filter(|_| rule.kind == RuleKind::Deductive)
+    if let [only] = aggregates[..] { Some(only) } else { None }
 }
 
 /// Returns how a positive atom reads its relation. `index` is the position of the atom in
 /// [`Rule::positive`].
-pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> Use {
+pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> ValueUse {
     let atom = &rule.positive[index];
-    let Some(value) = columns[atom.relation.0 as usize] else { return Use::Rows };
+    let Some(value) = columns[atom.relation] else { return ValueUse::Rows };
     match atom.terms[value.column] {
-        Term::Anonymous => Use::Group,
-        Term::Constant(_) => Use::Rows,
-        Term::Variable(variable) => use_of_variable(columns, rule, index, value, variable),
+        Term::Anonymous => ValueUse::Group,
+        Term::Constant(_) => ValueUse::Rows,
+        Term::Variable(variable) => use_of_variable(columns, rule, value.direction, variable),
     }
 }
 
@@ -122,115 +134,107 @@ pub fn use_of_negated(
     columns: &[Option<ValueColumn>],
     relation: RelationId,
     terms: &[NegatedTerm],
-) -> Use {
-    let Some(value) = columns[relation.0 as usize] else { return Use::Rows };
-    let NegatedTerm::Existential(own) = terms[value.column] else { return Use::Rows };
+) -> ValueUse {
+    let Some(value) = columns[relation] else { return ValueUse::Rows };
+    let NegatedTerm::Existential(variable) = terms[value.column] else { return ValueUse::Rows };
     let uses = terms
         .iter()
-        .filter(|term| matches!(term, NegatedTerm::Existential(other) if *other == own))
+        .filter(|term| matches!(term, NegatedTerm::Existential(other) if *other == variable))
         .count();
-    if uses == 1 { Use::Group } else { Use::Rows }
+    if uses == 1 { ValueUse::Group } else { ValueUse::Rows }
 }
 
+/// Returns how a rule uses a variable that it binds in a value column.
 fn use_of_variable(
     columns: &[Option<ValueColumn>],
     rule: &Rule,
-    index: usize,
-    value: ValueColumn,
+    direction: Direction,
     variable: VariableId,
-) -> Use {
-    let mentions = |expr: &Expr| expr.variables().any(|other| other == variable);
-    let in_atoms = rule
-        .positive
-        .iter()
-        .enumerate()
-        .flat_map(|(i, atom)| atom.terms.iter().enumerate().map(move |(c, t)| (i, c, t)));
-    let elsewhere = in_atoms
-        .filter(|&(i, c, term)| {
-            (i, c) != (index, value.column) && *term == Term::Variable(variable)
-        })
-        .count()
-        > 0
-        || rule.location == Some(Term::Variable(variable))
-        || rule
-            .negative
-            .iter()
-            .flat_map(|atom| &atom.terms)
-            .any(|term| matches!(term, NegatedTerm::Expr(e) if mentions(e)))
-        || matches!(&rule.head.destination, Destination::At(expr) if mentions(expr))
-        || rule.head.terms.iter().any(|term| match term {
-            HeadTerm::Expr(expr) => mentions(expr),
-            HeadTerm::Aggregate(aggregate) => {
-                aggregate.variable == variable || aggregate.keys.contains(&variable)
-            }
-        });
-    if elsewhere {
-        return Use::Rows;
+) -> ValueUse {
+    if is_used_outside_conditions(rule, variable) {
+        return ValueUse::Rows;
     }
-    // The value must be compared with something that other literals determine, and that is not a
-    // value column itself.
-    let fixed = |expr: &Expr| {
-        let values: Vec<VariableId> = value_variables(columns, rule);
-        expr.variables().all(|other| !values.contains(&other))
-    };
-    let mut read = Use::Group;
-    for condition in &rule.conditions {
-        let (left, right, comparator) = match condition {
-            Condition::Bind { variable: bound, value, .. } => {
-                if *bound == variable || mentions(value) {
-                    return Use::Rows;
-                }
-                continue;
-            }
-            Condition::Member { pattern, value, .. } => {
-                if mentions(value) || pattern.exprs().into_iter().any(mentions) {
-                    return Use::Rows;
-                }
-                continue;
-            }
-            Condition::Compare { left, right, comparator, .. } => (left, right, *comparator),
+
+    // A threshold must not move, so it may not come from a value column itself.
+    let moving = value_variables(columns, rule);
+    let is_threshold = |expr: &Expr| expr.variables().all(|used| !moving.contains(&used));
+    let is_variable = |expr: &Expr| matches!(expr, Expr::Variable(used) if *used == variable);
+
+    let mut usage = ValueUse::Group;
+    for condition in
+        rule.conditions.iter().filter(|condition| condition_mentions(condition, variable))
+    {
+        let Condition::Compare { left, right, comparator, .. } = condition else {
+            return ValueUse::Rows;
         };
-        let up = match (left, right) {
-            (Expr::Variable(own), limit)
-                if *own == variable && !mentions(limit) && fixed(limit) =>
-            {
-                comparator
-            }
-            (limit, Expr::Variable(own))
-                if *own == variable && !mentions(limit) && fixed(limit) =>
-            {
-                match comparator {
-                    Comparator::Lt => Comparator::Gt,
-                    Comparator::Le => Comparator::Ge,
-                    Comparator::Gt => Comparator::Lt,
-                    Comparator::Ge => Comparator::Le,
-                    same @ (Comparator::Eq | Comparator::Ne) => same,
-                }
-            }
-            (left, right) if mentions(left) || mentions(right) => return Use::Rows,
-            _ => continue,
+        let comparator = if is_variable(left) && is_threshold(right) {
+            *comparator
+        } else if is_variable(right) && is_threshold(left) {
+            mirrored(*comparator)
+        } else {
+            return ValueUse::Rows;
         };
-        let right_side = match value.direction {
-            Direction::Grows => matches!(up, Comparator::Ge | Comparator::Gt),
-            Direction::Shrinks => matches!(up, Comparator::Le | Comparator::Lt),
+
+        let stays_true = match direction {
+            Direction::Grows => matches!(comparator, Comparator::Ge | Comparator::Gt),
+            Direction::Shrinks => matches!(comparator, Comparator::Le | Comparator::Lt),
             Direction::Unknown => false,
         };
-        if !right_side {
-            return Use::Place;
+        if !stays_true {
+            return ValueUse::OtherComparison;
         }
-        read = Use::Threshold;
+        usage = ValueUse::Threshold;
     }
-    read
+    usage
+}
+
+/// Whether a variable of a positive atom occurs in any further atom, column or location.
+fn is_used_outside_conditions(rule: &Rule, variable: VariableId) -> bool {
+    let terms = rule.positive.iter().flat_map(|atom| &atom.terms).chain(&rule.location);
+    let is_joined = terms.filter(|&&term| term == Term::Variable(variable)).count() > 1;
+
+    let mut negated_terms = rule.negative.iter().flat_map(|atom| &atom.terms);
+    let is_negated = negated_terms
+        .any(|term| matches!(term, NegatedTerm::Expr(expr) if mentions(expr, variable)));
+
+    let is_destination =
+        matches!(&rule.head.destination, Destination::At(expr) if mentions(expr, variable));
+    let is_in_head = rule.head.terms.iter().any(|term| match term {
+        HeadTerm::Expr(expr) => mentions(expr, variable),
+        HeadTerm::Aggregate(aggregate) => {
+            aggregate.variable == variable || aggregate.keys.contains(&variable)
+        }
+    });
+
+    is_joined || is_negated || is_destination || is_in_head
 }
 
 /// Returns the variables that are bound in value columns.
 fn value_variables(columns: &[Option<ValueColumn>], rule: &Rule) -> Vec<VariableId> {
-    let of = |atom: &dedalus::program::Atom| {
-        let value = columns[atom.relation.0 as usize]?;
-        match atom.terms[value.column] {
-            Term::Variable(variable) => Some(variable),
-            _ => None,
+    let mut variables = Vec::new();
+    for atom in &rule.positive {
+        if let Some(value) = columns[atom.relation]
+            && let Term::Variable(variable) = atom.terms[value.column]
+        {
+            variables.push(variable);
         }
-    };
-    rule.positive.iter().filter_map(of).collect()
+    }
+    variables
+}
+
+pub fn mentions(expr: &Expr, variable: VariableId) -> bool {
+    expr.variables().any(|used| used == variable)
+}
+
+/// Whether a condition reads a variable or assigns to it. A pattern that only binds it does not
+/// count.
+pub fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
+    let is_in = |expr: &Expr| mentions(expr, variable);
+    match condition {
+        Condition::Compare { left, right, .. } => is_in(left) || is_in(right),
+        Condition::Bind { variable: assigned, value, .. } => *assigned == variable || is_in(value),
+        Condition::Member { pattern, value, .. } => {
+            is_in(value) || pattern.exprs().into_iter().any(is_in)
+        }
+    }
 }

@@ -9,7 +9,8 @@ impl Spoiler {
         let name = program.source_name(self.relation);
         match self.cause {
             Cause::Latch => format!(
-                "`{name}` is kept forever, and message order may decide whether the body of this rule is ever true"
+                "`{name}` is kept forever, and message order may decide whether the body of \
+                 this rule is ever true"
             ),
             Cause::Unkept
                 if program.environment.inputs.iter().any(|rule| rule.offer == self.relation) =>
@@ -21,12 +22,14 @@ impl Spoiler {
             }
             Cause::Cycle => {
                 format!(
-                    "`{name}` is computed from the previous state, which may depend on message order"
+                    "`{name}` is computed from the previous state, which may depend on \
+                     message order"
                 )
             }
             Cause::Counter => {
                 format!(
-                    "this rule may create unboundedly many values, so what depends on `{name}` may never stabilize"
+                    "this rule may create unboundedly many values, so what depends on \
+                     `{name}` may never stabilize"
                 )
             }
         }
