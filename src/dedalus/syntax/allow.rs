@@ -6,58 +6,68 @@ use crate::source::SourceMap;
 
 /// Records in `sources` what the comments of a file allow. Returns a warning for each comment that
 /// cannot take effect.
-pub fn read(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
-    let of_items =
-        tree.items.iter().flat_map(|item| comments(item).map(|comment| (comment, Some(item.span))));
+pub fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
-    for (comment, item) in
-        of_items.chain(tree.closing_comments.iter().map(|comment| (comment, None)))
-    {
-        let warning = |message: String| {
-            Diagnostic::at(codes::ALLOWS_NOTHING, comment.span, message, "has no effect")
-        };
-        for word in listed(comment) {
-            match (codes::warning(word), item) {
-                (Some(code), Some(item)) => sources.allowed.push((code, item)),
-                (Some(_), None) => {
-                    warnings.push(warning("no rule follows this comment".into()).help("move it up"))
+    for item in &tree.items {
+        for comment in comments(item) {
+            for word in listed_codes(comment) {
+                match codes::warning(word) {
+                    Some(code) => sources.allowed.push((code, item.span)),
+                    None => warnings.push(not_a_warning(comment, word)),
                 }
-                (None, _) => warnings.push(
-                    warning(format!(
-                        "expected the code of a warning after `allow:`, found `{word}`"
-                    ))
-                    .help("copy the code from the warning, as in `// allow: W0707`"),
-                ),
             }
+        }
+    }
+
+    for comment in &tree.closing_comments {
+        for word in listed_codes(comment) {
+            warnings.push(match codes::warning(word) {
+                Some(_) => no_effect(comment, "no rule follows this comment").help("move it up"),
+                None => not_a_warning(comment, word),
+            });
         }
     }
     warnings
 }
 
-/// Returns the comments before an item, inside it, and after it on its last line.
-fn comments(item: &Item) -> impl Iterator<Item = &Comment> {
-    let rule = if let ItemKind::Rule(rule) = &item.kind { Some(rule) } else { None };
-    let in_body = rule.into_iter().flat_map(|rule| &rule.body).flat_map(|literal| &literal.leading);
-    let closing = rule.into_iter().flat_map(|rule| &rule.closing_comments);
-    item.leading.iter().chain(in_body).chain(closing).chain(&item.trailing)
+fn no_effect(comment: &Comment, message: &str) -> Diagnostic {
+    Diagnostic::at(codes::ALLOWS_NOTHING, comment.span, message, "has no effect")
 }
 
-/// Returns the words after `allow:`. The list ends at the first word that does not look like a
-/// code, where a reason starts.
-fn listed(comment: &Comment) -> Vec<&str> {
+fn not_a_warning(comment: &Comment, word: &str) -> Diagnostic {
+    let message = format!("expected the code of a warning after `allow:`, found `{word}`");
+    no_effect(comment, &message).help("copy the code from the warning, as in `// allow: W0707`")
+}
+
+/// Returns the comments before an item, inside it, and after it on its last line.
+fn comments(item: &Item) -> Vec<&Comment> {
+    let mut comments: Vec<&Comment> = item.leading.iter().collect();
+    if let ItemKind::Rule(rule) = &item.kind {
+        comments.extend(rule.body.iter().flat_map(|literal| &literal.leading));
+        comments.extend(&rule.closing_comments);
+    }
+    comments.extend(&item.trailing);
+    comments
+}
+
+/// Returns the codes in a comment such as `// allow: W0707, W0709 because …`.
+fn listed_codes(comment: &Comment) -> Vec<&str> {
     let text = comment.text.trim_matches(|c: char| c == '/' || c == '*' || c.is_whitespace());
-    let Some((_, list)) =
-        text.split_once(':').filter(|(word, _)| word.eq_ignore_ascii_case("allow"))
-    else {
-        return Vec::new();
+    let list = match text.split_once(':') {
+        Some((keyword, list)) if keyword.eq_ignore_ascii_case("allow") => list,
+        _ => return Vec::new(),
     };
+
+    // The first word always counts as a code, so that a wrong or missing one gets a warning.
     let mut words = list.split([',', ';', ' ', '\t', '\r', '\n']).filter(|word| !word.is_empty());
-    let is_code = |word: &&str| {
-        word.get(1..).is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
-    };
     let first = words.next().unwrap_or_default();
     std::iter::once(first)
-        .chain(words.take_while(is_code))
+        .chain(words.take_while(|word| looks_like_code(word)))
         .map(|word| word.trim_end_matches(['.', ':']))
         .collect()
+}
+
+/// Whether a digit follows the first letter, as in `W0707`.
+fn looks_like_code(word: &str) -> bool {
+    word.as_bytes().get(1).is_some_and(u8::is_ascii_digit)
 }

@@ -1,4 +1,7 @@
-//! The words that a lemma can put before an atom.
+//! Aspects: the keywords with which a lemma says which part of a state or a run an atom reads.
+//!
+//! For example, `lemma never kept token(#A), flying pass(#B);` says that no node holds the token
+//! while a `pass` message is in flight (semantics §1, *Lemmas*).
 
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +13,8 @@ pub enum Aspect {
     Plain,
     /// The facts that the node of the first atom has in the same step or before it.
     Earlier,
-    /// The facts that a node carries into its next step. For a view, those that it has in that step
-    /// if nothing arrives.
+    /// The facts that a node carries into its next step. For a relation that is recomputed in each
+    /// step, those that the next step derives if nothing arrives.
     Kept,
     /// The facts of the latest step of each node.
     Latest,
@@ -24,8 +27,8 @@ pub enum Aspect {
 }
 
 impl Aspect {
-    /// The aspects that have a word.
-    pub const WRITTEN: [Aspect; 6] = [
+    /// All aspects except [`Aspect::Plain`].
+    pub const WITH_KEYWORD: [Aspect; 6] = [
         Aspect::Earlier,
         Aspect::Kept,
         Aspect::Latest,
@@ -36,6 +39,14 @@ impl Aspect {
 
     /// Returns what is written before the atom, including the space.
     pub fn prefix(self) -> &'static str {
-        ["", "earlier ", "kept ", "latest ", "flying ", "sent ", "happened "][self as usize]
+        match self {
+            Aspect::Plain => "",
+            Aspect::Earlier => "earlier ",
+            Aspect::Kept => "kept ",
+            Aspect::Latest => "latest ",
+            Aspect::Flying => "flying ",
+            Aspect::Sent => "sent ",
+            Aspect::Happened => "happened ",
+        }
     }
 }

@@ -2,9 +2,11 @@
 //! are resolved.
 //!
 //! Semantics §1 defines the grammar. A comment belongs to the item or literal that follows it, or
-//! to the item on whose last line it stands. So the printer can write all comments back.
+//! to the item on whose last line it stands, so that the printer can write all comments back. The
+//! *end mark* of an item is its final `;` or `.`.
 
-use super::expand::{Convergence, Definitions};
+use super::aspect::Aspect;
+use super::expand::{Change, Convergence, Definitions};
 use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
@@ -40,6 +42,9 @@ pub enum Spacing {
 }
 
 /// The syntax tree of one file.
+///
+/// The parser fills in only `items` and `closing_comments`. The other fields record what later
+/// passes have added or removed, such as [desugaring](super::expand).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Ast {
     /// The items in source order.
@@ -48,19 +53,35 @@ pub struct Ast {
     pub closing_comments: Vec<Comment>,
     /// The relations that shorthands added to the program. Only its first tree has them.
     pub helpers: Vec<String>,
-    /// The `const` declarations of the program, after they were written out. Only its first tree
+    /// The `const` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub definitions: Definitions,
-    /// The facts with a body, after they were replaced by plain facts.
+    /// The [facts with a body](Item::fact_with_body), once plain facts have replaced them in
+    /// `items`.
+    // RENAME: facts_with_body
     pub computed: Vec<Rule>,
     /// The `maybe` facts that a valuation has removed.
+    // RENAME: absent_facts
     pub absent: Vec<Atom>,
-    /// The `converge` declarations of the program, after they were written out. Only its first tree
+    /// The `converge` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub convergences: Vec<Convergence>,
-    /// The tables that this file declared, after they were written out, each with the helpers that
-    /// its rules derive.
-    pub tables: Vec<(Table, Vec<(String, super::expand::Change)>)>,
+    /// The desugared tables of this file, each with the names of its helper relations and the kind
+    /// of update that each helper holds.
+    pub tables: Vec<(Table, Vec<(String, Change)>)>,
+}
+
+impl Ast {
+    /// Returns whether an atom of a rule or fact has a location with `#`. If any of its trees does,
+    /// a program uses the hash spelling.
+    pub fn marks_locations(&self) -> bool {
+        self.items.iter().any(Item::marks_locations)
+    }
+}
+
+/// Iterates over the items of all files of a program, in source order.
+pub(super) fn all_items(trees: &[Ast]) -> impl Iterator<Item = &Item> {
+    trees.iter().flat_map(|tree| &tree.items)
 }
 
 /// An item of a program, with its comments.
@@ -76,18 +97,31 @@ pub struct Item {
     /// Comments after the item, on its last line.
     pub trailing: Vec<Comment>,
     /// Whether an empty line directly precedes the item, after its leading comments.
+    // RENAME: follows_empty_line
     pub spaced: bool,
 }
 
 impl Item {
-    /// Returns the item as a rule, if it is a fact with a body. Such a fact has `@1` or `maybe`.
+    /// Returns the item as a rule if it is a *fact with a body*, which has `@1` or `maybe`, such as
+    /// `term(#R, 0)@1 :- replica(R);`. Its body is evaluated once, before any run.
     pub fn fact_with_body(&self) -> Option<&Rule> {
         let ItemKind::Rule(rule) = &self.kind else { return None };
-        matches!(
-            (&rule.shorthand, &rule.head.time),
-            (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _)
-        )
-        .then_some(rule)
+        match (&rule.shorthand, &rule.head.time) {
+            (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _) => Some(rule),
+            _ => None,
+        }
+    }
+
+    /// Returns whether this is a rule or a fact in which an atom has a location with `#`.
+    pub fn marks_locations(&self) -> bool {
+        match &self.kind {
+            ItemKind::Fact(fact) => fact.atom.location.is_some(),
+            ItemKind::Rule(rule) => {
+                let mut body = rule.body.iter().flat_map(Literal::atoms);
+                rule.head.location.is_some() || body.any(|atom| atom.location.is_some())
+            }
+            ItemKind::Include(_) | ItemKind::Declaration(_) => false,
+        }
     }
 }
 
@@ -150,7 +184,7 @@ pub enum Declaration {
     /// `fifo;` or `fifo r, s;`: all messages, or those of these relations, travel on an ordered
     /// connection.
     Fifo(Vec<Name>),
-    /// `drift 2;`: no node takes more than this number of steps more than another.
+    /// `drift 2;`: no node gets more than this many steps ahead of another.
     Drift(Term),
     /// `timer r, s;`: messages of a node to itself that do not use the network.
     Timer(Vec<Name>),
@@ -160,17 +194,17 @@ pub enum Declaration {
     History(Vec<Name>),
     /// `assume ?t1 != ?t2, ?v > 0;`: conditions on the unknown constants.
     Assume(Vec<Assumption>),
-    /// `assume never …;` or another condition on the instances that count.
+    /// `assume never …;` or another restriction of the networks and inputs to consider.
     Premise(Premise),
     /// `lemma never p(#A, X), q(#B, X);`: no run has a match, where each atom means "in some step".
     Lemma(Vec<Literal>),
-    /// `lemma never kept p(#A), flying m(#A) from S at T;`: each literal has its word, and the
-    /// terms after `from` and `at`.
-    Hint(Vec<(super::aspect::Aspect, Literal, [Option<Term>; 2])>),
+    /// `lemma never kept p(#A), flying m(#A) from S at T;`: a lemma that only proofs read. Each
+    /// literal comes with its aspect, such as `kept`, and with the terms after `from` and `at`.
+    Hint(Vec<(Aspect, Literal, [Option<Term>; 2])>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
     Key(Vec<Atom>),
-    /// `seal r(E, _) :- closed(E);`: while the right side holds, no new facts of the left side
-    /// come.
+    /// `seal r(E, _) :- closed(E);`: once the right side has held, no new fact matches the left
+    /// side.
     Seal(Box<Atom>, Box<Atom>),
     /// `const quorum = 2;`: names for values.
     Const(Vec<(Name, Term)>),
@@ -182,7 +216,7 @@ pub enum Declaration {
     Message(Name, Vec<Name>),
     /// `lattice votes(Poll, Who: set);`: a relation whose last column merges.
     Lattice(Lattice),
-    /// `lattice rights = read < all, write < all;`: a type by its order.
+    /// `lattice rights = read < all, write < all;`: a finite lattice, given by ascending chains.
     Order(Name, Vec<Vec<Term>>),
     /// `lattice sample = (Speed: max, Load: max);`: a type of tuples, with the types of the fields
     /// that have one.
@@ -208,6 +242,7 @@ pub enum Premise {
 
 /// An element of a `nodes` declaration with roles.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: NetworkMember
 pub enum Member {
     /// `lock`: one node.
     Node(Term),
@@ -218,32 +253,33 @@ pub enum Member {
 /// A clause of a declared join or function.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Clause {
-    /// What it belongs to.
+    /// The keyword that starts the clause.
     pub kind: ClauseKind,
     /// The name of the type or the function.
     pub name: Name,
     /// The patterns of the parameters.
     pub parameters: Vec<Argument>,
-    /// The types of the parameters that have one.
+    /// The type annotation of each parameter.
     pub types: Vec<Option<MergeType>>,
     /// The type of the result, if a function has one.
     pub result: Option<MergeType>,
-    /// The result.
+    /// The expression after `=`. It is an array so that it can be read like the arguments of a
+    /// head.
     pub value: [Argument; 1],
     /// The comparisons that must hold.
     pub conditions: Vec<Literal>,
 }
 
-/// What a clause belongs to, and what a function promises.
+/// Whether a clause defines a join or a function, and which law the function claims to obey.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClauseKind {
     /// `join`: merges two values of a type.
     Join,
-    /// `function`: promises nothing.
+    /// `function`: an arbitrary function.
     Function,
     /// `monotone`: the result grows with each argument.
     Monotone,
-    /// `morphism`: it also keeps joins.
+    /// `morphism`: the function distributes over joins.
     Morphism,
 }
 
@@ -252,7 +288,7 @@ impl ClauseKind {
     pub const ALL: [ClauseKind; 4] =
         [ClauseKind::Join, ClauseKind::Function, ClauseKind::Monotone, ClauseKind::Morphism];
 
-    /// The word of the declaration.
+    /// Returns the keyword of the declaration.
     pub fn name(self) -> &'static str {
         match self {
             ClauseKind::Join => "join",
@@ -268,7 +304,7 @@ impl ClauseKind {
 pub struct Lattice {
     /// The name of the relation.
     pub name: Name,
-    /// The other columns.
+    /// All columns but the last.
     pub keys: Vec<Name>,
     /// The last column.
     pub column: Name,
@@ -322,7 +358,7 @@ impl PropertyKind {
         PropertyKind::Reachable,
     ];
 
-    /// The words of the declaration.
+    /// Returns the keywords of the declaration.
     pub fn name(self) -> &'static str {
         match self {
             PropertyKind::Never => "never",
@@ -359,7 +395,7 @@ pub struct Fact {
     pub atom: Atom,
 }
 
-/// A rule that stands for several rules. [`super::expand`] writes them out.
+/// A rule that stands for several rules. [`super::expand`] desugars it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Shorthand {
     /// `once m(X)@async :- …`: sends a fact when the body derives it and did not in the step
@@ -367,7 +403,7 @@ pub enum Shorthand {
     Once,
     /// `delete r(K)@next :- …`: removes a row of a table, or cancels a timer.
     Delete,
-    /// `may 2 r(X) :- …`: an input that may come, with the limit on how often.
+    /// `may 2 r(X) :- …`: an optional input, with the maximum number of times per run.
     May(Option<Term>),
     /// `must r(X) :- …`: a step that is eventually taken if it stays possible.
     Must,
@@ -478,7 +514,7 @@ pub enum Time {
 /// An atom of a head, a body or a fact: the name of a relation with arguments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Atom {
-    /// Whether `exact` stands before it, so that it reads the final value of a column that merges.
+    /// Whether it is written `exact r(…)`, and so reads a lattice column's final value in the step.
     pub exact: bool,
     /// The name of the relation.
     pub name: Name,
@@ -545,7 +581,7 @@ impl<C: Into<Constant>> From<C> for TermKind {
 }
 
 impl TermKind {
-    /// Returns whether this is the name of a value.
+    /// Returns whether this is a value, as opposed to a variable or an unknown.
     pub fn is_constant(&self) -> bool {
         self.constant().is_some()
     }
@@ -573,11 +609,11 @@ pub struct Expr {
 impl Expr {
     /// Returns the position of the first part that is not a constant. Constants are integers,
     /// symbols, and the tuples, sets and maps of them.
-    pub fn not_constant(&self) -> Option<Span> {
+    pub fn first_non_constant(&self) -> Option<Span> {
         match &self.kind {
             ExprKind::Term(term) if term.is_constant() => None,
             ExprKind::Apply(Function::Tuple | Function::Set | Function::Map, parts) => {
-                parts.iter().find_map(Expr::not_constant)
+                parts.iter().find_map(Expr::first_non_constant)
             }
             _ => Some(self.span),
         }
@@ -598,7 +634,7 @@ pub enum ExprKind {
     Apply(Function, Vec<Expr>),
 }
 
-/// What an expression makes of its parts.
+/// The function or constructor that an expression applies to its operands.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Function {
     /// `size(S)`: the function with this name.

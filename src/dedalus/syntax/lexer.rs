@@ -11,34 +11,39 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{FileId, Span};
 
 /// Maximum number of errors that are listed for one file.
-pub const MAX_MISTAKES: usize = 1000;
+pub const MAX_ERRORS: usize = 1000;
 
 /// The result of reading a file: its tokens, comments and errors.
 #[derive(Debug, Clone)]
+// RENAME: LexedFile
 pub struct Lexed {
     /// The tokens. The last one is [`TokenKind::End`].
     pub tokens: Vec<Token>,
     /// The comments in source order, each with the index of the next token.
     pub comments: Vec<(usize, Comment)>,
-    /// The errors, at most [`MAX_MISTAKES`] + 1.
+    /// The errors, at most [`MAX_ERRORS`] + 1.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 /// Splits `text` into tokens and comments. A byte order mark at its start is ignored.
 pub fn lex(file: FileId, text: &str) -> Lexed {
+    const BYTE_ORDER_MARK: &str = "\u{feff}";
     let mut lexer = Lexer {
         file,
         text,
-        at: if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 },
+        offset: if text.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len() } else { 0 },
         newlines: None,
         lexed: Lexed { tokens: Vec::new(), comments: Vec::new(), diagnostics: Vec::new() },
     };
-    while lexer.next() {}
+    while lexer.offset < text.len() {
+        lexer.scan();
+    }
+    lexer.emit(TokenKind::End, 0);
     lexer.lexed
 }
 
 /// Returns whether `c` may be inside an identifier.
-pub fn is_identifier_byte(c: u8) -> bool {
+fn is_identifier_byte(c: u8) -> bool {
     c.is_ascii_alphanumeric() || c == b'_' || c == b'?'
 }
 
@@ -51,10 +56,10 @@ pub fn unescape(token: &str) -> String {
     let inner = inner.strip_suffix('"').unwrap_or(inner);
     let mut value = String::with_capacity(inner.len());
     let mut rest = inner;
-    while let Some(at) = rest.find('\\') {
-        value.push_str(&rest[..at]);
-        rest = &rest[at..];
-        match escape(rest) {
+    while let Some(backslash) = rest.find('\\') {
+        value.push_str(&rest[..backslash]);
+        rest = &rest[backslash..];
+        match decode_escape(rest) {
             (Some(c), length) => {
                 value.push(c);
                 rest = &rest[length..];
@@ -71,46 +76,63 @@ pub fn unescape(token: &str) -> String {
 
 /// Reads the escape at the start of `text`. Returns its character, or `None` if it is invalid, and
 /// its length in bytes.
-fn escape(text: &str) -> (Option<char>, usize) {
-    let mut chars = text.chars();
-    chars.next();
-    match chars.next() {
+fn decode_escape(text: &str) -> (Option<char>, usize) {
+    match text.chars().nth(1) {
         Some('"') => (Some('"'), 2),
         Some('\\') => (Some('\\'), 2),
         Some('n') => (Some('\n'), 2),
         Some('t') => (Some('\t'), 2),
-        Some('u') => unicode_escape(text),
+        Some('u') => decode_unicode_escape(text),
         Some(c) => (None, 1 + c.len_utf8()),
         None => (None, 1),
     }
 }
 
 /// Reads `\u{…}`, which has one to six hexadecimal digits.
-fn unicode_escape(text: &str) -> (Option<char>, usize) {
-    let Some(digits) = text.strip_prefix("\\u{") else { return (None, 2) };
-    let length = digits.bytes().take(7).take_while(u8::is_ascii_hexdigit).count();
-    if !digits[length..].starts_with('}') || length == 0 || length > 6 {
-        return (None, 3 + length);
+fn decode_unicode_escape(text: &str) -> (Option<char>, usize) {
+    const OPENING: &str = "\\u{";
+    const MAX_DIGITS: usize = 6;
+    let Some(rest) = text.strip_prefix(OPENING) else { return (None, "\\u".len()) };
+    let digits = rest.bytes().take(MAX_DIGITS + 1).take_while(u8::is_ascii_hexdigit).count();
+    if !rest[digits..].starts_with('}') || digits == 0 || digits > MAX_DIGITS {
+        return (None, OPENING.len() + digits);
     }
-    let value = u32::from_str_radix(&digits[..length], 16).ok().and_then(char::from_u32);
-    (value, 4 + length)
+    let value = u32::from_str_radix(&rest[..digits], 16).ok().and_then(char::from_u32);
+    (value, OPENING.len() + digits + "}".len())
 }
 
 struct Lexer<'a> {
     file: FileId,
     text: &'a str,
-    at: usize,
+    /// The offset of the next byte to read.
+    offset: usize,
     /// The number of line breaks since the last token or comment, or `None` before the first one.
     newlines: Option<usize>,
     lexed: Lexed,
 }
 
 impl Lexer<'_> {
+    /// Returns the byte that is `ahead` bytes after the next one, or 0 past the end.
     fn peek(&self, ahead: usize) -> u8 {
-        self.text.as_bytes().get(self.at + ahead).copied().unwrap_or(0)
+        self.text.as_bytes().get(self.offset + ahead).copied().unwrap_or(0)
     }
 
-    fn spacing(&mut self) -> Spacing {
+    /// Counts the consecutive bytes that satisfy `accepts`, after skipping `ahead` bytes.
+    fn count_while(&self, ahead: usize, accepts: fn(u8) -> bool) -> usize {
+        self.text.as_bytes()[self.offset + ahead..]
+            .iter()
+            .take_while(|&&byte| accepts(byte))
+            .count()
+    }
+
+    /// Returns the position of the next `length` bytes.
+    fn span(&self, length: usize) -> Span {
+        Span::new(self.file, self.offset, self.offset + length)
+    }
+
+    /// Returns the spacing of the token or comment that starts here, and resets the count of line
+    /// breaks.
+    fn take_spacing(&mut self) -> Spacing {
         match self.newlines.replace(0) {
             None | Some(1) => Spacing::NewLine,
             Some(0) => Spacing::SameLine,
@@ -118,108 +140,98 @@ impl Lexer<'_> {
         }
     }
 
-    fn token(&mut self, kind: TokenKind, length: usize) {
-        let spacing = self.spacing();
-        let span = Span::new(self.file, self.at, self.at + length);
+    /// Consumes the next `length` bytes as a token.
+    fn emit(&mut self, kind: TokenKind, length: usize) {
+        let spacing = self.take_spacing();
+        let span = self.span(length);
         self.lexed.tokens.push(Token { kind, spacing, start: span.start, end: span.end });
-        self.at += length;
+        self.offset += length;
     }
 
     fn report(&mut self, diagnostic: Diagnostic) {
-        if self.lexed.diagnostics.len() <= MAX_MISTAKES {
+        if self.lexed.diagnostics.len() <= MAX_ERRORS {
             self.lexed.diagnostics.push(diagnostic);
         }
     }
 
-    /// Reads one token, comment or white space character. Returns false at the end of the text.
-    fn next(&mut self) -> bool {
+    /// Reads one token, comment or white space character.
+    fn scan(&mut self) {
         use TokenKind::*;
-        if self.at >= self.text.len() {
-            self.token(End, 0);
-            return false;
-        }
         match (self.peek(0), self.peek(1)) {
             (b'\n', _) => {
                 self.newlines = self.newlines.map(|n| n + 1);
-                self.at += 1;
+                self.offset += 1;
             }
-            (b' ' | b'\t' | b'\r', _) => self.at += 1,
-            (b'/', b'/') => self.line_comment(),
-            (b'/', b'*') => self.block_comment(),
-            (b'"', _) => self.string(),
-            (c, _) if c.is_ascii_alphabetic() || c == b'_' => self.identifier(),
-            (b'?', c) if c.is_ascii_alphabetic() || c == b'_' => self.unknown_constant(),
-            (c, _) if c.is_ascii_digit() => self.integer(),
-            (b':', b'-') => self.token(Arrow, 2),
-            (b'<', b'-') => self.token(LeftArrow, 2),
-            (b'=', b'=') => self.token(Equal, 2),
-            (b'=', b'>') => self.token(Implies, 2),
-            (b'!', b'=') => self.token(NotEqual, 2),
-            (b'<', b'=') => self.token(LessEqual, 2),
-            (b'>', b'=') => self.token(GreaterEqual, 2),
-            (b'=', _) => self.token(Equal, 1),
-            (b'!', _) => self.token(Bang, 1),
-            (b'<', _) => self.token(Less, 1),
-            (b'>', _) => self.token(Greater, 1),
-            (b'(', _) => self.token(LeftParen, 1),
-            (b')', _) => self.token(RightParen, 1),
-            (b'{', _) => self.token(LeftBrace, 1),
-            (b'}', _) => self.token(RightBrace, 1),
-            (b'[', _) => self.token(TokenKind::LeftBracket, 1),
-            (b']', _) => self.token(TokenKind::RightBracket, 1),
-            (b',', _) => self.token(Comma, 1),
-            (b';', _) => self.token(Semicolon, 1),
-            (b'.', _) => self.token(Dot, 1),
-            (b':', _) => self.token(Colon, 1),
-            (b'@', _) => self.token(At, 1),
-            (b'#', _) => self.token(Hash, 1),
-            (b'+', _) => self.token(Plus, 1),
-            (b'-', _) => self.token(Minus, 1),
-            (b'*', _) => self.token(Star, 1),
-            (b'/', b'\\') => self.stray(),
-            (b'/', _) => self.token(Slash, 1),
-            (b'%', _) => self.token(Percent, 1),
-            (b'|', _) => self.token(Bar, 1),
-            _ if self.text[self.at..].starts_with('¬') => self.token(Bang, '¬'.len_utf8()),
-            _ if self.text[self.at..].starts_with('←') => self.token(Arrow, '←'.len_utf8()),
-            _ => self.stray(),
+            (b' ' | b'\t' | b'\r', _) => self.offset += 1,
+            (b'/', b'/') => self.scan_line_comment(),
+            (b'/', b'*') => self.scan_block_comment(),
+            (b'"', _) => self.scan_string(),
+            (c, _) if c.is_ascii_alphabetic() || c == b'_' => self.scan_identifier(),
+            (b'?', c) if c.is_ascii_alphabetic() || c == b'_' => self.scan_unknown_constant(),
+            (c, _) if c.is_ascii_digit() => self.scan_integer(),
+            (b':', b'-') => self.emit(Arrow, 2),
+            (b'<', b'-') => self.emit(LeftArrow, 2),
+            (b'=', b'=') => self.emit(Equal, 2),
+            (b'=', b'>') => self.emit(Implies, 2),
+            (b'!', b'=') => self.emit(NotEqual, 2),
+            (b'<', b'=') => self.emit(LessEqual, 2),
+            (b'>', b'=') => self.emit(GreaterEqual, 2),
+            (b'=', _) => self.emit(Equal, 1),
+            (b'!', _) => self.emit(Bang, 1),
+            (b'<', _) => self.emit(Less, 1),
+            (b'>', _) => self.emit(Greater, 1),
+            (b'(', _) => self.emit(LeftParen, 1),
+            (b')', _) => self.emit(RightParen, 1),
+            (b'{', _) => self.emit(LeftBrace, 1),
+            (b'}', _) => self.emit(RightBrace, 1),
+            (b'[', _) => self.emit(LeftBracket, 1),
+            (b']', _) => self.emit(RightBracket, 1),
+            (b',', _) => self.emit(Comma, 1),
+            (b';', _) => self.emit(Semicolon, 1),
+            (b'.', _) => self.emit(Dot, 1),
+            (b':', _) => self.emit(Colon, 1),
+            (b'@', _) => self.emit(At, 1),
+            (b'#', _) => self.emit(Hash, 1),
+            (b'+', _) => self.emit(Plus, 1),
+            (b'-', _) => self.emit(Minus, 1),
+            (b'*', _) => self.emit(Star, 1),
+            (b'/', b'\\') => self.scan_invalid(),
+            (b'/', _) => self.emit(Slash, 1),
+            (b'%', _) => self.emit(Percent, 1),
+            (b'|', _) => self.emit(Bar, 1),
+            _ if self.text[self.offset..].starts_with('¬') => self.emit(Bang, '¬'.len_utf8()),
+            _ if self.text[self.offset..].starts_with('←') => self.emit(Arrow, '←'.len_utf8()),
+            _ => self.scan_invalid(),
         }
-        true
     }
 
-    fn identifier(&mut self) {
+    fn scan_identifier(&mut self) {
         let mut length = 1;
         loop {
             let c = self.peek(length);
-            let joins = matches!(c, b'.' | b'@')
+            let is_inner_punctuation = matches!(c, b'.' | b'@')
                 && is_identifier_byte(self.peek(length - 1))
                 && is_identifier_byte(self.peek(length + 1));
-            if !is_identifier_byte(c) && !joins {
+            if !is_identifier_byte(c) && !is_inner_punctuation {
                 break;
             }
             length += 1;
         }
-        self.token(TokenKind::Identifier, length);
+        self.emit(TokenKind::Identifier, length);
     }
 
     /// Reads an unknown constant `?v`. Its name contains no `.` or `@`.
-    fn unknown_constant(&mut self) {
-        let name = &self.text.as_bytes()[self.at + 1..];
-        self.token(
-            TokenKind::Unknown,
-            1 + name.iter().take_while(|&&c| is_identifier_byte(c)).count(),
-        );
+    fn scan_unknown_constant(&mut self) {
+        let name_length = self.count_while(1, is_identifier_byte);
+        self.emit(TokenKind::Unknown, 1 + name_length);
     }
 
-    fn integer(&mut self) {
-        let count = |from: usize, belongs: fn(u8) -> bool| {
-            self.text.as_bytes()[from..].iter().take_while(|&&c| belongs(c)).count()
-        };
-        let digits = count(self.at, |c| c.is_ascii_digit());
-        let tail = count(self.at + digits, is_identifier_byte);
+    fn scan_integer(&mut self) {
+        let digits = self.count_while(0, |byte| byte.is_ascii_digit());
+        let tail = self.count_while(digits, is_identifier_byte);
         if tail > 0 {
-            let span = Span::new(self.file, self.at, self.at + digits + tail);
-            let word = clip(&self.text[self.at..self.at + digits + tail]);
+            let span = self.span(digits + tail);
+            let word = clip(&self.text[self.offset..self.offset + digits + tail]);
             self.report(
                 Diagnostic::at(
                     codes::MALFORMED_NUMBER,
@@ -231,24 +243,23 @@ impl Lexer<'_> {
             );
         }
         // The parser sees only the digits, so it does not report the same problem again.
-        self.token(TokenKind::Integer, digits);
-        self.at += tail;
+        self.emit(TokenKind::Integer, digits);
+        self.offset += tail;
     }
 
-    fn string(&mut self) {
+    fn scan_string(&mut self) {
         let bytes = self.text.as_bytes();
         let mut length = 1;
         loop {
-            match bytes.get(self.at + length) {
+            match bytes.get(self.offset + length) {
                 Some(b'"') => {
-                    self.token(TokenKind::String, length + 1);
+                    self.emit(TokenKind::String, length + 1);
                     return;
                 }
                 Some(b'\\') => {
-                    let (value, escape_length) = escape(&self.text[self.at + length..]);
-                    // `\` before a line break or at the end of the file does not close the string.
+                    let (value, escape_length) = decode_escape(&self.text[self.offset + length..]);
                     if value.is_none() {
-                        self.bad_escape(length, escape_length);
+                        self.report_bad_escape(length, escape_length);
                         length += 1;
                     } else {
                         length += escape_length;
@@ -258,7 +269,7 @@ impl Lexer<'_> {
                 Some(_) => length += 1,
             }
         }
-        let span = Span::new(self.file, self.at, self.at + length);
+        let span = self.span(length);
         self.report(
             Diagnostic::at(
                 codes::UNTERMINATED_STRING,
@@ -270,12 +281,14 @@ impl Lexer<'_> {
                 "close it with `\"` on the same line; write a line break inside a string as `\\n`",
             ),
         );
-        self.token(TokenKind::Reported, length);
+        self.emit(TokenKind::Reported, length);
     }
 
-    fn bad_escape(&mut self, offset: usize, length: usize) {
-        let start = self.at + offset;
+    /// Reports the invalid escape that starts `offset` bytes into the current string.
+    fn report_bad_escape(&mut self, offset: usize, length: usize) {
+        let start = self.offset + offset;
         let written = &self.text[start..start + length];
+        // A `\` at the end of a line or of the file is reported as an unterminated string instead.
         if written.ends_with('\n') || length == 1 {
             return;
         }
@@ -287,91 +300,110 @@ impl Lexer<'_> {
                 message,
                 "not a valid escape",
             )
-            .help("the escapes are `\\\"`, `\\\\`, `\\n`, `\\t` and `\\u{…}` with a Unicode code point"),
+            .help(
+                "the escapes are `\\\"`, `\\\\`, `\\n`, `\\t` and `\\u{…}` with a \
+                Unicode code point",
+            ),
         );
     }
 
-    fn line_comment(&mut self) {
-        let rest = &self.text[self.at..];
+    fn scan_line_comment(&mut self) {
+        let rest = &self.text[self.offset..];
         let length = rest.find('\n').unwrap_or(rest.len());
-        self.comment(length);
+        self.emit_comment(length);
     }
 
-    fn block_comment(&mut self) {
-        match self.text[self.at + 2..].find("*/") {
-            Some(inner) => self.comment(inner + 4),
+    fn scan_block_comment(&mut self) {
+        match self.text[self.offset + 2..].find("*/") {
+            Some(inner) => self.emit_comment(inner + "/**/".len()),
             None => {
                 self.report(
                     Diagnostic::at(
                         codes::UNTERMINATED_COMMENT,
-                        Span::new(self.file, self.at, self.at + 2),
+                        self.span(2),
                         "expected `*/` after this comment, found the end of the file",
                         "unterminated comment",
                     )
                     .help("close it with `*/`; comments do not nest"),
                 );
-                self.token(TokenKind::Reported, self.text.len() - self.at);
+                self.emit(TokenKind::Reported, self.text.len() - self.offset);
             }
         }
     }
 
-    fn comment(&mut self, length: usize) {
-        let written = &self.text[self.at..self.at + length];
-        let text = if written.starts_with("//") { written.trim_end() } else { written }.to_string();
-        let spacing = self.spacing();
-        let span = Span::new(self.file, self.at, self.at + text.len());
+    /// Consumes the next `length` bytes as a comment.
+    fn emit_comment(&mut self, length: usize) {
+        let written = &self.text[self.offset..self.offset + length];
+        let text = if written.starts_with("//") { written.trim_end() } else { written };
+        let text = text.to_string();
+        let spacing = self.take_spacing();
+        let span = self.span(text.len());
         self.lexed.comments.push((self.lexed.tokens.len(), Comment { text, spacing, span }));
-        self.at += length;
+        self.offset += length;
     }
 
     /// Reports a sequence of characters that start no token as one error.
-    fn stray(&mut self) {
-        let rest = &self.text[self.at..];
-        let starts_token =
+    fn scan_invalid(&mut self) {
+        let rest = &self.text[self.offset..];
+        let is_valid =
             |c: char| c.is_ascii_alphanumeric() || " \t\r\n\"_:<=!>(){}[],;.@#+-*/%|¬←".contains(c);
-        let of_tla = ["/\\", "\\/"].into_iter().find(|operator| rest.starts_with(operator));
-        let length = of_tla.map_or_else(|| rest.find(starts_token).unwrap_or(rest.len()), str::len);
-        let run = &rest[..length];
-        let help = match run.chars().next().unwrap_or(' ') {
-            '\\' if rest.starts_with("\\*") => "a comment starts with `//`",
-            '\\' if rest.starts_with("\\A") => "write `forall (peer(M) => acked(M))`",
-            '\\' if rest.starts_with("\\E") => {
-                "leave out the quantifier, since a body already asks whether some match exists"
-            }
-            '\\' if rest.starts_with("\\in") => {
-                "write an atom such as `replica(X)`, or `X in S` for a set"
-            }
-            '\'' if rest[1..].trim_start().starts_with('=') => {
-                "write the next state with a rule: `state(done)@next :- …;`"
-            }
-            '&' | '∧' | '/' => "the literals of a body are separated by `,`",
-            '\'' | '‘' | '’' | '“' | '”' | '`' => "symbols are quoted with `\"`",
-            '~' => "a negated atom is written `notin p(X)`",
-            '∨' => "write one rule for each alternative",
-            '\\' if of_tla.is_some() => "write one rule for each alternative",
-            '≤' => "write `<=`",
-            '≥' => "write `>=`",
-            '≠' => "write `!=`",
-            c if c.is_whitespace() || c.is_control() => {
-                "this character is invisible; replace it with a space"
-            }
-            _ => "write a symbol with such characters in quotes: `\"…\"`",
+        let length = if rest.starts_with(TLA_AND) || rest.starts_with(TLA_OR) {
+            2
+        } else {
+            rest.find(is_valid).unwrap_or(rest.len())
         };
-        let shown = clip(run).escape_debug().to_string().replace(r"\\", r"\");
-        let message = format!("expected a token, found `{shown}`");
-        let span = Span::new(self.file, self.at, self.at + length);
+
+        // Make invisible characters visible, without doubling backslashes.
+        let escaped = clip(&rest[..length]).escape_debug().to_string().replace(r"\\", r"\");
+        let message = format!("expected a token, found `{escaped}`");
+        let span = self.span(length);
         self.report(
             Diagnostic::at(codes::UNEXPECTED_CHARACTER, span, message, "not part of the language")
-                .help(help),
+                .help(invalid_character_help(rest)),
         );
-        self.token(TokenKind::Reported, length);
+        self.emit(TokenKind::Reported, length);
     }
 }
 
-/// Shortens a text to 40 characters, for messages.
+/// Conjunction and disjunction in TLA+.
+const TLA_AND: &str = "/\\";
+const TLA_OR: &str = "\\/";
+
+/// Guesses what the author meant by the invalid character at the start of `rest`, which often comes
+/// from TLA+ or mathematical notation.
+fn invalid_character_help(rest: &str) -> &'static str {
+    match rest.chars().next().unwrap_or(' ') {
+        '\\' if rest.starts_with("\\*") => "a comment starts with `//`",
+        '\\' if rest.starts_with("\\A") => "write `forall (peer(M) => acked(M))`",
+        '\\' if rest.starts_with("\\E") => {
+            "leave out the quantifier, since a body already asks whether some match exists"
+        }
+        '\\' if rest.starts_with("\\in") => {
+            "write an atom such as `replica(X)`, or `X in S` for a set"
+        }
+        '\'' if rest[1..].trim_start().starts_with('=') => {
+            "write the next state with a rule: `state(done)@next :- …;`"
+        }
+        '&' | '∧' | '/' => "the literals of a body are separated by `,`",
+        '\'' | '‘' | '’' | '“' | '”' | '`' => "symbols are quoted with `\"`",
+        '~' => "a negated atom is written `notin p(X)`",
+        '∨' => "write one rule for each alternative",
+        '\\' if rest.starts_with(TLA_OR) => "write one rule for each alternative",
+        '≤' => "write `<=`",
+        '≥' => "write `>=`",
+        '≠' => "write `!=`",
+        c if c.is_whitespace() || c.is_control() => {
+            "this character is invisible; replace it with a space"
+        }
+        _ => "write a symbol with such characters in quotes: `\"…\"`",
+    }
+}
+
+/// Shortens a long text, so that a diagnostic can quote it.
 pub fn clip(text: &str) -> String {
-    match text.char_indices().nth(40) {
-        Some((at, _)) => format!("{}…", &text[..at]),
+    const MAX_CHARACTERS: usize = 40;
+    match text.char_indices().nth(MAX_CHARACTERS) {
+        Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_string(),
     }
 }

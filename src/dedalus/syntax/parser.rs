@@ -4,21 +4,28 @@
 //! After an error, the parser continues after the next end mark, or at the next line that starts
 //! with an atom in its first column. So one mistake leads to one diagnostic. If only a `;` or `,`
 //! is missing between two complete parts, the parser reports it and continues as if it were there.
+//!
+//! A method that is named after a part of the grammar (semantics §1) parses that part at the
+//! *cursor*, the current token. Methods that start with `at_` or `peek_` only look, `accept`
+//! consumes a token if it matches, and `expect` reports an error if it does not.
 
 mod atom;
+mod declaration;
 mod expression;
 mod foreign_syntax;
 mod item;
+mod literal;
 mod premise;
 mod schedule;
 
-use super::ast::{Ast, Atom, Comment, Item, LiteralKind, Spacing};
-use super::lexer::{self, MAX_MISTAKES, clip};
+use super::ast::{Ast, Atom, Comment, Item, LiteralKind, Name, Spacing};
+use super::lexer::{self, MAX_ERRORS, clip};
 use super::schedule_tree::SchedulePhrase;
 use super::token::{Token, TokenKind};
 use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::source::{FileId, SourceMap, Span};
 pub use item::DECLARATIONS;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// Maximum depth of an expression. Parentheses, minus signs and nested operations count.
@@ -27,6 +34,18 @@ pub const MAX_NESTING: usize = 256;
 /// Parses a program file, in time linear in its length.
 ///
 /// Items with errors are not in the tree. The diagnostics are sorted by position.
+///
+/// ```
+/// use dedalus::source::SourceMap;
+/// use dedalus::syntax::{parser::parse, print::print};
+///
+/// let mut sources = SourceMap::new();
+/// let file = sources.add("example.ded", "p(X) <- q(X), !r(X).");
+/// let (tree, errors) = parse(&sources, file);
+///
+/// assert!(errors.is_empty());
+/// assert_eq!(print(&tree), "p(X) :- q(X), notin r(X);\n");
+/// ```
 ///
 /// # Panics
 /// Panics if `file` is not in `sources`.
@@ -40,10 +59,11 @@ pub fn parse(sources: &SourceMap, file: FileId) -> (Ast, Vec<Diagnostic>) {
 ///
 /// # Panics
 /// Panics if `file` is not in `sources`.
+// RENAME: parse_schedule
 pub fn parse_steps(sources: &SourceMap, file: FileId) -> (SchedulePhrase, Vec<Diagnostic>) {
     let mut parser = Parser::new(sources, file);
-    let phrase = parser.schedule();
-    (phrase, parser.finish())
+    let schedule = parser.schedule();
+    (schedule, parser.finish())
 }
 
 /// Parses the literals of a rule body. Any other text after them is an error.
@@ -84,12 +104,14 @@ struct Parser<'a> {
     file: FileId,
     text: &'a str,
     tokens: Vec<Token>,
-    at: usize,
+    /// The index of the current token.
+    cursor: usize,
+    /// All comments, each with the index of the token that follows it.
     comments: Vec<(usize, Comment)>,
     /// Index of the first comment that is not attached to an item yet.
     next_comment: usize,
     diagnostics: Vec<Diagnostic>,
-    /// Number of open parentheses and minus signs in the current expression.
+    /// The number of enclosing parentheses, braces, minus signs and `forall`s.
     nesting: usize,
     /// The functions that this file declares.
     functions: BTreeSet<&'a str>,
@@ -99,20 +121,12 @@ impl<'a> Parser<'a> {
     fn new(sources: &'a SourceMap, file: FileId) -> Self {
         let text = sources.file(file).text.as_str();
         let lexed = lexer::lex(file, text);
-        let declared = |pair: &[Token]| {
-            let [word, name] = [pair[0], pair[1]].map(|token| match token.kind {
-                TokenKind::Identifier => &text[token.start as usize..token.end as usize],
-                _ => "",
-            });
-            (["function", "monotone", "morphism"].contains(&word) && !name.is_empty())
-                .then_some(name)
-        };
-        let functions = lexed.tokens.windows(2).filter_map(declared).collect();
+        let functions = declared_functions(text, &lexed.tokens);
         Parser {
             file,
             text,
             tokens: lexed.tokens,
-            at: 0,
+            cursor: 0,
             comments: lexed.comments,
             next_comment: 0,
             diagnostics: lexed.diagnostics,
@@ -121,20 +135,22 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Returns the errors of lexer and parser, sorted by position and limited to [`MAX_MISTAKES`].
+    /// Returns the errors of lexer and parser, sorted by position and limited to [`MAX_ERRORS`].
     fn finish(mut self) -> Vec<Diagnostic> {
-        self.diagnostics.sort_by_key(|d| d.primary.as_ref().map_or(0, |label| label.span.start));
-        if self.diagnostics.len() > MAX_MISTAKES {
-            self.diagnostics.truncate(MAX_MISTAKES);
-            let last =
-                self.diagnostics.last().and_then(|d| d.primary.as_ref()).map(|label| label.span);
+        self.diagnostics
+            .sort_by_key(|error| error.primary.as_ref().map_or(0, |label| label.span.start));
+        if self.diagnostics.len() > MAX_ERRORS {
+            self.diagnostics.truncate(MAX_ERRORS);
+            let last = self
+                .diagnostics
+                .last()
+                .and_then(|error| error.primary.as_ref())
+                .map(|label| label.span);
             self.diagnostics.push(
                 Diagnostic::at(
                     codes::TOO_MANY_MISTAKES,
                     last.unwrap_or(Span::new(self.file, 0, 0)),
-                    format!(
-                        "expected a program, found more than {MAX_MISTAKES} errors in one file"
-                    ),
+                    format!("expected a program, found more than {MAX_ERRORS} errors in one file"),
                     "further errors are not listed",
                 )
                 .help("check that this file is a Dedalus program"),
@@ -144,7 +160,8 @@ impl<'a> Parser<'a> {
     }
 
     fn report(&mut self, diagnostic: Diagnostic) -> Reported {
-        if self.diagnostics.len() <= 2 * MAX_MISTAKES {
+        // The lexer's errors may fill half of the list, and `finish` keeps the earliest of both.
+        if self.diagnostics.len() <= 2 * MAX_ERRORS {
             self.diagnostics.push(diagnostic);
         }
         Reported
@@ -153,19 +170,33 @@ impl<'a> Parser<'a> {
     // Access to tokens.
 
     fn token(&self) -> Token {
-        self.tokens[self.at]
+        self.tokens[self.cursor]
     }
 
     fn kind(&self) -> TokenKind {
-        self.tokens[self.at].kind
+        self.tokens[self.cursor].kind
     }
 
-    /// The kind of the token `ahead` positions after the current one, or `End` after the last
-    /// token.
+    /// The token `ahead` positions after the cursor, or the `End` token if there are not that many.
+    fn token_ahead(&self, ahead: usize) -> Token {
+        self.tokens[(self.cursor + ahead).min(self.tokens.len() - 1)]
+    }
+
     fn kind_ahead(&self, ahead: usize) -> TokenKind {
-        self.tokens.get(self.at + ahead).map_or(TokenKind::End, |t| t.kind)
+        self.token_ahead(ahead).kind
     }
 
+    fn word_ahead(&self, ahead: usize) -> &'a str {
+        self.text_of(self.token_ahead(ahead))
+    }
+
+    /// Whether `name(` starts `ahead` tokens after the cursor, as in an atom or a function call.
+    fn is_call_ahead(&self, ahead: usize) -> bool {
+        self.kind_ahead(ahead) == TokenKind::Identifier
+            && self.kind_ahead(ahead + 1) == TokenKind::LeftParen
+    }
+
+    /// The text of the current token, whatever its kind.
     fn word(&self) -> &'a str {
         self.text_of(self.token())
     }
@@ -179,7 +210,7 @@ impl<'a> Parser<'a> {
     }
 
     fn previous(&self) -> Token {
-        self.tokens[self.at.saturating_sub(1)]
+        self.tokens[self.cursor.saturating_sub(1)]
     }
 
     fn previous_span(&self) -> Span {
@@ -190,17 +221,36 @@ impl<'a> Parser<'a> {
     fn advance(&mut self) -> Token {
         let token = self.token();
         if token.kind != TokenKind::End {
-            self.at += 1;
+            self.cursor += 1;
         }
         token
     }
 
     fn accept(&mut self, kind: TokenKind) -> bool {
-        let found = self.kind() == kind;
-        if found {
-            self.advance();
+        if self.kind() != kind {
+            return false;
         }
-        found
+        self.advance();
+        true
+    }
+
+    fn accept_word(&mut self, word: &str) -> bool {
+        if self.word() != word {
+            return false;
+        }
+        self.accept(TokenKind::Identifier)
+    }
+
+    fn accept_arrow(&mut self) -> bool {
+        if !self.kind().is_arrow() {
+            return false;
+        }
+        self.advance();
+        true
+    }
+
+    fn expect_arrow(&mut self, help: &str) -> Parsed<()> {
+        if self.accept_arrow() { Ok(()) } else { Err(self.unexpected("`:-`", help)) }
     }
 
     fn expect(&mut self, kind: TokenKind, expected: &str, help: &str) -> Parsed<Token> {
@@ -211,10 +261,32 @@ impl<'a> Parser<'a> {
         matches!(self.kind(), TokenKind::Semicolon | TokenKind::Dot)
     }
 
-    // Error messages.
+    /// Consumes the first character of the `<-` or `:-` at the cursor, and leaves a minus sign. The
+    /// lexer cannot know that `X <-5` and `loop:-1` contain no arrow.
+    fn split_arrow(&mut self) {
+        let token = &mut self.tokens[self.cursor];
+        token.kind = TokenKind::Minus;
+        token.start += 1;
+    }
+
+    fn name(&mut self, expected: &str, help: &str) -> Parsed<Name> {
+        let token = self.expect(TokenKind::Identifier, expected, help)?;
+        Ok(Name { text: self.text_of(token).to_string(), span: token.span(self.file) })
+    }
+
+    /// Parses one or more elements, separated by commas.
+    fn list<T>(&mut self, mut element: impl FnMut(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
+        let mut list = vec![element(self)?];
+        while self.accept(TokenKind::Comma) {
+            list.push(element(self)?);
+        }
+        Ok(list)
+    }
+
+    // Errors and recovery.
 
     /// Describes the current token for a message.
-    fn found(&self) -> String {
+    fn describe_token(&self) -> String {
         match self.kind() {
             TokenKind::End => "the end of the text".to_string(),
             TokenKind::String => format!("the string {}", clip(self.word())),
@@ -223,20 +295,25 @@ impl<'a> Parser<'a> {
         }
     }
 
+    /// Reports "expected …, found …" at the cursor.
     fn unexpected(&mut self, expected: &str, help: &str) -> Reported {
-        self.wrong(codes::UNEXPECTED_TOKEN, expected, help)
+        self.unexpected_with_code(codes::UNEXPECTED_TOKEN, expected, help)
     }
 
-    fn wrong(&mut self, code: Code, expected: &str, help: &str) -> Reported {
+    /// Like [`Parser::unexpected`], with a specific code. Advice about another language's syntax
+    /// takes precedence over `help`.
+    fn unexpected_with_code(&mut self, code: Code, expected: &str, help: &str) -> Reported {
         if self.kind() == TokenKind::Reported {
             return Reported;
         }
-        let message = format!("expected {expected}, found {}", self.found());
+        let message = format!("expected {expected}, found {}", self.describe_token());
         let mut diagnostic =
             Diagnostic::at(code, self.span(), message, format!("expected {expected}"))
-                .help(self.habit().unwrap_or(help));
+                .help(self.foreign_syntax_help().unwrap_or(help));
+
         let before = self.text_of(self.previous());
-        if self.at > 0 && self.previous().kind == TokenKind::Identifier && before.contains('.') {
+        if self.cursor > 0 && self.previous().kind == TokenKind::Identifier && before.contains('.')
+        {
             diagnostic = diagnostic.help(format!(
                 "`{}` is a single name; write a space after a `.` that ends an item",
                 clip(before)
@@ -250,7 +327,7 @@ impl<'a> Parser<'a> {
     /// This is after the next end mark that is not inside an aggregate. It can also be a line that
     /// has an atom in its first column and does not continue the previous line.
     fn recover(&mut self) {
-        let start = self.at;
+        let start = self.cursor;
         self.nesting = 0;
         loop {
             match self.kind() {
@@ -262,7 +339,7 @@ impl<'a> Parser<'a> {
                     }
                     return;
                 }
-                TokenKind::Identifier if self.at > start && self.starts_fresh_line() => return,
+                TokenKind::Identifier if self.cursor > start && self.layout_starts_item() => return,
                 _ => {}
             }
             self.advance();
@@ -271,69 +348,76 @@ impl<'a> Parser<'a> {
 
     /// Whether the current `;` is inside an aggregate such as `sum<X; K>`.
     fn inside_aggregate(&self) -> bool {
-        let Some(first) = self.at.checked_sub(3) else { return false };
-        let [function, less, variable] =
-            [self.tokens[first], self.tokens[first + 1], self.tokens[first + 2]];
+        let [.., function, bracket, variable] = self.tokens[..self.cursor] else { return false };
         atom::aggregate_function(self.text_of(function)).is_some()
-            && less.kind == TokenKind::Less
+            && bracket.kind == TokenKind::Less
             && variable.kind == TokenKind::Identifier
     }
 
-    fn starts_fresh_line(&self) -> bool {
+    /// Whether the layout suggests that the name at the cursor starts a new item: it starts an
+    /// unindented atom, and the previous line could be complete.
+    fn layout_starts_item(&self) -> bool {
+        use TokenKind::*;
         let token = self.token();
-        token.spacing != Spacing::SameLine
-            && self.text[..token.start as usize].ends_with('\n')
-            && self.kind_ahead(1) == TokenKind::LeftParen
-            && matches!(
-                self.previous().kind,
-                TokenKind::RightParen
-                    | TokenKind::Reported
-                    | TokenKind::Identifier
-                    | TokenKind::Integer
-                    | TokenKind::String
-                    | TokenKind::RightBrace
-            )
+        let is_unindented =
+            token.spacing != Spacing::SameLine && self.text[..token.start as usize].ends_with('\n');
+        let previous_can_end_item = matches!(
+            self.previous().kind,
+            RightParen | RightBrace | Identifier | Integer | String | TokenKind::Reported
+        );
+        is_unindented && self.kind_ahead(1) == LeftParen && previous_can_end_item
     }
 
     // Comments.
 
-    /// Takes the comments before the current token that are not attached to an item yet.
+    /// Iterates over the comments before the cursor that nothing has taken yet.
+    fn pending_comments(&self) -> impl Iterator<Item = &Comment> {
+        self.comments[self.next_comment..]
+            .iter()
+            .take_while(|(next_token, _)| *next_token <= self.cursor)
+            .map(|(_, comment)| comment)
+    }
+
+    /// Takes all pending comments.
     fn take_comments(&mut self) -> Vec<Comment> {
-        let mut taken = self.take_comments_while(|_| true);
-        separate_comments(&mut taken);
-        taken
+        let mut comments: Vec<Comment> = self.pending_comments().cloned().collect();
+        self.next_comment += comments.len();
+        separate_comments(&mut comments);
+        comments
     }
 
     /// Takes the comments after an end mark on the same line, unless another token follows on that
     /// line.
-    fn take_trailing(&mut self) -> Vec<Comment> {
-        let mut ahead =
-            self.comments[self.next_comment..].iter().take_while(|(before, _)| *before <= self.at);
-        let line_goes_on =
-            self.token().spacing == Spacing::SameLine && self.kind() != TokenKind::End;
-        if line_goes_on && ahead.all(|(_, comment)| comment.spacing == Spacing::SameLine) {
+    fn take_trailing_comments(&mut self) -> Vec<Comment> {
+        let token_follows_on_line = self.kind() != TokenKind::End
+            && self.token().spacing == Spacing::SameLine
+            && self.pending_comments().all(|comment| comment.spacing == Spacing::SameLine);
+        if token_follows_on_line {
             return Vec::new();
         }
-        self.take_comments_while(|comment| comment.spacing == Spacing::SameLine)
-    }
 
-    fn take_comments_while(&mut self, belongs: fn(&Comment) -> bool) -> Vec<Comment> {
-        let ahead = self.comments[self.next_comment..].iter();
-        let taken: Vec<Comment> = ahead
-            .take_while(|(before, comment)| *before <= self.at && belongs(comment))
-            .map(|(_, comment)| comment.clone())
+        let comments: Vec<Comment> = self
+            .pending_comments()
+            .take_while(|comment| comment.spacing == Spacing::SameLine)
+            .cloned()
             .collect();
-        self.next_comment += taken.len();
-        taken
+        self.next_comment += comments.len();
+        comments
     }
 
     /// Skips the comments of an item that has errors, including those after it on its last line.
     fn drop_comments(&mut self) {
-        while self.comments.get(self.next_comment).is_some_and(|(before, _)| *before < self.at) {
+        while self
+            .comments
+            .get(self.next_comment)
+            .is_some_and(|(next_token, _)| *next_token < self.cursor)
+        {
             self.next_comment += 1;
         }
-        self.take_trailing();
+        self.take_trailing_comments();
     }
+
+    // Items.
 
     fn program(&mut self) -> Ast {
         let mut items = Vec::new();
@@ -358,32 +442,33 @@ impl<'a> Parser<'a> {
         let mut leading = self.take_comments();
         start_line(&mut leading);
         let mut spaced = self.token().spacing == Spacing::AfterEmptyLine;
-        let first = self.span();
+        let start = self.span();
         let kind = self.item_kind()?;
+
+        // Comments inside the item that no literal has taken move above it. An empty line before
+        // the item then precedes them instead.
         let mut inner = self.take_comments();
-        if let Some(comment) = inner.first_mut() {
-            comment.spacing = if std::mem::take(&mut spaced) {
-                Spacing::AfterEmptyLine
-            } else {
-                Spacing::NewLine
-            };
+        if let Some(first) = inner.first_mut() {
+            first.spacing = if spaced { Spacing::AfterEmptyLine } else { Spacing::NewLine };
+            spaced = false;
         }
         leading.append(&mut inner);
-        let ended = self.end_mark(&kind)?;
-        let span = first.to(self.previous_span());
-        let trailing = if ended { self.take_trailing() } else { Vec::new() };
+
+        let has_end_mark = self.end_mark(&kind)?;
+        let span = start.to(self.previous_span());
+        let trailing = if has_end_mark { self.take_trailing_comments() } else { Vec::new() };
         Ok(Item { kind, span, leading, trailing, spaced })
     }
 }
 
 /// Moves a comment that follows a `//` comment to a line of its own.
 fn separate_comments(comments: &mut [Comment]) {
-    let mut after_line = false;
+    let mut follows_line_comment = false;
     for comment in comments {
-        if after_line && comment.spacing == Spacing::SameLine {
+        if follows_line_comment && comment.spacing == Spacing::SameLine {
             comment.spacing = Spacing::NewLine;
         }
-        after_line = comment.ends_line();
+        follows_line_comment = comment.ends_line();
     }
 }
 
@@ -394,4 +479,19 @@ fn start_line(comments: &mut [Comment]) {
     {
         first.spacing = Spacing::NewLine;
     }
+}
+
+/// Finds the names of declared functions ahead of parsing, because a call looks like an atom and
+/// can precede the declaration.
+fn declared_functions<'a>(text: &'a str, tokens: &[Token]) -> BTreeSet<&'a str> {
+    let text_of = |token: &Token| &text[token.start as usize..token.end as usize];
+    let mut functions = BTreeSet::new();
+    for (keyword, name) in tokens.iter().tuple_windows() {
+        if name.kind == TokenKind::Identifier
+            && matches!(text_of(keyword), "function" | "monotone" | "morphism")
+        {
+            functions.insert(text_of(name));
+        }
+    }
+    functions
 }

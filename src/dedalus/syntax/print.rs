@@ -7,12 +7,14 @@
 //! Parsing the printed text gives the same tree, except for spans. Printing that tree gives the
 //! same text.
 
+use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
     Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind, Member,
     MergeType, Name, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
 };
 use crate::value::{Constant, in_quotes};
+use itertools::Itertools;
 use std::fmt::{self, Display, Formatter, Write as _};
 
 /// Maximum width of a rule on one line, in columns. A wider rule has one literal per line.
@@ -22,61 +24,49 @@ const INDENT: &str = "    ";
 
 /// Prints a tree. The text is empty or ends with a line break.
 pub fn print(ast: &Ast) -> String {
-    let mut page = Page { text: String::new() };
+    let mut printer = Printer { text: String::new() };
     for item in &ast.items {
-        page.item(item);
+        printer.write_item(item);
     }
-    page.comments(&ast.closing_comments, "", Spacing::NewLine);
-    if !page.text.is_empty() {
-        page.text.push('\n');
+    printer.write_comments(&ast.closing_comments, "", Spacing::NewLine);
+    if !printer.text.is_empty() {
+        printer.text.push('\n');
     }
-    page.text
+    printer.text
 }
 
 /// The text so far. The line break after a line is written only when more text follows.
-struct Page {
+struct Printer {
     text: String,
 }
 
-fn hinted(
-    (aspect, literal, stamp): &(super::aspect::Aspect, Literal, [Option<Term>; 2]),
-) -> String {
-    let text = match &literal.kind {
-        LiteralKind::Negative(atom) => format!("notin {}{atom}", aspect.prefix()),
-        other => format!("{}{other}", aspect.prefix()),
-    };
-    let written = ["from", "at"]
-        .into_iter()
-        .zip(stamp)
-        .filter_map(|(word, term)| Some((word, term.as_ref()?)));
-    written.fold(text, |text, (word, term)| format!("{text} {word} {term}"))
-}
-
-impl Page {
-    fn line(&mut self, spacing: Spacing, indent: &str) {
+impl Printer {
+    fn start_line(&mut self, spacing: Spacing, indent: &str) {
         if !self.text.is_empty() {
             self.text.push_str(if spacing == Spacing::AfterEmptyLine { "\n\n" } else { "\n" });
         }
         self.text.push_str(indent);
     }
 
-    /// Writes consecutive comments. `closest` is the smallest allowed distance between the first
-    /// comment and the text before it.
-    fn comments(&mut self, comments: &[Comment], indent: &str, closest: Spacing) {
-        let mut closest = closest;
+    /// Writes consecutive comments. `min_spacing` says whether the first may stay on the current
+    /// line.
+    fn write_comments(&mut self, comments: &[Comment], indent: &str, mut min_spacing: Spacing) {
         for comment in comments {
-            match (comment.spacing, closest) {
-                (Spacing::SameLine, Spacing::SameLine) => self.text.push(' '),
-                (Spacing::SameLine, spacing) | (spacing, _) => self.line(spacing, indent),
+            let spacing =
+                if comment.spacing == Spacing::SameLine { min_spacing } else { comment.spacing };
+            if spacing == Spacing::SameLine {
+                self.text.push(' ');
+            } else {
+                self.start_line(spacing, indent);
             }
             self.text.push_str(&comment.text);
-            closest = if comment.ends_line() { Spacing::NewLine } else { Spacing::SameLine };
+            min_spacing = if comment.ends_line() { Spacing::NewLine } else { Spacing::SameLine };
         }
     }
 
-    fn item(&mut self, item: &Item) {
-        self.comments(&item.leading, "", Spacing::NewLine);
-        self.line(if item.spaced { Spacing::AfterEmptyLine } else { Spacing::NewLine }, "");
+    fn write_item(&mut self, item: &Item) {
+        self.write_comments(&item.leading, "", Spacing::NewLine);
+        self.start_line(if item.spaced { Spacing::AfterEmptyLine } else { Spacing::NewLine }, "");
         match &item.kind {
             ItemKind::Include(file) => {
                 let _ = write!(self.text, "include {};", in_quotes(&file.value));
@@ -85,53 +75,46 @@ impl Page {
                 let _ = write!(self.text, "{declaration};");
             }
             ItemKind::Fact(fact) => {
-                let _ =
-                    write!(self.text, "{}{};", if fact.maybe { "maybe " } else { "" }, fact.atom);
+                let prefix = if fact.maybe { "maybe " } else { "" };
+                let _ = write!(self.text, "{prefix}{};", fact.atom);
             }
-            ItemKind::Rule(rule) => self.rule(rule),
+            ItemKind::Rule(rule) => self.write_rule(rule),
         }
-        self.comments(&item.trailing, "", Spacing::SameLine);
+        self.write_comments(&item.trailing, "", Spacing::SameLine);
     }
 
-    fn rule(&mut self, rule: &Rule) {
-        let commented =
-            !rule.closing_comments.is_empty() || rule.body.iter().any(|l| !l.leading.is_empty());
-        let line = if commented { String::new() } else { format!("{rule};") };
-        if !commented && (line.chars().count() <= WIDTH || rule.body.is_empty()) {
-            self.text.push_str(&line);
-            return;
+    fn write_rule(&mut self, rule: &Rule) {
+        let has_comments = !rule.closing_comments.is_empty()
+            || rule.body.iter().any(|literal| !literal.leading.is_empty());
+        if !has_comments {
+            let line = format!("{rule};");
+            if line.chars().count() <= WIDTH || rule.body.is_empty() {
+                self.text.push_str(&line);
+                return;
+            }
         }
+
+        // Give each literal its own line.
         let _ = write!(self.text, "{} :-", RuleHead(rule));
         for (i, literal) in rule.body.iter().enumerate() {
             if i > 0 {
                 self.text.push(',');
             }
-            self.comments(&literal.leading, INDENT, Spacing::SameLine);
-            self.line(Spacing::NewLine, INDENT);
+            self.write_comments(&literal.leading, INDENT, Spacing::SameLine);
+            self.start_line(Spacing::NewLine, INDENT);
             let _ = write!(self.text, "{literal}");
         }
-        self.comments(&rule.closing_comments, INDENT, Spacing::SameLine);
+        self.write_comments(&rule.closing_comments, INDENT, Spacing::SameLine);
         if rule.closing_comments.last().is_some_and(Comment::ends_line) {
-            self.line(Spacing::NewLine, INDENT);
+            self.start_line(Spacing::NewLine, INDENT);
         }
         self.text.push(';');
     }
 }
 
-fn separated<T: Display>(
-    f: &mut Formatter<'_>,
-    elements: impl IntoIterator<Item = T>,
-) -> fmt::Result {
-    for (i, element) in elements.into_iter().enumerate() {
-        write!(f, "{}{element}", if i > 0 { ", " } else { "" })?;
-    }
-    Ok(())
-}
-
-/// Writes the word of a declaration, and its list.
-fn declared<T: Display>(f: &mut Formatter<'_>, word: &str, elements: &[T]) -> fmt::Result {
-    write!(f, "{word} ")?;
-    separated(f, elements)
+/// Separates the elements by commas. The result can be formatted only once.
+fn commas(elements: impl IntoIterator<Item: Display>) -> impl Display {
+    elements.into_iter().format(", ")
 }
 
 impl Display for Name {
@@ -144,85 +127,97 @@ impl Display for Name {
 impl Display for Declaration {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Declaration::Nodes(nodes) => declared(f, "nodes", nodes),
-            Declaration::Roles(members) => declared(f, "nodes", members),
-            Declaration::Output(names) => declared(f, "output", names),
-            Declaration::Event(names) => declared(f, "event", names),
-            Declaration::Choice(names) => declared(f, "choice", names),
-            Declaration::Durable(names) => declared(f, "durable", names),
-            Declaration::Timer(names) => declared(f, "timer", names),
+            Declaration::Nodes(nodes) => write!(f, "nodes {}", commas(nodes)),
+            Declaration::Roles(members) => write!(f, "nodes {}", commas(members)),
+            Declaration::Output(names) => write!(f, "output {}", commas(names)),
+            Declaration::Event(names) => write!(f, "event {}", commas(names)),
+            Declaration::Choice(names) => write!(f, "choice {}", commas(names)),
+            Declaration::Durable(names) => write!(f, "durable {}", commas(names)),
+            Declaration::Timer(names) => write!(f, "timer {}", commas(names)),
             Declaration::Timely(_) => f.write_str("timely"),
-            Declaration::History(names) => declared(f, "history", names),
-            Declaration::Serial(nodes) => {
-                f.write_str(if nodes.is_empty() { "serial" } else { "serial " })?;
-                separated(f, nodes)
-            }
-            Declaration::Fifo(names) => {
-                f.write_str(if names.is_empty() { "fifo" } else { "fifo " })?;
-                separated(f, names)
-            }
+            Declaration::History(names) => write!(f, "history {}", commas(names)),
+            Declaration::Serial(nodes) if nodes.is_empty() => f.write_str("serial"),
+            Declaration::Serial(nodes) => write!(f, "serial {}", commas(nodes)),
+            Declaration::Fifo(names) if names.is_empty() => f.write_str("fifo"),
+            Declaration::Fifo(names) => write!(f, "fifo {}", commas(names)),
             Declaration::Drift(steps) => write!(f, "drift {steps}"),
-            Declaration::Property(kind, names) => declared(f, kind.name(), names),
-            Declaration::Converge(names, role) => {
-                declared(f, "converge", names)?;
-                role.as_ref().map_or(Ok(()), |role| write!(f, " among {role}"))
+            Declaration::Property(kind, names) => write!(f, "{} {}", kind.name(), commas(names)),
+            Declaration::Converge(names, None) => write!(f, "converge {}", commas(names)),
+            Declaration::Converge(names, Some(role)) => {
+                write!(f, "converge {} among {role}", commas(names))
             }
-            Declaration::Assume(assumptions) => declared(f, "assume", assumptions),
+            Declaration::Assume(assumptions) => write!(f, "assume {}", commas(assumptions)),
             Declaration::Input(relations) => {
-                f.write_str("input ")?;
-                for (i, (relation, columns)) in relations.iter().enumerate() {
-                    write!(f, "{}{relation}(", if i > 0 { ", " } else { "" })?;
-                    separated(f, columns)?;
-                    f.write_str(")")?;
-                }
-                Ok(())
+                let signatures = relations.iter().map(|(name, columns)| signature(name, columns));
+                write!(f, "input {}", commas(signatures))
             }
-            Declaration::Premise(Premise::Never(body)) => declared(f, "assume never", &kinds(body)),
-            Declaration::Premise(Premise::Shared(names)) => declared(f, "assume shared", names),
-            Declaration::Premise(Premise::Once(names)) => declared(f, "assume once", names),
+            Declaration::Premise(Premise::Never(body)) => {
+                write!(f, "assume never {}", commas(body))
+            }
+            Declaration::Premise(Premise::Shared(names)) => {
+                write!(f, "assume shared {}", commas(names))
+            }
+            Declaration::Premise(Premise::Once(names)) => {
+                write!(f, "assume once {}", commas(names))
+            }
             Declaration::Premise(Premise::Ring(name)) => write!(f, "assume ring {name}"),
-            Declaration::Premise(Premise::Nodes(nodes)) => declared(f, "assume nodes", nodes),
-            Declaration::Lemma(body) => declared(f, "lemma never", &kinds(body)),
-            Declaration::Hint(body) => {
-                declared(f, "lemma never", &Vec::from_iter(body.iter().map(hinted)))
+            Declaration::Premise(Premise::Nodes(nodes)) => {
+                write!(f, "assume nodes {}", commas(nodes))
             }
-            Declaration::Key(atoms) => declared(f, "key", atoms),
+            Declaration::Lemma(body) => write!(f, "lemma never {}", commas(body)),
+            Declaration::Hint(body) => {
+                write!(f, "lemma never {}", commas(body.iter().map(hint_literal)))
+            }
+            Declaration::Key(atoms) => write!(f, "key {}", commas(atoms)),
             Declaration::Seal(left, right) => write!(f, "seal {left} :- {right}"),
             Declaration::Const(list) => {
-                f.write_str("const ")?;
-                separated(f, list.iter().map(|(name, value)| format!("{name} = {value}")))
+                let bindings = list.iter().map(|(name, value)| format!("{name} = {value}"));
+                write!(f, "const {}", commas(bindings))
             }
-            Declaration::Keep(names) => declared(f, "keep", names),
+            Declaration::Keep(names) => write!(f, "keep {}", commas(names)),
             Declaration::Message(name, columns) => {
-                write!(f, "message {name}(")?;
-                separated(f, columns)?;
-                f.write_str(")")
+                write!(f, "message {}", signature(name, columns))
             }
             Declaration::Table(table) => table.fmt(f),
             Declaration::Order(name, chains) => {
-                let chain = |chain: &Vec<Term>| {
-                    chain.iter().map(Term::to_string).collect::<Vec<_>>().join(" < ")
-                };
-                write!(f, "lattice {name} = ")?;
-                separated(f, chains.iter().map(chain))
+                let chains = chains.iter().map(|chain| chain.iter().join(" < "));
+                write!(f, "lattice {name} = {}", commas(chains))
             }
             Declaration::Record(name, fields) => {
-                write!(f, "lattice {name} = (")?;
-                separated(f, fields.iter().map(|(field, merge)| typed(field, merge)))?;
-                f.write_str(")")
+                let fields = fields.iter().map(|(field, merge)| with_type(field, merge));
+                write!(f, "lattice {name} = ({})", commas(fields))
             }
             Declaration::Clause(clause) => clause.fmt(f),
             Declaration::Lattice(Lattice { name, keys, column, merge }) => {
                 write!(f, "lattice {name}(")?;
-                keys.iter().try_for_each(|key| write!(f, "{key}, "))?;
+                for key in keys {
+                    write!(f, "{key}, ")?;
+                }
                 write!(f, "{column}: {merge})")
             }
         }
     }
 }
 
-fn kinds(body: &[Literal]) -> Vec<&LiteralKind> {
-    body.iter().map(|literal| &literal.kind).collect()
+/// Formats a literal of a lemma with its aspect, such as `notin flying m(#A) from S at T`.
+fn hint_literal(hint: &(Aspect, Literal, [Option<Term>; 2])) -> String {
+    let (aspect, literal, [sender, send_time]) = hint;
+    let mut text = match &literal.kind {
+        LiteralKind::Negative(atom) => format!("notin {}{atom}", aspect.prefix()),
+        _ => format!("{}{literal}", aspect.prefix()),
+    };
+    if let Some(sender) = sender {
+        text.push_str(&format!(" from {sender}"));
+    }
+    if let Some(send_time) = send_time {
+        text.push_str(&format!(" at {send_time}"));
+    }
+    text
+}
+
+/// Formats a relation with the names of its columns.
+fn signature(relation: &Name, columns: &[Name]) -> String {
+    format!("{relation}({})", commas(columns))
 }
 
 impl Display for Member {
@@ -236,36 +231,34 @@ impl Display for Member {
 
 impl Display for Table {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "table {}(", self.name)?;
-        separated(f, &self.keys)?;
+        write!(f, "table {}({}", self.name, commas(&self.keys))?;
         if !self.columns.is_empty() {
-            f.write_str(" -> ")?;
-            separated(f, &self.columns)?;
+            write!(f, " -> {}", commas(&self.columns))?;
         }
         f.write_str(")")
     }
 }
 
 /// Returns a parameter or a field with its type.
-fn typed(parameter: &impl Display, merge: &Option<MergeType>) -> String {
-    merge.as_ref().map_or_else(|| parameter.to_string(), |merge| format!("{parameter}: {merge}"))
+fn with_type(parameter: &impl Display, merge: &Option<MergeType>) -> String {
+    match merge {
+        Some(merge) => format!("{parameter}: {merge}"),
+        None => parameter.to_string(),
+    }
 }
 
 /// Prints the clause without its end mark.
 impl Display for Clause {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}(", self.kind.name(), self.name)?;
-        separated(
-            f,
-            self.parameters
-                .iter()
-                .zip(&self.types)
-                .map(|(parameter, merge)| typed(parameter, merge)),
-        )?;
-        write!(f, "{} = {}", typed(&")", &self.result), self.value[0])?;
+        let parameters = std::iter::zip(&self.parameters, &self.types)
+            .map(|(parameter, merge)| with_type(parameter, merge));
+        write!(f, "{} {}({})", self.kind.name(), self.name, commas(parameters))?;
+        if let Some(result) = &self.result {
+            write!(f, ": {result}")?;
+        }
+        write!(f, " = {}", self.value[0])?;
         if !self.conditions.is_empty() {
-            f.write_str(" :- ")?;
-            separated(f, &self.conditions)?;
+            write!(f, " :- {}", commas(&self.conditions))?;
         }
         Ok(())
     }
@@ -275,9 +268,7 @@ impl Display for MergeType {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         self.name.fmt(f)?;
         if !self.arguments.is_empty() {
-            f.write_str("<")?;
-            separated(f, &self.arguments)?;
-            f.write_str(">")?;
+            write!(f, "<{}>", commas(&self.arguments))?;
         }
         Ok(())
     }
@@ -292,8 +283,11 @@ impl Display for Assumption {
 /// Prints the rule on one line, without comments and end mark.
 impl Display for Rule {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", RuleHead(self), if self.body.is_empty() { "" } else { " :- " })?;
-        separated(f, &self.body)
+        write!(f, "{}", RuleHead(self))?;
+        if !self.body.is_empty() {
+            write!(f, " :- {}", commas(&self.body))?;
+        }
+        Ok(())
     }
 }
 
@@ -311,18 +305,20 @@ impl Display for RuleHead<'_> {
             Some(Shorthand::Must) => write!(f, "must {head}"),
             Some(Shorthand::May(None)) => write!(f, "may {head}"),
             Some(Shorthand::May(Some(limit))) => write!(f, "may {limit} {head}"),
-            Some(Shorthand::Change(changes)) => atom(f, head, changes),
+            Some(Shorthand::Change(changes)) => write_atom(f, head, changes),
         }
     }
 }
 
-fn atom(f: &mut Formatter<'_>, atom: &Atom, changes: &[(Name, Argument)]) -> fmt::Result {
-    write!(f, "{}{}(", if atom.exact { "exact " } else { "" }, atom.name)?;
+/// Writes an atom, with `named` arguments such as `balance: B` after its own.
+fn write_atom(f: &mut Formatter<'_>, atom: &Atom, named: &[(Name, Argument)]) -> fmt::Result {
+    if atom.exact {
+        f.write_str("exact ")?;
+    }
     let location = atom.location.iter().map(|location| format!("#{location}"));
-    let arguments = atom.arguments.iter().map(Argument::to_string);
-    let changes = changes.iter().map(|(column, argument)| format!("{column}: {argument}"));
-    separated(f, location.chain(arguments).chain(changes))?;
-    f.write_str(")")?;
+    let positional = atom.arguments.iter().map(Argument::to_string);
+    let named = named.iter().map(|(column, argument)| format!("{column}: {argument}"));
+    write!(f, "{}({})", atom.name, commas(location.chain(positional).chain(named)))?;
     match &atom.time {
         Some((time, _)) => time.fmt(f),
         None => Ok(()),
@@ -344,12 +340,9 @@ impl Display for LiteralKind {
             LiteralKind::Comparison(left, comparator, right) => {
                 write!(f, "{left} {comparator} {right}")
             }
-            LiteralKind::Member(pattern, all) => write!(f, "{pattern} in {all}"),
+            LiteralKind::Member(pattern, collection) => write!(f, "{pattern} in {collection}"),
             LiteralKind::Forall(left, right) => {
-                f.write_str("forall (")?;
-                separated(f, left)?;
-                declared(f, " =>", right)?;
-                f.write_str(")")
+                write!(f, "forall ({} => {})", commas(left), commas(right))
             }
         }
     }
@@ -370,7 +363,7 @@ impl Display for Comparator {
 
 impl Display for Atom {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        atom(f, self, &[])
+        write_atom(f, self, &[])
     }
 }
 
@@ -399,8 +392,7 @@ impl Display for Aggregate {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{}<{}", self.function.name(), self.variable)?;
         if !self.keys.is_empty() {
-            f.write_str("; ")?;
-            separated(f, &self.keys)?;
+            write!(f, "; {}", commas(&self.keys))?;
         }
         f.write_str(">")
     }
@@ -435,58 +427,76 @@ impl Display for BinaryOperator {
     }
 }
 
-/// How tightly an expression binds: 0 for joins, 1 for sums, 4 for terms.
-fn tightness(kind: &ExprKind) -> u8 {
-    match kind {
-        ExprKind::Binary(BinaryOperator::Add | BinaryOperator::Subtract, ..) => 1,
-        ExprKind::Binary(..) => 2,
-        ExprKind::Negate(_) => 3,
-        ExprKind::Apply(Function::Join, _) => 0,
-        ExprKind::Term(_) | ExprKind::Apply(..) => 4,
+/// How tightly an expression binds, from the loosest to the tightest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Precedence {
+    Join,
+    Sum,
+    Product,
+    Negation,
+    Primary,
+}
+
+fn precedence(expr: &Expr) -> Precedence {
+    match &expr.kind {
+        ExprKind::Apply(Function::Join, _) => Precedence::Join,
+        ExprKind::Binary(BinaryOperator::Add | BinaryOperator::Subtract, ..) => Precedence::Sum,
+        ExprKind::Binary(..) => Precedence::Product,
+        ExprKind::Negate(_) => Precedence::Negation,
+        ExprKind::Term(_) | ExprKind::Apply(..) => Precedence::Primary,
     }
 }
 
 /// Prints the expression with the parentheses that are needed.
 impl Display for Expr {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let operand = |f: &mut Formatter<'_>, expr: &Expr, bare: bool| {
-            if bare { write!(f, "{expr}") } else { write!(f, "({expr})") }
-        };
         match &self.kind {
             ExprKind::Term(term) => term.fmt(f),
-            ExprKind::Negate(inner) => {
+            ExprKind::Negate(operand) => {
                 // A minus sign directly before digits would be read as part of the number.
-                let digits = matches!(&inner.kind, ExprKind::Term(term) if term.constant().and_then(Constant::integer) >= Some(0));
-                f.write_str("-")?;
-                operand(f, inner, tightness(&inner.kind) >= 3 && !digits)
+                if precedence(operand) < Precedence::Negation || is_unsigned_number(operand) {
+                    write!(f, "-({operand})")
+                } else {
+                    write!(f, "-{operand}")
+                }
             }
             ExprKind::Binary(operator, left, right) => {
-                let own = tightness(&self.kind);
-                operand(f, left, tightness(&left.kind) >= own)?;
-                write!(f, " {operator} ")?;
-                operand(f, right, tightness(&right.kind) > own)
+                write_infix(f, left, operator, right, precedence(self))
             }
-            ExprKind::Apply(Function::Join, parts) => {
-                operand(f, &parts[0], true)?;
-                f.write_str(" | ")?;
-                operand(f, &parts[1], tightness(&parts[1].kind) > 0)
-            }
-            ExprKind::Apply(function, parts) => {
-                let (open, close) = match function {
-                    Function::Named(name) => (format!("{name}("), ")"),
-                    Function::Tuple => ("(".to_string(), ")"),
-                    Function::Set | Function::Map | Function::Join => ("{".to_string(), "}"),
-                };
-                f.write_str(&open)?;
-                match function {
-                    Function::Map => separated(
-                        f,
-                        parts.chunks(2).map(|entry| format!("{}: {}", entry[0], entry[1])),
-                    )?,
-                    _ => separated(f, parts)?,
+            ExprKind::Apply(function, operands) => match function {
+                Function::Join => write_infix(f, &operands[0], "|", &operands[1], Precedence::Join),
+                Function::Named(name) => write!(f, "{name}({})", commas(operands)),
+                Function::Tuple => write!(f, "({})", commas(operands)),
+                Function::Set => write!(f, "{{{}}}", commas(operands)),
+                Function::Map => {
+                    let entries =
+                        operands.iter().tuples().map(|(key, value)| format!("{key}: {value}"));
+                    write!(f, "{{{}}}", commas(entries))
                 }
-                f.write_str(close)
-            }
+            },
         }
     }
+}
+
+/// Writes a binary operation whose operator has the precedence `level`.
+fn write_infix(
+    f: &mut Formatter<'_>,
+    left: &Expr,
+    operator: impl Display,
+    right: &Expr,
+    level: Precedence,
+) -> fmt::Result {
+    if precedence(left) < level {
+        write!(f, "({left})")?;
+    } else {
+        write!(f, "{left}")?;
+    }
+    write!(f, " {operator} ")?;
+    // Operators associate to the left, so `A - (B - C)` needs its parentheses.
+    if precedence(right) <= level { write!(f, "({right})") } else { write!(f, "{right}") }
+}
+
+fn is_unsigned_number(expr: &Expr) -> bool {
+    let ExprKind::Term(term) = &expr.kind else { return false };
+    term.constant().and_then(Constant::integer).is_some_and(|number| number >= 0)
 }

@@ -18,8 +18,9 @@ const FILES: [(&str, &str); 5] = [
     ("watershed/sessions", include_str!("ready_made/sessions.ded")),
 ];
 
-/// The relations that the files share with the program: what it tells them, and their properties.
-const PUBLIC: [&str; 8] = [
+/// The relations that the files share with the program: the client operations that the program
+/// reports, and the violations that the files derive.
+const PUBLIC_RELATIONS: [&str; 8] = [
     "begins_write",
     "ends_write",
     "begins_read",
@@ -31,7 +32,8 @@ const PUBLIC: [&str; 8] = [
 ];
 
 /// The help for an include that seems to mean a ready-made property, but names none.
-pub(super) const NAMES: &str = "the ready-made properties are `watershed/linearizable`, `watershed/read-your-writes` and `watershed/monotonic-reads`";
+pub(super) const UNKNOWN_NAME_HELP: &str = "the ready-made properties are \
+    `watershed/linearizable`, `watershed/read-your-writes` and `watershed/monotonic-reads`";
 
 /// Returns the text of the file that an include names, or `None` if it is not ready-made.
 pub(super) fn text(include: &str) -> Option<&'static str> {
@@ -50,14 +52,16 @@ pub fn is_ready_made(source: &str) -> bool {
 
 /// Gives the private relations of the ready-made files names that the program does not write.
 /// Returns these names.
-pub(super) fn hide(program: &[Ast], ready_made: &mut [Ast]) -> Vec<String> {
+pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) -> Vec<String> {
     let mut relations = Relations::of(program);
-    let mut hidden = BTreeMap::new();
-    parts(ready_made.iter_mut().flat_map(|tree| &mut tree.items), |part| match part {
-        Part::Relation(name) if !PUBLIC.contains(&name.as_str()) => {
-            *name = hidden.entry(name.clone()).or_insert_with(|| relations.fresh(name)).clone();
+    let mut new_names = BTreeMap::new();
+    parts(ready_made.iter_mut().flat_map(|tree| &mut tree.items), |part| {
+        if let Part::Relation(name) = part
+            && !PUBLIC_RELATIONS.contains(&name.as_str())
+        {
+            let new_name = new_names.entry(name.clone()).or_insert_with(|| relations.fresh(name));
+            name.clone_from(new_name);
         }
-        _ => {}
     });
-    hidden.into_values().collect()
+    new_names.into_values().collect()
 }

@@ -5,6 +5,7 @@ use crate::source::Span;
 
 /// A schedule, such as `n1 ; s{m(#s, a)} ; s loop: n1 ; s`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+// RENAME: ScheduleSyntax
 pub struct SchedulePhrase {
     /// The steps before `loop:`.
     pub stem: Vec<StepPhrase>,
@@ -14,6 +15,7 @@ pub struct SchedulePhrase {
 
 /// One step, such as `s{m(#s, a), m(#s, a)}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: StepSyntax
 pub struct StepPhrase {
     /// The node that takes the step: an integer or a symbol.
     pub node: Term,
@@ -32,10 +34,11 @@ pub struct StepPhrase {
 
 /// A fault, such as `restart` or `omission s{m(#s, a)}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: FaultSyntax
 pub struct FaultPhrase {
     /// The kind of fault.
     pub word: Name,
-    /// The node whose messages are lost or doubled.
+    /// The recipient of the lost or duplicated messages. A crash or restart has none.
     pub to: Option<Term>,
     /// The affected messages, if they are listed.
     pub only: Option<Vec<Atom>>,
@@ -43,6 +46,7 @@ pub struct FaultPhrase {
 
 /// A delivered message, such as `m(#s, a)` or `m(#s, a) from n1`.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: DeliverySyntax
 pub struct CopyPhrase {
     /// The delivered fact.
     pub fact: Atom,

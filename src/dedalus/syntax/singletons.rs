@@ -1,10 +1,10 @@
 //! Finds singleton variables: those that occur only once in a rule, an assumption or a lemma.
 //!
 //! Such a variable matches any value, so it often stands for a typo or a forgotten comparison. The
-//! loader looks for them before it writes out shorthands, which keeps generated variables out of
+//! loader looks for them before it desugars shorthands, which keeps generated variables out of
 //! the warnings.
 
-use super::ast::{Ast, Declaration, Item, ItemKind, Literal, Premise, TermKind};
+use super::ast::{Ast, Declaration, Item, ItemKind, Literal, Premise, TermKind, all_items};
 use super::visit::read::{Part, Visitor, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -22,7 +22,7 @@ pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
             .help("look for a misspelled variable or a missing condition")
             .help(format!("if you intend this, write `_{name}`"))
     };
-    trees.iter().flat_map(|tree| &tree.items).flat_map(singletons).map(warning).collect()
+    all_items(trees).flat_map(singletons).map(warning).collect()
 }
 
 /// Returns the names and positions of the singleton variables in the body of an item. Locations and
@@ -53,18 +53,18 @@ pub fn singletons<'a>(item: &'a Item) -> Vec<(&'a str, Span)> {
         }
     }
 
-    let mut found = Vec::new();
+    let mut singletons = Vec::new();
     let mut visitor = Visitor(|part: Part<'a>| {
         if let Part::Term(TermKind::Variable(name), span) = part
             && occurrences[name.as_str()] == 1
             && !name.starts_with('_')
             && !locations.contains(name)
         {
-            found.push((name.as_str(), span));
+            singletons.push((name.as_str(), span));
         }
     });
     for literal in body {
         visitor.literal(&literal.kind);
     }
-    found
+    singletons
 }

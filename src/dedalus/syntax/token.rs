@@ -78,31 +78,29 @@ pub enum TokenKind {
 }
 
 impl TokenKind {
-    /// Whether an expression can continue with this token, or a comparison follows.
+    /// Returns whether this is an arithmetic or comparison operator.
     pub fn is_operator(self) -> bool {
-        use TokenKind::{
-            Equal, Greater, GreaterEqual, LeftArrow, Less, LessEqual, Minus, NotEqual, Percent,
-            Plus, Slash, Star,
-        };
-        matches!(
+        use TokenKind::*;
+        let is_arithmetic = matches!(self, Plus | Minus | Star | Slash | Percent);
+        let is_comparison = matches!(
             self,
-            Equal
-                | NotEqual
-                | Less
-                | LeftArrow
-                | LessEqual
-                | Greater
-                | GreaterEqual
-                | Plus
-                | Minus
-                | Star
-                | Slash
-                | Percent
-        )
+            Equal | NotEqual | Less | LeftArrow | LessEqual | Greater | GreaterEqual
+        );
+        is_arithmetic || is_comparison
+    }
+
+    /// Returns whether this token can separate the head of a rule from its body.
+    pub(super) fn is_arrow(self) -> bool {
+        matches!(self, TokenKind::Arrow | TokenKind::LeftArrow)
+    }
+
+    /// Returns whether this is `;`, `.` or the end of the file.
+    pub(super) fn ends_item(self) -> bool {
+        matches!(self, TokenKind::Semicolon | TokenKind::Dot | TokenKind::End)
     }
 }
 
-/// A token of a file. No token contains a line break.
+/// A token of a file. Only an unterminated comment yields one that spans several lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Token {
     /// The kind of token.

@@ -6,13 +6,14 @@
 //! a value, and says which of the `maybe` facts are present.
 
 use super::ast::{
-    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Item,
-    ItemKind, Literal, LiteralKind, TermKind, Time,
+    Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Fact,
+    Item, ItemKind, LiteralKind, TermKind, Time, all_items,
 };
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::value::Constant;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -34,6 +35,7 @@ pub struct Valuation {
     /// The value of each constant, by name: an integer or a symbol.
     pub constants: BTreeMap<String, TermKind>,
     /// Whether each fact is present, with the indices of [`Unknowns::facts`].
+    // RENAME: is_present
     pub given: Vec<bool>,
 }
 
@@ -47,40 +49,19 @@ impl Unknowns {
             names: BTreeSet::new(),
             diagnostics: Vec::new(),
         };
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+        for item in all_items(trees) {
             match &item.kind {
-                ItemKind::Fact(fact) => collector.fact(&fact.atom, fact.maybe),
+                ItemKind::Fact(fact) => collector.add_fact(fact),
                 ItemKind::Declaration(Declaration::Assume(_)) => {}
-                kind => read::parts([item], |part| {
-                    if let read::Part::Term(TermKind::Unknown(_), span) = part {
-                        let place = if matches!(kind, ItemKind::Rule(_)) {
-                            "a rule"
-                        } else {
-                            "a declaration"
-                        };
-                        collector.misplaced(
-                            span,
-                            &format!("an unknown constant in {place}"),
-                            "not a constant",
-                        );
-                    }
-                }),
+                _ => collector.reject_unknowns(item),
             }
         }
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+
+        // Assumptions come second, because they can mention the constants of later facts.
+        for item in all_items(trees) {
             if let ItemKind::Declaration(Declaration::Assume(assumptions)) = &item.kind {
                 for assumption in assumptions {
-                    collector.assumed(&assumption.left);
-                    collector.assumed(&assumption.right);
-                    if !has_unknown(&assumption.left) && !has_unknown(&assumption.right) {
-                        let span = assumption.left.span.to(assumption.right.span);
-                        collector.misplaced(
-                            span,
-                            "an assumption without an unknown constant",
-                            "nothing unknown",
-                        );
-                    }
-                    collector.unknowns.assumptions.push(assumption.clone());
+                    collector.add_assumption(assumption);
                 }
             }
         }
@@ -96,16 +77,17 @@ impl Unknowns {
     /// text.
     #[must_use]
     pub fn distinct(&self) -> Unknowns {
-        let first =
-            self.facts.iter().enumerate().filter(|&(index, fact)| self.fact(fact) == Some(index));
-        Unknowns { facts: first.map(|(_, fact)| fact.clone()).collect(), ..self.clone() }
+        let facts = self.facts.iter().unique_by(|fact| fact.to_string()).cloned().collect();
+        Unknowns { facts, ..self.clone() }
     }
 
     /// Converts a valuation of `distinct`, the result of [`Self::distinct`], into one of these
     /// unknown inputs.
     #[must_use]
+    // RENAME: valuation_from_distinct
     pub fn repeated(&self, distinct: &Unknowns, valuation: &Valuation) -> Valuation {
-        let given = |fact: &Atom| distinct.fact(fact).is_none_or(|index| valuation.given[index]);
+        let given =
+            |fact: &Atom| distinct.fact_index(fact).is_none_or(|index| valuation.given[index]);
         Valuation {
             constants: valuation.constants.clone(),
             given: self.facts.iter().map(given).collect(),
@@ -113,136 +95,163 @@ impl Unknowns {
     }
 
     /// The index of the first fact with the same text as `atom`.
-    fn fact(&self, atom: &Atom) -> Option<usize> {
-        self.facts.iter().position(|known| same(known, atom))
+    fn fact_index(&self, atom: &Atom) -> Option<usize> {
+        self.facts.iter().position(|known| have_same_text(known, atom))
     }
 
     /// Returns a valuation in which every fact is present and each constant has its own symbol,
     /// which does not occur in `trees`.
+    // RENAME: placeholder_valuation
     pub fn stand_ins(&self, trees: &[Ast]) -> Valuation {
         let mut taken = BTreeSet::new();
-        read::parts(trees.iter().flat_map(|tree| &tree.items), |part| {
+        read::parts(all_items(trees), |part| {
             if let read::Part::Term(TermKind::Constant(constant), _) = part {
                 constant.each_symbol(&mut |symbol| {
                     taken.insert(symbol);
                 });
             }
         });
-        let stand_in = |name: &String| {
+
+        let mut constants = BTreeMap::new();
+        for (name, _) in &self.constants {
             let mut symbol = format!("?{name}");
             while taken.contains(symbol.as_str()) {
                 symbol.insert(0, '?');
             }
-            symbol.into()
-        };
-        Valuation {
-            constants: self
-                .constants
-                .iter()
-                .map(|(name, _)| (name.clone(), stand_in(name)))
-                .collect(),
-            given: vec![true; self.facts.len()],
+            constants.insert(name.clone(), symbol.into());
         }
+        Valuation { constants, given: vec![true; self.facts.len()] }
     }
 
     /// Converts the literals of a valuation. Each unknown must have exactly one value.
     ///
     /// # Errors
     /// Returns one sentence that describes the problem.
+    // RENAME: read_valuation
     pub fn read(&self, literals: &[LiteralKind]) -> Result<Valuation, String> {
-        let mut valuation =
-            Valuation { constants: BTreeMap::new(), given: vec![false; self.facts.len()] };
-        let mut said = vec![false; self.facts.len()];
+        let mut constants = BTreeMap::new();
+        let mut presence = vec![None; self.facts.len()];
         for literal in literals {
-            let (atom, given) = match literal {
+            match literal {
                 LiteralKind::Comparison(left, Comparator::Eq, right) => {
-                    let ExprKind::Term(TermKind::Unknown(name)) = &left.kind else {
-                        return Err(format!("expected an unknown before `==`, found `{left}`"));
-                    };
-                    let value = match &right.kind {
-                        ExprKind::Term(value) if value.is_constant() => value,
-                        _ => {
-                            let expected =
-                                format!("an integer or a symbol as the value of `?{name}`");
-                            return Err(format!("expected {expected}, found `{right}`"));
-                        }
-                    };
-                    if !self.constants.iter().any(|(known, _)| known == name) {
-                        return Err(format!("the program has no unknown `?{name}`"));
-                    }
-                    if valuation.constants.insert(name.clone(), value.clone()).is_some() {
-                        return Err(format!("`?{name}` is given two values"));
-                    }
-                    continue;
+                    self.assign_constant(left, right, &mut constants)?;
+                }
+                LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
+                    let is_present = matches!(literal, LiteralKind::Positive(_));
+                    self.assign_fact(atom, is_present, &mut presence)?;
                 }
                 LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => {
                     return Err(format!("expected `?v == value` or a fact, found `{literal}`"));
                 }
-                LiteralKind::Positive(atom) => (atom, true),
-                LiteralKind::Negative(atom) => (atom, false),
+            }
+        }
+
+        // Check that nothing is left out.
+        for (name, _) in &self.constants {
+            if !constants.contains_key(name) {
+                return Err(format!("no value for `?{name}`"));
+            }
+        }
+        let mut given = Vec::new();
+        for (fact, is_present) in self.facts.iter().zip(presence) {
+            let Some(is_present) = is_present else {
+                return Err(format!("it does not say whether `{fact}` is given"));
             };
-            let mut found = false;
-            for (i, _) in self.facts.iter().enumerate().filter(|(_, fact)| same(fact, atom)) {
-                if said[i] && valuation.given[i] != given {
-                    return Err(format!("`{atom}` is listed as both present and absent"));
-                }
-                (said[i], valuation.given[i], found) = (true, given, true);
+            given.push(is_present);
+        }
+        Ok(Valuation { constants, given })
+    }
+
+    /// Records the equation `left == right` of a valuation in `constants`.
+    fn assign_constant(
+        &self,
+        left: &Expr,
+        right: &Expr,
+        constants: &mut BTreeMap<String, TermKind>,
+    ) -> Result<(), String> {
+        let ExprKind::Term(TermKind::Unknown(name)) = &left.kind else {
+            return Err(format!("expected an unknown before `==`, found `{left}`"));
+        };
+        let ExprKind::Term(value @ TermKind::Constant(_)) = &right.kind else {
+            let expected = format!("an integer or a symbol as the value of `?{name}`");
+            return Err(format!("expected {expected}, found `{right}`"));
+        };
+        if !self.constants.iter().any(|(known, _)| known == name) {
+            return Err(format!("the program has no unknown `?{name}`"));
+        }
+        if constants.contains_key(name) {
+            return Err(format!("`?{name}` is given two values"));
+        }
+        constants.insert(name.clone(), value.clone());
+        Ok(())
+    }
+
+    /// Records whether the `maybe` facts with the text of `atom` are present. `presence` has `None`
+    /// for each fact that the valuation has not mentioned yet.
+    fn assign_fact(
+        &self,
+        atom: &Atom,
+        is_present: bool,
+        presence: &mut [Option<bool>],
+    ) -> Result<(), String> {
+        let indices: Vec<usize> =
+            self.facts.iter().positions(|fact| have_same_text(fact, atom)).collect();
+        if indices.is_empty() {
+            return Err(format!("the program has no fact `maybe {atom}`"));
+        }
+        for index in indices {
+            if presence[index] == Some(!is_present) {
+                return Err(format!("`{atom}` is listed as both present and absent"));
             }
-            if !found {
-                return Err(format!("the program has no fact `maybe {atom}`"));
-            }
+            presence[index] = Some(is_present);
         }
-        let missing =
-            self.constants.iter().find(|(name, _)| !valuation.constants.contains_key(name));
-        if let Some((name, _)) = missing {
-            return Err(format!("no value for `?{name}`"));
-        }
-        match said.iter().position(|said| !said) {
-            Some(i) => Err(format!("it does not say whether `{}` is given", self.facts[i])),
-            None => Ok(valuation),
-        }
+        Ok(())
     }
 
     /// Returns the first assumption that the valuation violates, if any.
+    // RENAME: violated_assumption
     pub fn broken(&self, valuation: &Valuation) -> Option<&Assumption> {
-        self.assumptions.iter().find(|assumption| {
-            let (left, right) =
-                (valuation.value(&assumption.left), valuation.value(&assumption.right));
-            let order = left.zip(right).map(|(left, right)| left.cmp(&right));
-            !order.is_some_and(|order| match assumption.comparator {
-                Comparator::Eq => order.is_eq(),
-                Comparator::Ne => order.is_ne(),
-                Comparator::Lt => order.is_lt(),
-                Comparator::Le => order.is_le(),
-                Comparator::Gt => order.is_gt(),
-                Comparator::Ge => order.is_ge(),
-            })
-        })
+        self.assumptions.iter().find(|assumption| !valuation.satisfies(assumption))
     }
 
     /// Returns the valuation as text. Its literals can be converted back with [`Unknowns::read`].
     pub fn show(&self, valuation: &Valuation) -> String {
-        let value = |name: &String| {
-            valuation.constants.get(name).map(|value| format!("?{name} == {value}"))
-        };
-        let constants = self.constants.iter().filter_map(|(name, _)| value(name));
-        let facts = self.facts.iter().zip(&valuation.given);
-        let facts =
-            facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
-        constants.chain(facts).collect::<Vec<_>>().join(", ")
+        let mut literals = Vec::new();
+        for (name, _) in &self.constants {
+            if let Some(value) = valuation.constants.get(name) {
+                literals.push(format!("?{name} == {value}"));
+            }
+        }
+        for (fact, &is_present) in self.facts.iter().zip(&valuation.given) {
+            literals.push(if is_present { fact.to_string() } else { format!("notin {fact}") });
+        }
+        literals.join(", ")
     }
 }
 
-/// Whether two atoms have the same text.
-fn same(left: &Atom, right: &Atom) -> bool {
+fn have_same_text(left: &Atom, right: &Atom) -> bool {
     left.to_string() == right.to_string()
 }
 
 impl Valuation {
+    /// Whether an assumption holds. It does not if either side has no value.
+    fn satisfies(&self, assumption: &Assumption) -> bool {
+        let Some(left) = self.evaluate(&assumption.left) else { return false };
+        let Some(right) = self.evaluate(&assumption.right) else { return false };
+        match assumption.comparator {
+            Comparator::Eq => left == right,
+            Comparator::Ne => left != right,
+            Comparator::Lt => left < right,
+            Comparator::Le => left <= right,
+            Comparator::Gt => left > right,
+            Comparator::Ge => left >= right,
+        }
+    }
+
     /// Evaluates an expression. Returns `None` if it has no value, for example after a division by
     /// zero.
-    fn value(&self, expr: &Expr) -> Option<Scalar> {
-        let integer = |expr: &Expr| match self.value(expr)? {
+    fn evaluate(&self, expr: &Expr) -> Option<Scalar> {
+        let integer = |expr: &Expr| match self.evaluate(expr)? {
             Scalar::Integer(integer) => Some(integer),
             Scalar::Other(_) => None,
         };
@@ -254,7 +263,8 @@ impl Valuation {
             ExprKind::Apply(..) => return None,
             ExprKind::Negate(inner) => integer(inner)?.checked_neg()?,
             ExprKind::Binary(operator, left, right) => {
-                let (left, right) = (integer(left)?, integer(right)?);
+                let left = integer(left)?;
+                let right = integer(right)?;
                 match operator {
                     BinaryOperator::Add => left.checked_add(right)?,
                     BinaryOperator::Subtract => left.checked_sub(right)?,
@@ -270,54 +280,41 @@ impl Valuation {
     /// Returns the trees of the program for this valuation: unknown constants become values, and
     /// absent facts are removed.
     pub fn apply(&self, trees: &[Ast]) -> Vec<Ast> {
-        let mut given = self.given.iter();
+        let mut presence = self.given.iter().copied();
         let mut trees = trees.to_vec();
         for tree in &mut trees {
-            tree.items.retain_mut(|item| match &mut item.kind {
-                ItemKind::Fact(fact) if fact.maybe => {
+            let mut remaining = Vec::with_capacity(tree.items.len());
+            for mut item in std::mem::take(&mut tree.items) {
+                if let ItemKind::Fact(fact) = &mut item.kind
+                    && fact.maybe
+                {
                     fact.maybe = false;
-                    let is_given = *given.next().unwrap_or(&true);
-                    tree.absent.extend((!is_given).then(|| fact.atom.clone()));
-                    is_given
-                }
-                _ => true,
-            });
-            let is_assumption =
-                |kind: &ItemKind| matches!(kind, ItemKind::Declaration(Declaration::Assume(_)));
-            change::parts(
-                tree.items.iter_mut().filter(|item| !is_assumption(&item.kind)),
-                |part| {
-                    if let change::Part::Term(kind, _) = part
-                        && let TermKind::Unknown(name) = kind
-                        && let Some(value) = self.constants.get(name)
-                    {
-                        *kind = value.clone();
+                    let is_present = presence.next().unwrap_or(true);
+                    if !is_present {
+                        tree.absent.push(fact.atom.clone());
+                        continue;
                     }
-                },
-            );
+                }
+                if !matches!(item.kind, ItemKind::Declaration(Declaration::Assume(_))) {
+                    self.substitute(&mut item);
+                }
+                remaining.push(item);
+            }
+            tree.items = remaining;
         }
         trees
     }
-}
 
-impl Ast {
-    /// Returns whether an atom of a rule or fact has a location with `#`.
-    pub fn marks_locations(&self) -> bool {
-        self.items.iter().any(Item::marks_locations)
-    }
-}
-
-impl Item {
-    /// Returns whether this is a rule or a fact in which an atom has a location with `#`.
-    pub fn marks_locations(&self) -> bool {
-        match &self.kind {
-            ItemKind::Fact(fact) => fact.atom.location.is_some(),
-            ItemKind::Rule(rule) => {
-                rule.head.location.is_some()
-                    || rule.body.iter().flat_map(Literal::atoms).any(|atom| atom.location.is_some())
+    /// Replaces the unknown constants in an item by their values.
+    fn substitute(&self, item: &mut Item) {
+        change::parts([item], |part| {
+            if let change::Part::Term(term, _) = part
+                && let TermKind::Unknown(name) = term
+                && let Some(value) = self.constants.get(name)
+            {
+                *term = value.clone();
             }
-            ItemKind::Include(_) | ItemKind::Declaration(_) => false,
-        }
+        });
     }
 }
 
@@ -331,33 +328,36 @@ enum Scalar {
 
 impl From<&Constant> for Scalar {
     fn from(constant: &Constant) -> Self {
-        constant.integer().map_or_else(
-            || Scalar::Other(constant.clone()),
-            |integer| Scalar::Integer(integer.into()),
-        )
+        match constant.integer() {
+            Some(integer) => Scalar::Integer(integer.into()),
+            None => Scalar::Other(constant.clone()),
+        }
     }
 }
 
+/// The state of [`Unknowns::collect`].
 struct Collector {
+    /// Whether the first column of each relation is its location.
     first_column: bool,
     unknowns: Unknowns,
+    /// The names in `unknowns.constants`, for fast lookup.
     names: BTreeSet<String>,
     diagnostics: Vec<Diagnostic>,
 }
 
 impl Collector {
-    fn fact(&mut self, atom: &Atom, maybe: bool) {
-        let names_network = !self.first_column
+    fn add_fact(&mut self, fact: &Fact) {
+        let atom = &fact.atom;
+        // In the hash spelling, `node(a);` adds `a` to the network.
+        let declares_node = !self.first_column
             && atom.location.is_none()
             && atom.name.text == "node"
             && atom.arguments.len() == 1;
-        if maybe {
-            if names_network {
-                self.misplaced(
-                    atom.span,
-                    "a `node` fact cannot be `maybe`, because the network is known",
-                    "must be given",
-                );
+
+        if fact.maybe {
+            if declares_node {
+                let message = "a `node` fact cannot be `maybe`, because the network is known";
+                self.report(atom.span, message, "must be given");
             }
             if !matches!(atom.time, None | Some((Time::At(_), _))) {
                 // The resolver reports the wrong suffix.
@@ -365,62 +365,85 @@ impl Collector {
             }
             self.unknowns.facts.push(atom.clone());
         }
+
         if let Some(location) = &atom.location
             && matches!(location.kind, TermKind::Unknown(_))
         {
-            self.misplaced(location.span, "the location of a fact is unknown", "not a node");
+            self.report_unknown_location(location.span);
         }
         for (column, argument) in atom.arguments.iter().enumerate() {
             let Argument::Expr(expr) = argument else { continue };
-            match &expr.kind {
-                ExprKind::Term(TermKind::Unknown(_))
-                    if (self.first_column && column == 0) || names_network =>
-                {
-                    self.misplaced(expr.span, "the location of a fact is unknown", "not a node");
-                }
-                ExprKind::Term(TermKind::Unknown(name)) if self.names.insert(name.clone()) => {
+            if let ExprKind::Term(TermKind::Unknown(name)) = &expr.kind {
+                let is_node = declares_node || (self.first_column && column == 0);
+                if is_node {
+                    self.report_unknown_location(expr.span);
+                } else if self.names.insert(name.clone()) {
                     self.unknowns.constants.push((name.clone(), expr.span));
                 }
-                ExprKind::Term(_) => {}
-                _ if has_unknown(expr) => {
-                    self.misplaced(
-                        expr.span,
-                        "a fact computes with an unknown constant",
-                        "not a constant",
-                    );
-                }
-                _ => {}
+            } else if has_unknown(expr) {
+                let message = "a fact computes with an unknown constant";
+                self.report(expr.span, message, "not a constant");
             }
         }
     }
 
-    fn assumed(&mut self, expr: &Expr) {
+    fn report_unknown_location(&mut self, span: Span) {
+        self.report(span, "the location of a fact is unknown", "not a node");
+    }
+
+    /// Reports each unknown constant in an item that cannot have any.
+    fn reject_unknowns(&mut self, item: &Item) {
+        let message = match item.kind {
+            ItemKind::Rule(_) => "an unknown constant in a rule",
+            _ => "an unknown constant in a declaration",
+        };
+        read::parts([item], |part| {
+            if let read::Part::Term(TermKind::Unknown(_), span) = part {
+                self.report(span, message, "not a constant");
+            }
+        });
+    }
+
+    fn add_assumption(&mut self, assumption: &Assumption) {
+        let Assumption { left, right, .. } = assumption;
+        self.check_operand(left);
+        self.check_operand(right);
+        if !has_unknown(left) && !has_unknown(right) {
+            let message = "an assumption without an unknown constant";
+            self.report(left.span.to(right.span), message, "nothing unknown");
+        }
+        self.unknowns.assumptions.push(assumption.clone());
+    }
+
+    /// Checks that an expression in an assumption is arithmetic over values and the unknown
+    /// constants of facts.
+    fn check_operand(&mut self, expr: &Expr) {
         match &expr.kind {
             ExprKind::Term(term) if term.is_constant() => {}
             ExprKind::Term(TermKind::Unknown(name)) if self.names.contains(name) => {}
             ExprKind::Term(TermKind::Unknown(name)) => {
                 let message = format!("an assumption about `?{name}`, which is in no fact");
-                self.misplaced(expr.span, &message, "not in a fact");
+                self.report(expr.span, &message, "not in a fact");
             }
             ExprKind::Term(_) => {
-                self.misplaced(expr.span, "an assumption about a variable", "not a constant");
+                self.report(expr.span, "an assumption about a variable", "not a constant");
             }
-            ExprKind::Negate(inner) => self.assumed(inner),
+            ExprKind::Negate(inner) => self.check_operand(inner),
             ExprKind::Apply(..) => {
-                self.misplaced(
+                self.report(
                     expr.span,
                     "an assumption about a tuple, a set or a map",
                     "not an integer or a symbol",
                 );
             }
             ExprKind::Binary(_, left, right) => {
-                self.assumed(left);
-                self.assumed(right);
+                self.check_operand(left);
+                self.check_operand(right);
             }
         }
     }
 
-    fn misplaced(&mut self, span: Span, message: &str, label: &str) {
+    fn report(&mut self, span: Span, message: &str, label: &str) {
         self.diagnostics.push(Diagnostic::at(codes::MISPLACED_UNKNOWN, span, message, label).help(
             "an unknown `?v` is a whole column of a fact; restrict its value with `assume ?v > 0;`",
         ));
@@ -441,6 +464,6 @@ impl fmt::Display for Unknowns {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let constants = self.constants.iter().map(|(name, _)| format!("?{name}"));
         let facts = self.facts.iter().map(|fact| format!("maybe {fact}"));
-        f.write_str(&constants.chain(facts).collect::<Vec<_>>().join(", "))
+        f.write_str(&constants.chain(facts).join(", "))
     }
 }

@@ -1,8 +1,10 @@
-//! The one traversal of syntax trees.
+//! Traverses syntax trees, and calls a closure for each name, term and span in them.
 //!
-//! It names every variant and every field. So a new kind of item does not compile until the
-//! traversal handles it. Then `const` works in it, its symbols are numbered, and shorthands avoid
-//! its names.
+//! One macro generates two modules: [`read`] passes shared references, and [`change`] mutable ones.
+//!
+//! The patterns spell out variants and fields, so new syntax does not compile until it is handled
+//! here. Everything that builds on the traversal then covers it: `const` substitution, the
+//! interning of symbols, and the choice of fresh names.
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Declaration, Expr, ExprKind, Fact,
@@ -18,9 +20,9 @@ macro_rules! traversal {
         pub mod $module {
             use super::*;
 
-            /// A part of an item.
+            /// A leaf of the syntax tree.
             pub enum Part<'a> {
-                /// The position of anything.
+                /// The source position of an element of any kind.
                 Span(&'a $($mutable)? Span),
                 /// A term, with its position.
                 Term(&'a $($mutable)? TermKind, Span),
@@ -34,12 +36,13 @@ macro_rules! traversal {
                 Time(&'a $($mutable)? Time),
             }
 
-            /// Calls its function for each part.
+            /// Wraps a closure, and calls it for each [`Part`] of what it visits.
             pub struct Visitor<F>(pub F);
 
             impl<'a, F: FnMut(Part<'a>)> Visitor<F> {
                 /// Visits an item with its comments.
-                pub fn item(&mut self, Item { kind, span, leading, trailing, spaced: _ }: &'a $($mutable)? Item) {
+                pub fn item(&mut self, item: &'a $($mutable)? Item) {
+                    let Item { kind, span, leading, trailing, spaced: _ } = item;
                     self.span(span);
                     self.comments(leading);
                     self.comments(trailing);
@@ -52,11 +55,18 @@ macro_rules! traversal {
                 }
 
                 /// Visits a rule.
-                pub fn rule(&mut self, Rule { shorthand, head, body, closing_comments }: &'a $($mutable)? Rule) {
+                pub fn rule(&mut self, rule: &'a $($mutable)? Rule) {
+                    let Rule { shorthand, head, body, closing_comments } = rule;
                     self.atom(head);
                     match shorthand {
-                        None | Some(Shorthand::Once | Shorthand::Delete | Shorthand::Must | Shorthand::Maybe) => {}
-                        Some(Shorthand::May(limit)) => self.each(limit, Self::term),
+                        None
+                        | Some(
+                            Shorthand::Once
+                            | Shorthand::Delete
+                            | Shorthand::Must
+                            | Shorthand::Maybe,
+                        ) => {}
+                        Some(Shorthand::May(limit)) => self.visit_all(limit, Self::term),
                         Some(Shorthand::Change(changes)) => {
                             for (column, value) in changes {
                                 self.name(column);
@@ -80,12 +90,15 @@ macro_rules! traversal {
                 /// Visits a literal.
                 pub fn literal(&mut self, literal: &'a $($mutable)? LiteralKind) {
                     match literal {
-                        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => self.atom(atom),
+                        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
+                            self.atom(atom)
+                        }
                         LiteralKind::Forall(left, right) => {
                             self.literals(left);
                             self.literals(right);
                         }
-                        LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
+                        LiteralKind::Comparison(left, _, right)
+                        | LiteralKind::Member(left, right) => {
                             self.expr(left);
                             self.expr(right);
                         }
@@ -100,7 +113,7 @@ macro_rules! traversal {
                     if let Some(location) = location {
                         self.term(location);
                     }
-                    self.each(arguments, Self::argument);
+                    self.visit_all(arguments, Self::argument);
                     if let Some((time, span)) = time {
                         (self.0)(Part::Time(time));
                         self.span(span);
@@ -111,17 +124,22 @@ macro_rules! traversal {
                     match declaration {
                         Declaration::Nodes(nodes)
                         | Declaration::Serial(nodes)
-                        | Declaration::Premise(Premise::Nodes(nodes)) => self.each(nodes, Self::term),
-                        Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => self.literals(body),
+                        | Declaration::Premise(Premise::Nodes(nodes)) => {
+                            self.visit_all(nodes, Self::term)
+                        }
+                        Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
+                            self.literals(body)
+                        }
                         Declaration::Hint(body) => {
-                            for (_, Literal { kind, span, .. }, [sender, position]) in body {
+                            for (_, Literal { kind, span, .. }, [sender, send_time]) in body {
                                 self.literal(kind);
                                 self.span(span);
-                                self.each(IntoIterator::into_iter(sender).chain(position), Self::term);
+                                self.visit_all(sender, Self::term);
+                                self.visit_all(send_time, Self::term);
                             }
                         }
                         Declaration::Premise(Premise::Ring(relation)) => self.relation(relation),
-                        Declaration::Roles(members) => self.each(members, Self::member),
+                        Declaration::Roles(members) => self.visit_all(members, Self::member),
                         Declaration::Drift(steps) => self.term(steps),
                         Declaration::Timely(span) => self.span(span),
                         Declaration::Assume(assumptions) => {
@@ -138,15 +156,22 @@ macro_rules! traversal {
                         | Declaration::Keep(relations)
                         | Declaration::Timer(relations)
                         | Declaration::History(relations)
-                        | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
-                        | Declaration::Property(_, relations) => self.each(relations, Self::relation),
+                        | Declaration::Premise(
+                            Premise::Shared(relations) | Premise::Once(relations),
+                        )
+                        | Declaration::Property(_, relations) => {
+                            self.visit_all(relations, Self::relation)
+                        }
                         Declaration::Converge(relations, role) => {
-                            self.each(IntoIterator::into_iter(relations).chain(role), Self::relation);
+                            self.visit_all(relations, Self::relation);
+                            self.visit_all(role, Self::relation);
                         }
                         Declaration::Input(relations) => {
-                            self.each(relations, |visitor, (name, columns)| visitor.signature(name, columns));
+                            for (name, columns) in relations {
+                                self.signature(name, columns);
+                            }
                         }
-                        Declaration::Key(atoms) => self.each(atoms, Self::atom),
+                        Declaration::Key(atoms) => self.visit_all(atoms, Self::atom),
                         Declaration::Seal(left, right) => {
                             self.atom(left);
                             self.atom(right);
@@ -160,33 +185,37 @@ macro_rules! traversal {
                         Declaration::Message(name, columns) => self.signature(name, columns),
                         Declaration::Table(Table { name, keys, columns }) => {
                             self.signature(name, keys);
-                            self.each(columns, Self::name);
+                            self.visit_all(columns, Self::name);
                         }
                         Declaration::Lattice(Lattice { name, keys, column, merge }) => {
                             self.signature(name, keys);
                             self.name(column);
-                            self.merge(merge);
+                            self.merge_type(merge);
                         }
                         Declaration::Order(name, chains) => {
                             self.name(name);
                             for chain in chains {
-                                self.each(chain, Self::term);
+                                self.visit_all(chain, Self::term);
                             }
                         }
                         Declaration::Record(name, fields) => {
                             self.name(name);
                             for (field, merge) in fields {
                                 self.name(field);
-                                self.each(merge, Self::merge);
+                                self.visit_all(merge, Self::merge_type);
                             }
                         }
                         Declaration::Clause(clause) => self.clause(clause),
                     }
                 }
 
-                fn signature(&mut self, relation: &'a $($mutable)? Name, columns: &'a $($mutable)? [Name]) {
+                fn signature(
+                    &mut self,
+                    relation: &'a $($mutable)? Name,
+                    columns: &'a $($mutable)? [Name],
+                ) {
                     self.relation(relation);
-                    self.each(columns, Self::name);
+                    self.visit_all(columns, Self::name);
                 }
 
                 fn member(&mut self, member: &'a $($mutable)? Member) {
@@ -200,18 +229,23 @@ macro_rules! traversal {
                 }
 
                 fn clause(&mut self, clause: &'a $($mutable)? Clause) {
-                    let Clause { kind: _, name, parameters, types, result, value, conditions } = clause;
+                    let Clause { kind: _, name, parameters, types, result, value, conditions } =
+                        clause;
                     self.name(name);
-                    self.each(parameters, Self::argument);
-                    self.each(IntoIterator::into_iter(types).chain([result]).flatten(), Self::merge);
-                    self.each(value, Self::argument);
+                    self.visit_all(parameters, Self::argument);
+                    for annotation in types {
+                        self.visit_all(annotation, Self::merge_type);
+                    }
+                    self.visit_all(result, Self::merge_type);
+                    self.visit_all(value, Self::argument);
                     self.literals(conditions);
                 }
 
-                fn merge(&mut self, MergeType { name: Name { text, span }, arguments }: &'a $($mutable)? MergeType) {
+                fn merge_type(&mut self, merge: &'a $($mutable)? MergeType) {
+                    let MergeType { name: Name { text, span }, arguments } = merge;
                     (self.0)(Part::Type(text));
                     self.span(span);
-                    self.each(arguments, Self::merge);
+                    self.visit_all(arguments, Self::merge_type);
                 }
 
                 fn argument(&mut self, argument: &'a $($mutable)? Argument) {
@@ -221,7 +255,8 @@ macro_rules! traversal {
                     }
                 }
 
-                fn aggregate(&mut self, Aggregate { function: _, variable, keys, span }: &'a $($mutable)? Aggregate) {
+                fn aggregate(&mut self, aggregate: &'a $($mutable)? Aggregate) {
+                    let Aggregate { function: _, variable, keys, span } = aggregate;
                     self.span(span);
                     for Name { text, span } in std::iter::once(variable).chain(keys) {
                         (self.0)(Part::Aggregated(text));
@@ -240,9 +275,12 @@ macro_rules! traversal {
                         ExprKind::Apply(function, parts) => {
                             match function {
                                 Function::Named(name) => self.name(name),
-                                Function::Tuple | Function::Set | Function::Map | Function::Join => {}
+                                Function::Tuple
+                                | Function::Set
+                                | Function::Map
+                                | Function::Join => {}
                             }
-                            self.each(parts, Self::expr);
+                            self.visit_all(parts, Self::expr);
                         }
                     }
                     self.span(span);
@@ -272,14 +310,23 @@ macro_rules! traversal {
                     (self.0)(Part::Span(span));
                 }
 
-                fn each<T>(&mut self, list: impl IntoIterator<Item = T>, visit: impl Fn(&mut Self, T)) {
-                    list.into_iter().for_each(|element| visit(self, element));
+                fn visit_all<T>(
+                    &mut self,
+                    list: impl IntoIterator<Item = T>,
+                    visit: impl Fn(&mut Self, T),
+                ) {
+                    for element in list {
+                        visit(self, element);
+                    }
                 }
             }
 
             /// Calls `visit` for each part of each item.
-            pub fn parts<'a>(items: impl IntoIterator<Item = &'a $($mutable)? Item>, visit: impl FnMut(Part<'a>)) {
-                Visitor(visit).each(items, Visitor::item);
+            pub fn parts<'a>(
+                items: impl IntoIterator<Item = &'a $($mutable)? Item>,
+                visit: impl FnMut(Part<'a>),
+            ) {
+                Visitor(visit).visit_all(items, Visitor::item);
             }
         }
     };
@@ -308,8 +355,8 @@ impl<'a> read::Part<'a> {
 }
 
 impl Ast {
-    /// Returns the same tree with all spans set to the same value. So two programs can be compared
-    /// by their content.
+    /// Returns the same tree with all spans set to the same value, so that two programs can be
+    /// compared by their content.
     #[must_use]
     pub fn without_spans(self) -> Ast {
         self.with_span(Span { file: FileId(0), start: 0, end: 0 })
@@ -319,11 +366,13 @@ impl Ast {
     #[must_use]
     pub fn with_span(mut self, span: Span) -> Ast {
         change::parts(&mut self.items, |part| {
-            if let change::Part::Span(own) = part {
-                *own = span;
+            if let change::Part::Span(old_span) = part {
+                *old_span = span;
             }
         });
-        self.closing_comments.iter_mut().for_each(|comment| comment.span = span);
+        for comment in &mut self.closing_comments {
+            comment.span = span;
+        }
         self
     }
 }

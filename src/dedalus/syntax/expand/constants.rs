@@ -1,20 +1,25 @@
-//! Names for values: `const quorum = 2;`.
+//! Desugars `const quorum = 2;` by replacing the symbol `quorum` with its value everywhere.
+//!
+//! If several files declare a name, the one with the greatest [`Rank`] wins, and `--const`
+//! overrides them all. A value can be the name of another constant.
 
 use super::{Rank, Role};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
-use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, Time};
+use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_items};
 use crate::syntax::parser;
 use crate::syntax::visit::change::{Part, parts};
 use crate::syntax::visit::read;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The names that stand for values or for nodes.
+/// The constants and roles of a program: the names that stand for values or for sets of nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+// RENAME: ConstDefinitions
 pub struct Definitions {
     /// The value of each name that `const` declares. No value is such a name itself.
     values: BTreeMap<String, TermKind>,
     /// The values from `--const`, such as `n=5`, in order of their names.
+    // RENAME: overrides
     pub given: Vec<String>,
     /// The names that rules or assumptions use, with their values, such as `quorum = 2`.
     pub used: Vec<String>,
@@ -23,68 +28,45 @@ pub struct Definitions {
 }
 
 impl Definitions {
-    /// Reads the declarations of a program. `ranks` has the rank of each tree, and `given` the
-    /// texts after `--const`.
-    pub(super) fn declared(
+    /// Evaluates the `const` declarations of a program. `ranks` has the rank of each tree, and
+    /// `overrides` the arguments of `--const`. The caller fills in the roles.
+    pub(super) fn collect(
         trees: &[Ast],
         ranks: &[Rank],
-        given: &[&str],
+        overrides: &[&str],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
-        let mut written: BTreeMap<&str, (Rank, Span, &TermKind)> = BTreeMap::new();
-        for (tree, &rank) in trees.iter().zip(ranks) {
-            for item in &tree.items {
-                let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { continue };
-                for (name, value) in list {
-                    match written.get(name.text.as_str()) {
-                        Some((known, before, _)) if *known == rank => {
-                            let message = format!("`{}` has two values", name.text);
-                            let finding = Diagnostic::at(
-                                codes::TWO_VALUES,
-                                name.span,
-                                message,
-                                "the second value",
-                            );
-                            let help = "remove one of the two, or give the value in a file that you name after this one";
-                            diagnostics.push(finding.with(*before, "the first value").help(help));
-                        }
-                        Some((known, ..)) if *known > rank => {}
-                        _ => drop(written.insert(&name.text, (rank, name.span, &value.kind))),
-                    }
-                }
+        let mut bindings = winning_bindings(trees, ranks, diagnostics);
+        let declared: Vec<&str> = bindings.keys().copied().collect();
+        let overrides = parse_overrides(overrides, &declared, diagnostics);
+        for (&name, binding) in &mut bindings {
+            if let Some(value) = overrides.get(name) {
+                binding.value = value;
             }
         }
-        let declared: Vec<&str> = written.keys().copied().collect();
-        let given = given_values(given, &declared, diagnostics);
-        for (name, (.., value)) in &mut written {
-            *value = given.get(*name).unwrap_or(value);
-        }
+
         let mut values = BTreeMap::new();
-        for (&name, &(_, span, first)) in &written {
-            // A constant may stand for another one. Only a cycle makes a chain longer than the
-            // list.
-            let next = |value: &&TermKind| written.get(value.symbol()?).map(|&(.., next)| next);
-            match std::iter::successors(Some(first), next)
-                .take(written.len())
-                .find(|value| next(value).is_none())
-            {
-                Some(value) => drop(values.insert(name.to_string(), value.clone())),
-                None => {
-                    let message =
-                        format!("`{name}` has no value, because its definition is cyclic");
-                    let finding =
-                        Diagnostic::at(codes::NO_VALUE, span, message, "expected a value");
-                    diagnostics.push(
-                        finding.help("give one of these names an integer or a non-`const` symbol"),
-                    );
-                }
+        for (&name, binding) in &bindings {
+            if let Some(value) = follow_aliases(binding.value, &bindings) {
+                values.insert(name.to_string(), value.clone());
+            } else {
+                let message = format!("`{name}` has no value, because its definition is cyclic");
+                diagnostics.push(
+                    Diagnostic::at(codes::NO_VALUE, binding.span, message, "expected a value")
+                        .help("give one of these names an integer or a non-`const` symbol"),
+                );
             }
         }
-        let given = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        Definitions { used: used(trees, &values), values, given, roles: Vec::new() }
+
+        Definitions {
+            used: used_constants(trees, &values),
+            values,
+            given: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+            roles: Vec::new(),
+        }
     }
 
-    /// Returns the definitions of a program whose shorthands are written out.
+    /// Returns the definitions of a program that has been desugared.
     pub fn of(trees: &[Ast]) -> Self {
         trees.first().map(|tree| tree.definitions.clone()).unwrap_or_default()
     }
@@ -124,74 +106,149 @@ impl Definitions {
     }
 }
 
+/// One `name = value` of a `const` declaration.
+struct Binding<'a> {
+    rank: Rank,
+    /// The position of the name.
+    span: Span,
+    value: &'a TermKind,
+}
+
+/// Returns the binding with the greatest rank for each name.
+fn winning_bindings<'a>(
+    trees: &'a [Ast],
+    ranks: &[Rank],
+    diagnostics: &mut Vec<Diagnostic>,
+) -> BTreeMap<&'a str, Binding<'a>> {
+    let mut bindings: BTreeMap<&str, Binding<'_>> = BTreeMap::new();
+    for (tree, &rank) in trees.iter().zip(ranks) {
+        for item in &tree.items {
+            let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { continue };
+            for (name, value) in list {
+                match bindings.get(name.text.as_str()) {
+                    Some(earlier) if earlier.rank == rank => {
+                        diagnostics.push(declared_twice(name, earlier.span))
+                    }
+                    Some(earlier) if earlier.rank > rank => {}
+                    _ => {
+                        let binding = Binding { rank, span: name.span, value: &value.kind };
+                        bindings.insert(&name.text, binding);
+                    }
+                }
+            }
+        }
+    }
+    bindings
+}
+
+fn declared_twice(name: &Name, first: Span) -> Diagnostic {
+    let message = format!("`{name}` has two values");
+    Diagnostic::at(codes::TWO_VALUES, name.span, message, "the second value")
+        .with(first, "the first value")
+        .help("remove one of the two, or give the value in a file that you name after this one")
+}
+
+/// Follows a chain such as `const a = b, b = 2;` to its end. Returns `None` if it runs into a
+/// cycle.
+fn follow_aliases<'a>(
+    mut value: &'a TermKind,
+    bindings: &BTreeMap<&str, Binding<'a>>,
+) -> Option<&'a TermKind> {
+    // A chain without a cycle visits each binding at most once.
+    for _ in 0..bindings.len() {
+        match value.symbol().and_then(|name| bindings.get(name)) {
+            Some(next) => value = next.value,
+            None => return Some(value),
+        }
+    }
+    None
+}
+
 /// Returns [`Definitions::used`]. The size of a role and the limit of a `may` rule do not count,
 /// because proofs vary them.
-fn used(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
+fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
     let mut used = BTreeSet::new();
-    let mut note = |part: read::Part<'_>| {
+    let mut record_use = |part: read::Part<'_>| {
         if let read::Part::Term(term, _) = part
             && let Some((name, value)) = term.symbol().and_then(|name| values.get_key_value(name))
         {
             used.insert(format!("{name} = {value}"));
         }
     };
-    for item in trees.iter().flat_map(|tree| &tree.items) {
+    for item in all_items(trees) {
         match &item.kind {
             ItemKind::Rule(rule) => {
-                read::Visitor(&mut note).atom(&rule.head);
-                read::Visitor(&mut note).literals(&rule.body);
+                read::Visitor(&mut record_use).atom(&rule.head);
+                read::Visitor(&mut record_use).literals(&rule.body);
             }
             ItemKind::Fact(_)
             | ItemKind::Declaration(
                 Declaration::Const(_) | Declaration::Nodes(_) | Declaration::Roles(_),
             ) => {}
-            _ => read::parts([item], &mut note),
+            _ => read::parts([item], &mut record_use),
         }
     }
     used.into_iter().collect()
 }
 
-/// Reads the texts after `--const`. Each must give a value to one of the `declared` names.
-fn given_values(
+/// Parses the arguments of `--const`. Each must give a value to one of the `declared` names.
+fn parse_overrides(
     texts: &[&str],
     declared: &[&str],
     diagnostics: &mut Vec<Diagnostic>,
 ) -> BTreeMap<String, TermKind> {
     let mut values = BTreeMap::new();
     for text in texts {
-        let (message, help) = match given_value(text) {
-            None if text.contains("..") => (
-                format!("expected a name and a single value after `--const`, found `{text}`"),
-                "give one value, as in `--const n=5`; only `watershed check` takes a range such as `n=2..5`"
-                    .to_string(),
-            ),
-            None => (
-                format!("expected a name and a value after `--const`, found `{text}`"),
-                "write an integer or a symbol, and repeat the option for each name: `--const n=5`".to_string(),
-            ),
-            Some((name, _)) if !declared.contains(&name.as_str()) => (
-                format!("`--const` names `{name}`, but the program declares no such constant"),
-                match declared {
-                    [] => format!("declare it in the program: `const {name} = 1;`"),
-                    _ => format!("the program has these constants: {}", declared.join(", ")),
-                },
-            ),
-            Some((name, value)) => match values.insert(name.clone(), value) {
-                Some(_) => (format!("`--const` gives `{name}` two values"), "remove one of the two".to_string()),
-                None => continue,
-            },
+        let Some((name, value)) = parse_override(text) else {
+            diagnostics.push(malformed_override(text));
+            continue;
         };
-        diagnostics.push(Diagnostic::new(codes::BAD_CONSTANT, message).help(help));
+        if !declared.contains(&name.as_str()) {
+            diagnostics.push(undeclared_override(&name, declared));
+            continue;
+        }
+        if values.contains_key(&name) {
+            let message = format!("`--const` gives `{name}` two values");
+            let error = Diagnostic::new(codes::BAD_CONSTANT, message);
+            diagnostics.push(error.help("remove one of the two"));
+        }
+        values.insert(name, value);
     }
     values
 }
 
-fn given_value(text: &str) -> Option<(String, TermKind)> {
+/// Parses `n=5`, by reading it as the program `const n=5;`.
+fn parse_override(text: &str) -> Option<(String, TermKind)> {
     let mut sources = SourceMap::new();
     let file = sources.add("<const>", format!("const {text};"));
-    let (tree, findings) = parser::parse(&sources, file);
-    let ([item], []) = (&tree.items[..], &findings[..]) else { return None };
+    let (tree, errors) = parser::parse(&sources, file);
+    if !errors.is_empty() {
+        return None;
+    }
+    let [item] = &tree.items[..] else { return None };
     let ItemKind::Declaration(Declaration::Const(list)) = &item.kind else { return None };
     let [(name, value)] = &list[..] else { return None };
     Some((name.text.clone(), value.kind.clone()))
+}
+
+fn malformed_override(text: &str) -> Diagnostic {
+    if text.contains("..") {
+        let message = format!("expected a name and a single value after `--const`, found `{text}`");
+        let help = "give one value, as in `--const n=5`; only `watershed check` takes a \
+            range such as `n=2..5`";
+        return Diagnostic::new(codes::BAD_CONSTANT, message).help(help);
+    }
+    let message = format!("expected a name and a value after `--const`, found `{text}`");
+    Diagnostic::new(codes::BAD_CONSTANT, message)
+        .help("write an integer or a symbol, and repeat the option for each name: `--const n=5`")
+}
+
+fn undeclared_override(name: &str, declared: &[&str]) -> Diagnostic {
+    let message = format!("`--const` names `{name}`, but the program declares no such constant");
+    let help = if declared.is_empty() {
+        format!("declare it in the program: `const {name} = 1;`")
+    } else {
+        format!("the program has these constants: {}", declared.join(", "))
+    };
+    Diagnostic::new(codes::BAD_CONSTANT, message).help(help)
 }

@@ -6,7 +6,7 @@
 //! value_differs(#A, B, X) :- value(#A, X), replica(#A, A), replica(#B, B), notin value(#B, X);
 //! ```
 //!
-//! A value that merges cannot be negated, so such a relation gets one rule for missing cells and
+//! A value that merges cannot be negated, so such a relation gets one rule for missing keys and
 //! one for unequal values.
 
 use super::{Relations, Role, not_declared, numbered, plain_at};
@@ -26,52 +26,76 @@ pub struct Convergence {
     pub differences: String,
 }
 
-/// Returns the items that `converge name among role;` stands for, and adds it to `declared` unless
-/// it is there already.
-pub fn items(
-    (name, role): (&Name, Option<&Name>),
+/// Returns the items that `converge name among role;` stands for, and records it in `declared`. A
+/// repeated declaration stands for nothing.
+pub(super) fn expand(
+    name: &Name,
+    role: Option<&Name>,
     roles: &[Role],
     relations: &mut Relations,
     declared: &mut Vec<Convergence>,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
-    let count = relations.arguments(&name.text).ok_or_else(|| not_declared("converge", name))?;
-    if let Some(role) = role.filter(|role| roles.iter().all(|known| known.name.text != role.text)) {
+    let arity = relations.arguments(&name.text).ok_or_else(|| not_declared("converge", name))?;
+    if let Some(role) = role
+        && !roles.iter().any(|known| known.name.text == role.text)
+    {
         let message = format!("`among` names `{role}`, but the program has no such role");
-        let finding = Diagnostic::at(codes::NOT_DECLARED, role.span, message, "not a role");
-        return Err(Box::new(
-            finding.help(format!("declare the role with its size: `nodes {role}[3];`")),
-        ));
+        let help = format!("declare the role with its size: `nodes {role}[3];`");
+        let error = Diagnostic::at(codes::NOT_DECLARED, role.span, message, "not a role");
+        return Err(Box::new(error.help(help)));
     }
     let role = role.map(|role| role.text.clone());
     if declared.iter().any(|known| known.relation == name.text && known.role == role) {
         return Ok(Vec::new());
     }
+
     let mut items = Vec::new();
-    let at = relations.location_mark();
+    let hash = relations.location_mark();
     // A role named `node` has all nodes, and its facts are those of the built-in `node/1`, which
     // has no location.
     let is_built_in = |role: &str| role == "node" && !relations.first_column;
     let replicas = match &role {
-        Some(role) if !is_built_in(role) => format!("{role}({at}A, A), {role}({at}B, B)"),
-        Some(_) | None => format!("{}({at}B)", relations.running(name.span, &mut items)),
+        Some(role) if !is_built_in(role) => format!("{role}({hash}A, A), {role}({hash}B, B)"),
+        Some(_) | None => format!("{}({hash}B)", relations.running(name.span, &mut items)),
     };
-    let columns = numbered(", X", count.saturating_sub(usize::from(relations.first_column)));
-    let row = columns.concat();
+
     let differences = relations.fresh(&format!("{name}_differs"));
-    let has = format!(
-        "{differences}({at}A, B{row}) :- {}{name}({at}A{row})",
-        relations.final_value(&name.text)
-    );
-    let rules = match columns.split_last().filter(|_| relations.merges(&name.text)) {
-        Some((value, key)) => {
-            let cell = format!("{name}({at}B{}", key.concat());
-            format!(
-                "{has}, {replicas}, notin {cell}, _); {has}, {replicas}, exact {cell}, Y){value} != Y;"
-            )
-        }
-        None => format!("{has}, {replicas}, notin {name}({at}B{row});"),
-    };
+    let rules = difference_rules(&name.text, arity, &differences, &replicas, relations);
     items.extend(plain_at(&format!("finally never {differences}; {rules}"), name.span));
     declared.push(Convergence { relation: name.text.clone(), role, differences });
     Ok(items)
+}
+
+/// Returns the rules that derive `differences` if node A has a fact of `name` that node B lacks.
+/// `replicas` has the literals that select these nodes.
+fn difference_rules(
+    name: &str,
+    arity: usize,
+    differences: &str,
+    replicas: &str,
+    relations: &Relations,
+) -> String {
+    let hash = relations.location_mark();
+    let exact = relations.exact_prefix(name);
+    let data_columns = if relations.first_column { arity.saturating_sub(1) } else { arity };
+    let columns = numbered("X", data_columns);
+    let row = with_leading_commas(&columns);
+    let rule_start =
+        format!("{differences}({hash}A, B{row}) :- {exact}{name}({hash}A{row}), {replicas}");
+
+    if relations.merges(name)
+        && let Some((value, key)) = columns.split_last()
+    {
+        let key = with_leading_commas(key);
+        format!(
+            "{rule_start}, notin {name}({hash}B{key}, _); \
+             {rule_start}, exact {name}({hash}B{key}, Y), {value} != Y;"
+        )
+    } else {
+        format!("{rule_start}, notin {name}({hash}B{row});")
+    }
+}
+
+fn with_leading_commas(columns: &[String]) -> String {
+    columns.iter().map(|column| format!(", {column}")).collect()
 }

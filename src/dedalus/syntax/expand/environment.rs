@@ -2,8 +2,17 @@
 //! ([`crate::program::environment`]):
 //!
 //! ```text
-//! may 2 put(X) :- item(X);             may put(X)@next :- item(X);    put(X) :- may put(X);
-//! delete retry(V, _)@next :- ack(V);   delete retry(V)@next :- ack(V);
+//! may 2 put(X) :- item(X);
+//! delete retry(V, _)@next :- ack(V);
+//! ```
+//!
+//! These become the following rules, where `may put` and `delete retry` are single names. A fact of
+//! `may put` is an *offer*: an input that the node could take.
+//!
+//! ```text
+//! may put(X)@next :- item(X);
+//! put(X) :- may put(X);
+//! delete retry(V)@next :- ack(V);
 //! ```
 //!
 //! The name of a helper contains a space, so no program can write it. The rules have `@next`,
@@ -13,14 +22,16 @@
 use super::{numbered, plain_at, term};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time,
+    Ast, Atom, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time, all_items,
 };
 
 /// A helper relation.
+// RENAME: EnvironmentHelper
 pub struct Helper {
     /// Its name. If several rules have the same head, the later names end with `#` and a number.
     pub name: String,
     /// The relation in the head of the rule.
+    // RENAME: relation
     pub about: Name,
     /// The kind of rule.
     pub kind: HelperKind,
@@ -29,6 +40,7 @@ pub struct Helper {
 }
 
 /// The kind of rule that has a helper relation.
+// RENAME: EnvironmentHelperKind
 pub enum HelperKind {
     /// A `may` or `must` rule, with its limit, and whether it is a `must` rule.
     Offer(Option<Term>, bool),
@@ -36,65 +48,92 @@ pub enum HelperKind {
     Cancellation(Vec<bool>),
 }
 
-/// Returns the trees with helper relations, or `None` if they need none. Their shorthands must be
-/// written out.
+/// Returns a copy of the trees with helper relations, or `None` if they need none.
+/// [`super::expand`] must have run, so that all remaining `delete` rules cancel timers.
 pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<Helper>)> {
-    let is_marked = |item: &Item| matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must | Shorthand::Delete)));
-    trees.iter().flat_map(|tree| &tree.items).find(|item| is_marked(item))?;
+    let needs_helpers = all_items(trees)
+        .any(|item| matches!(&item.kind, ItemKind::Rule(rule) if needs_helper(rule)));
+    if !needs_helpers {
+        return None;
+    }
+
     let first_column = !trees.iter().any(Ast::marks_locations);
-    let (mut trees, mut helpers) = (trees.to_vec(), Vec::<Helper>::new());
+    let mut trees = trees.to_vec();
+    let mut helpers = Vec::new();
     for tree in &mut trees {
         for mut item in std::mem::take(&mut tree.items) {
-            let (is_marked, span) = (is_marked(&item), item.span);
             let mut copy = None;
-            if let (ItemKind::Rule(rule), true) = (&mut item.kind, is_marked) {
-                let helper = rename(rule, span, first_column, &helpers);
-                copy = matches!(helper.kind, HelperKind::Offer(..))
-                    .then(|| copying(&helper, rule))
-                    .flatten();
+            if let ItemKind::Rule(rule) = &mut item.kind
+                && needs_helper(rule)
+            {
+                let helper = redirect_to_helper(rule, item.span, first_column, &helpers);
+                if matches!(helper.kind, HelperKind::Offer(..)) {
+                    copy = copy_rule(&helper, rule);
+                }
                 helpers.push(helper);
             }
-            tree.items.extend(std::iter::once(item).chain(copy));
+            tree.items.push(item);
+            tree.items.extend(copy);
         }
     }
+
     trees[0].helpers.extend(helpers.iter().map(|helper| helper.name.clone()));
     Some((trees, helpers))
 }
 
+fn needs_helper(rule: &Rule) -> bool {
+    matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must | Shorthand::Delete))
+}
+
 /// Makes a rule derive a new helper relation.
-fn rename(rule: &mut Rule, span: Span, first_column: bool, earlier: &[Helper]) -> Helper {
+fn redirect_to_helper(
+    rule: &mut Rule,
+    span: Span,
+    first_column: bool,
+    earlier: &[Helper],
+) -> Helper {
     let head = &mut rule.head;
-    let (word, kind) = match rule.shorthand.take() {
+    let (keyword, kind) = match rule.shorthand.take() {
         Some(Shorthand::May(limit)) => ("may", HelperKind::Offer(limit, false)),
         Some(Shorthand::Must) => ("must", HelperKind::Offer(None, true)),
-        _ => {
-            let is_named = |(at, argument)| {
-                term(argument) != Some(&TermKind::Anonymous) || first_column && at == 0
-            };
-            let named: Vec<bool> = head.arguments.iter().enumerate().map(is_named).collect();
-            let mut keeps = named.iter();
-            head.arguments.retain(|_| keeps.next() == Some(&true));
-            ("delete", HelperKind::Cancellation(named))
-        }
+        _ => ("delete", HelperKind::Cancellation(remove_wildcards(head, first_column))),
     };
+
     let about = head.name.clone();
     head.name.text = match earlier.iter().filter(|helper| helper.about.text == about.text).count() {
-        0 => format!("{word} {about}"),
-        others => format!("{word} {about}#{others}"),
+        0 => format!("{keyword} {about}"),
+        count => format!("{keyword} {about}#{count}"),
     };
     head.time.get_or_insert((Time::Next, head.span));
     Helper { name: head.name.text.clone(), about, kind, span }
 }
 
-/// Returns the rule that copies the offers of a `may` rule to its head.
-fn copying(helper: &Helper, rule: &Rule) -> Option<Item> {
+/// Removes the arguments `_` from a head, except for a location in the first column. Returns
+/// whether each of the original arguments remains.
+fn remove_wildcards(head: &mut Atom, first_column: bool) -> Vec<bool> {
+    let mut remains = Vec::new();
+    for (column, argument) in std::mem::take(&mut head.arguments).into_iter().enumerate() {
+        let is_location = first_column && column == 0;
+        let is_kept = is_location || term(&argument) != Some(&TermKind::Anonymous);
+        remains.push(is_kept);
+        if is_kept {
+            head.arguments.push(argument);
+        }
+    }
+    remains
+}
+
+/// Returns the rule `put(X) :- may put(X);`, which turns an accepted offer into the input.
+fn copy_rule(helper: &Helper, rule: &Rule) -> Option<Item> {
     let columns = numbered("X", rule.head.arguments.len()).join(", ");
+    // The parser would reject the helper's name, so it is filled in afterwards.
     let mut item =
         plain_at(&format!("{0}({columns}) :- {0}({columns});", helper.about), helper.span).pop()?;
     let ItemKind::Rule(copy) = &mut item.kind else { return None };
     let LiteralKind::Positive(offer) = &mut copy.body[0].kind else { return None };
     offer.name.text.clone_from(&helper.name);
     // Other modules identify a rule by the position of its head.
-    (copy.head.name.span, copy.head.span) = (helper.about.span, helper.about.span);
+    copy.head.name.span = helper.about.span;
+    copy.head.span = helper.about.span;
     Some(item)
 }

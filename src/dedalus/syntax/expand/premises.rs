@@ -1,8 +1,9 @@
 //! Rules for assumptions, lemmas, and facts with a body (semantics §1, *Assumptions*).
 //!
-//! Each of them becomes an observer rule, so that it is checked like one. The resolver then takes
-//! the rules of assumptions and facts out of the program. The rule of a lemma stays, and its head
-//! is a property:
+//! Each of them becomes an observer rule (one that can read several nodes), so that the resolver
+//! checks it like one. The resolver then takes the rules of assumptions and facts out of the
+//! program. The rule of a lemma stays, and its head is a property. An atom of a lemma means "in
+//! some step", so it reads a helper that remembers all facts:
 //!
 //! ```text
 //! lemma never won(#A, T), won(#B, T), A != B;
@@ -13,33 +14,35 @@
 //!
 //! The names of the heads contain a space, so no program can write them.
 
-use super::{Relations, Variables, item, numbered, plain_at};
+use super::names::distinct_variables;
+use super::{Relations, Variables, item, numbered, plain_at, plain_atom, term_argument};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Name,
-    Premise, Rule, Term, TermKind,
+    Ast, Atom, Declaration, Item, ItemKind, Literal, LiteralKind, Name, Premise, Rule, Term,
+    TermKind, all_items,
 };
-use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns whether a relation is the head of such a rule.
+/// Returns whether `name` is a head that this module generates, such as `lemma 1`.
+// RENAME: is_generated_head
 pub fn is_head(name: &str) -> bool {
     name.split_once(' ').is_some_and(|(word, _)| ["assume", "lemma", "initial"].contains(&word))
 }
 
 /// The generated rules, and the names of their heads.
 #[derive(Default)]
+// RENAME: PremiseRules
 pub struct Generated {
     /// The rules, and the relations that they add.
     pub tree: Ast,
     /// Each assumption, with its position and the head of its rule if it has one.
     pub assumptions: Vec<(Premise, Span, Option<String>)>,
-    /// The head of each lemma, with the position of the lemma, and whether it negates a relation
-    /// that changes.
+    /// The head of each lemma, its position, and whether it is tested like `finally never` instead
+    /// of `never`.
     pub lemmas: Vec<(String, Span, bool)>,
-    /// The head for each fact of a derived relation that has a body, with the name of this
-    /// relation.
+    /// For each fact with a body whose relation also has rules: the generated head, and the name of
+    /// that relation.
     pub initial: Vec<(String, String)>,
     /// For each relation that changes and that a lemma reads, the relation that remembers its
     /// facts.
@@ -48,238 +51,269 @@ pub struct Generated {
     pub between: Option<String>,
 }
 
-/// Returns the rules for a program, or `None` if it needs none. Its shorthands must be written out.
+/// Returns the rules for a desugared program, or `None` if it needs none. `is_observer` says
+/// whether observer rules derive a relation.
+// RENAME: generate_premise_rules
 pub fn generate(
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Generated> {
-    let items = || trees.iter().flat_map(|tree| &tree.items);
-    let is_wanted = |item: &Item| {
-        matches!(item.kind, ItemKind::Declaration(Declaration::Premise(_) | Declaration::Lemma(_)))
-    };
-    if !items().any(is_wanted) && trees.iter().all(|tree| tree.computed.is_empty()) {
+    if !all_items(trees).any(is_premise_or_lemma)
+        && trees.iter().all(|tree| tree.computed.is_empty())
+    {
         return None;
     }
-    let mut writer = Writer::new(trees);
-    for item in items() {
-        match &item.kind {
-            ItemKind::Declaration(
-                Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
-            ) if writer.relations.first_column
-                && atoms(body).any(|atom| atom.location.is_some()) =>
+
+    let mut generator = Generator::new(trees);
+    for item in all_items(trees) {
+        let ItemKind::Declaration(declaration) = &item.kind else { continue };
+        match declaration {
+            Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body)
+                if generator.mixes_spellings(body) =>
             {
-                let message = "this declaration has a location with `#`";
-                let finding =
-                    Diagnostic::at(codes::WRONG_COLUMNS, item.span, message, "expected no `#`");
-                diagnostics.push(
-                    finding.help("no rule or fact of this program has a `#`, so the first column is the location"),
-                );
+                diagnostics.push(unexpected_hash(item.span));
             }
-            ItemKind::Declaration(Declaration::Premise(premise)) => {
-                let head = format!("assume {}", writer.made.assumptions.len() + 1);
-                let head = if let Premise::Never(body) = premise {
-                    Some(writer.forbid(head, body.clone(), item.span))
-                } else {
-                    None
-                };
-                writer.made.assumptions.push((premise.clone(), item.span, head));
-            }
-            ItemKind::Declaration(Declaration::Lemma(body)) => {
-                writer.lemma(body.clone(), is_observer, item.span)
-            }
+            Declaration::Premise(premise) => generator.add_assumption(premise, item.span),
+            Declaration::Lemma(body) => generator.add_lemma(body.clone(), is_observer, item.span),
             _ => {}
         }
     }
     for rule in trees.iter().flat_map(|tree| &tree.computed) {
-        if writer.derived.contains(rule.head.name.text.as_str()) {
-            writer.initial(rule.clone());
+        if generator.derived.contains(rule.head.name.text.as_str()) {
+            generator.add_initial_rule(rule.clone());
         }
     }
-    writer.made.tree.helpers.append(&mut writer.relations.added);
-    Some(writer.made)
+
+    generator.output.tree.helpers.append(&mut generator.relations.added);
+    Some(generator.output)
+}
+
+fn is_premise_or_lemma(item: &Item) -> bool {
+    matches!(item.kind, ItemKind::Declaration(Declaration::Premise(_) | Declaration::Lemma(_)))
+}
+
+fn unexpected_hash(span: Span) -> Diagnostic {
+    let message = "this declaration has a location with `#`";
+    Diagnostic::at(codes::WRONG_COLUMNS, span, message, "expected no `#`")
+        .help("no rule or fact of this program has a `#`, so the first column is the location")
 }
 
 fn atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
     body.iter().flat_map(Literal::atoms)
 }
 
-fn argument(kind: TermKind, span: Span) -> Argument {
-    Argument::Expr(Expr { kind: ExprKind::Term(kind), span })
-}
-
-struct Writer<'t> {
+struct Generator<'t> {
     relations: Relations,
-    /// The heads of rules, and all relations that change, except history.
+    /// The relations in the heads of rules.
     derived: BTreeSet<&'t str>,
+    /// The relations whose facts may differ between steps, except those in `history`.
     changing: BTreeSet<&'t str>,
+    /// The relations declared with `history`, which never forget a fact.
     history: BTreeSet<&'t str>,
+    /// The relation of the first `assume ring`.
     ring: Option<&'t Name>,
-    made: Generated,
+    output: Generated,
 }
 
-impl<'t> Writer<'t> {
+impl<'t> Generator<'t> {
     fn new(trees: &'t [Ast]) -> Self {
-        let ([mut derived, mut changing, mut history], mut ring) =
-            ([const { BTreeSet::new() }; 3], None);
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+        let mut derived = BTreeSet::new();
+        let mut changing = BTreeSet::from(["restarted"]);
+        let mut history = BTreeSet::new();
+        let mut ring = None;
+        for item in all_items(trees) {
             match &item.kind {
-                ItemKind::Rule(rule) => _ = derived.insert(rule.head.name.text.as_str()),
+                ItemKind::Rule(rule) => {
+                    derived.insert(rule.head.name.text.as_str());
+                }
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
-                    _ = changing.insert(fact.atom.name.text.as_str())
+                    changing.insert(fact.atom.name.text.as_str());
                 }
                 ItemKind::Declaration(Declaration::Event(names)) => {
-                    changing.extend(names.iter().map(|name| &*name.text))
+                    changing.extend(names.iter().map(|name| name.text.as_str()));
                 }
                 ItemKind::Declaration(Declaration::History(names)) => {
-                    history.extend(names.iter().map(|name| &*name.text))
+                    history.extend(names.iter().map(|name| name.text.as_str()));
                 }
                 ItemKind::Declaration(Declaration::Premise(Premise::Ring(name))) => {
-                    ring = ring.or(Some(name))
+                    ring.get_or_insert(name);
                 }
                 _ => {}
             }
         }
-        changing.extend(derived.iter().chain(&["restarted"]));
+        changing.extend(&derived);
         changing.retain(|name| !history.contains(name));
-        Writer {
-            relations: Relations::of(trees),
-            derived,
-            changing,
-            history,
-            ring,
-            made: Generated::default(),
-        }
+
+        let relations = Relations::of(trees);
+        Generator { relations, derived, changing, history, ring, output: Generated::default() }
+    }
+
+    /// Whether `body` has a `#` although the program uses the first-column spelling.
+    fn mixes_spellings(&self, body: &[Literal]) -> bool {
+        self.relations.first_column && atoms(body).any(|atom| atom.location.is_some())
     }
 
     fn add_rule(&mut self, head: Atom, body: Vec<Literal>, span: Span) {
-        self.made.tree.helpers.push(head.name.text.clone());
+        self.output.tree.helpers.push(head.name.text.clone());
         let rule = Rule { shorthand: None, head, body, closing_comments: Vec::new() };
-        self.made.tree.items.push(item(ItemKind::Rule(Box::new(rule)), span));
+        self.output.tree.items.push(item(ItemKind::Rule(Box::new(rule)), span));
     }
 
-    /// Adds a rule whose head has the variables of the positive atoms. Returns the name of the
-    /// head.
-    fn forbid(&mut self, head: String, body: Vec<Literal>, span: Span) -> String {
-        let mut names: Vec<String> = Vec::new();
-        for literal in
-            body.iter().filter(|literal| matches!(literal.kind, LiteralKind::Positive(_)))
-        {
-            Visitor(|part: Part<'_>| match part.variable() {
-                Some(name) if !names.iter().any(|known| known == name) => {
-                    names.push(name.to_string())
-                }
-                _ => {}
-            })
-            .literal(&literal.kind);
+    /// Adds a rule that derives `name` for each match of a forbidden body. Its columns are the
+    /// variables of the positive atoms.
+    fn add_violation_rule(&mut self, name: &str, body: Vec<Literal>, span: Span) {
+        let positive_atoms = body.iter().filter_map(|literal| match &literal.kind {
+            LiteralKind::Positive(atom) => Some(atom),
+            _ => None,
+        });
+        let mut arguments = Vec::new();
+        for variable in distinct_variables(positive_atoms) {
+            arguments.push(term_argument(TermKind::Variable(variable.to_string()), span));
         }
-        let location = (self.relations.first_column && names.is_empty()).then(|| TermKind::from(0));
-        let terms = location.into_iter().chain(names.into_iter().map(TermKind::Variable));
-        let (name, arguments) =
-            (Name { text: head.clone(), span }, terms.map(|kind| argument(kind, span)).collect());
-        self.add_rule(
-            Atom { exact: false, name, location: None, arguments, time: None, span },
-            body,
-            span,
-        );
-        head
+        if self.relations.first_column && arguments.is_empty() {
+            // This spelling has no atoms without columns, so add a dummy location.
+            arguments.push(term_argument(TermKind::from(0), span));
+        }
+
+        let head = plain_atom(Name { text: name.to_string(), span }, arguments, span);
+        self.add_rule(head, body, span);
     }
 
-    fn lemma(&mut self, mut body: Vec<Literal>, is_observer: &dyn Fn(&str) -> bool, span: Span) {
-        let reads_snapshot = atoms(&body)
-            .any(|atom| self.changing.contains(&*atom.name.text) && is_observer(&atom.name.text));
-        let mut is_eventual = false;
+    fn add_assumption(&mut self, premise: &Premise, span: Span) {
+        let mut head = None;
+        if let Premise::Never(body) = premise {
+            let name = format!("assume {}", self.output.assumptions.len() + 1);
+            self.add_violation_rule(&name, body.clone(), span);
+            head = Some(name);
+        }
+        self.output.assumptions.push((premise.clone(), span, head));
+    }
+
+    fn add_lemma(
+        &mut self,
+        mut body: Vec<Literal>,
+        is_observer: &dyn Fn(&str) -> bool,
+        span: Span,
+    ) {
+        // `notin` means "in no step", which only a whole run can show. But a lemma that reads an
+        // observer relation is about one snapshot, where it means "in no step so far".
+        let reads_snapshot = atoms(&body).any(|atom| {
+            let name = atom.name.text.as_str();
+            self.changing.contains(name) && is_observer(name)
+        });
+        let is_eventual =
+            !reads_snapshot && body.iter().any(|literal| self.negates_non_static(literal));
+
         for literal in &mut body {
-            let is_negated = matches!(literal.kind, LiteralKind::Negative(_));
-            let (LiteralKind::Positive(atom) | LiteralKind::Negative(atom)) = &mut literal.kind
-            else {
-                continue;
-            };
-            let name = atom.name.text.clone();
-            is_eventual |=
-                is_negated && (self.changing.contains(&*name) || self.history.contains(&*name));
-            match (self.relations.arguments(&name), self.ring) {
-                (Some(_), _) if is_observer(&name) => {}
-                (Some(count), _)
-                    if self.changing.contains(&*name) && count == atom.arguments.len() =>
-                {
-                    atom.name.text = self.seen(&name, count, atom.name.span);
-                    atom.exact = false;
-                }
-                (None, Some(ring)) if name == "between" => atom.name.text = self.between(ring),
-                _ => {}
+            if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind {
+                self.redirect_lemma_atom(atom, is_observer);
             }
         }
-        let head = self.forbid(format!("lemma {}", self.made.lemmas.len() + 1), body, span);
-        self.made.lemmas.push((head, span, is_eventual && !reads_snapshot));
+
+        let head = format!("lemma {}", self.output.lemmas.len() + 1);
+        self.add_violation_rule(&head, body, span);
+        self.output.lemmas.push((head, span, is_eventual));
     }
 
-    /// Returns the relation that remembers all facts of another one, even if the node restarts.
-    fn seen(&mut self, name: &str, count: usize, span: Span) -> String {
-        if let Some(seen) = self.made.seen.get(name) {
+    fn negates_non_static(&self, literal: &Literal) -> bool {
+        let LiteralKind::Negative(atom) = &literal.kind else { return false };
+        let name = atom.name.text.as_str();
+        self.changing.contains(name) || self.history.contains(name)
+    }
+
+    /// Makes an atom of a lemma read a helper, if its relation can forget facts or is the built-in
+    /// `between`.
+    fn redirect_lemma_atom(&mut self, atom: &mut Atom, is_observer: &dyn Fn(&str) -> bool) {
+        let name = atom.name.text.as_str();
+        if let Some(arity) = self.relations.arguments(name) {
+            // An atom with the wrong arity keeps its name for the resolver's error.
+            if !is_observer(name) && self.changing.contains(name) && arity == atom.arguments.len() {
+                atom.name.text = self.seen_relation(name, arity, atom.name.span);
+                atom.exact = false;
+            }
+        } else if name == "between"
+            && let Some(ring) = self.ring
+        {
+            atom.name.text = self.between_relation(ring);
+        }
+    }
+
+    /// Returns the helper that remembers all facts of `name`, even if the node restarts. The first
+    /// call adds its rules.
+    fn seen_relation(&mut self, name: &str, arity: usize, span: Span) -> String {
+        if let Some(seen) = self.output.seen.get(name) {
             return seen.clone();
         }
-        let (seen, row) =
-            (self.relations.fresh(&format!("{name}_seen")), numbered("X", count).join(", "));
-        let read = self.relations.final_value(name);
+
+        let seen = self.relations.fresh(&format!("{name}_seen"));
+        let row = numbered("X", arity).join(", ");
+        let exact = self.relations.exact_prefix(name);
         let text = format!(
-            "{seen}({row}) :- {read}{name}({row}); {seen}({row})@next :- {seen}({row}); durable {seen};"
+            "{seen}({row}) :- {exact}{name}({row}); \
+             {seen}({row})@next :- {seen}({row}); \
+             durable {seen};"
         );
-        self.made.tree.items.extend(plain_at(&text, span));
-        self.made.seen.insert(name.to_string(), seen.clone());
+        self.output.tree.items.extend(plain_at(&text, span));
+        self.output.seen.insert(name.to_string(), seen.clone());
         seen
     }
 
-    /// Returns the relation of the triples A, B, C of different nodes for which the ring leads from
-    /// A to B before C.
-    fn between(&mut self, ring: &Name) -> String {
-        if self.made.between.is_none() {
-            let (name, at) = (
-                self.relations.fresh("between"),
-                if self.relations.first_column { "" } else { "#" },
-            );
-            let text = format!(
-                "{name}({at}A, B, C) :- {ring}({at}A, B), {ring}({at}C, _), A != B, B != C, C != A;\n\
-                 {name}({at}A, D, C) :- {name}({at}A, B, C), {ring}({at}B, D), D != C;"
-            );
-            self.made.tree.items.extend(plain_at(&text, ring.span));
-            self.made.between = Some(name);
+    /// Returns the helper that has the triples A, B, C of different nodes for which the ring leads
+    /// from A to B before C. The first call adds its rules.
+    fn between_relation(&mut self, ring: &Name) -> String {
+        if let Some(name) = &self.output.between {
+            return name.clone();
         }
-        self.made.between.clone().unwrap_or_default()
+
+        let name = self.relations.fresh("between");
+        let hash = self.relations.location_mark();
+        let text = format!(
+            "{name}({hash}A, B, C) :- {ring}({hash}A, B), {ring}({hash}C, _), \
+                 A != B, B != C, C != A;\n\
+             {name}({hash}A, D, C) :- {name}({hash}A, B, C), {ring}({hash}B, D), D != C;"
+        );
+        self.output.tree.items.extend(plain_at(&text, ring.span));
+        self.output.between = Some(name.clone());
+        name
     }
 
-    /// Adds the rule of a fact with a body. Each of its atoms gets the location of the others.
-    fn initial(&mut self, mut rule: Rule) {
-        let (span, mut variables) = (rule.head.span, Variables::default());
-        Visitor(|part| variables.see(&part)).rule(&rule);
+    /// Adds the rule of a fact with a body, under a name such as `initial 1`.
+    fn add_initial_rule(&mut self, mut rule: Rule) {
         if !self.relations.first_column {
-            let written = std::iter::once(&rule.head)
-                .chain(atoms(&rule.body))
-                .find_map(|atom| atom.location.clone());
-            let written = written.filter(|at| at.kind != TermKind::Anonymous);
-            let at = written.unwrap_or_else(|| Term {
-                kind: TermKind::Variable(variables.fresh("Node")),
-                span,
-            });
-            for literal in &mut rule.body {
-                if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind
-                    && (atom.name.text != "node" || atom.arguments.len() != 1)
-                {
-                    atom.location = Some(at.clone());
-                }
-            }
-            let (name, arguments) =
-                (Name { text: "node".to_string(), span }, vec![argument(at.kind.clone(), span)]);
-            let is_node = Atom { exact: false, name, location: None, arguments, time: None, span };
-            rule.body.push(Literal {
-                kind: LiteralKind::Positive(is_node),
-                span,
-                leading: Vec::new(),
-            });
-            rule.head.location = Some(at);
+            make_location_explicit(&mut rule);
         }
-        let name = format!("initial {}", self.made.initial.len() + 1);
-        self.made.initial.push((name.clone(), std::mem::replace(&mut rule.head.name.text, name)));
+        let name = format!("initial {}", self.output.initial.len() + 1);
+        let relation = std::mem::replace(&mut rule.head.name.text, name.clone());
+        self.output.initial.push((name, relation));
+
+        let span = rule.head.span;
         self.add_rule(Atom { time: None, ..rule.head }, rule.body, span);
     }
+}
+
+/// Writes the same location in each atom of a rule, and requires it to be a node. For example,
+/// `p(X)@1 :- q(X);` becomes `p(#Node, X)@1 :- q(#Node, X), node(Node);`.
+fn make_location_explicit(rule: &mut Rule) {
+    let span = rule.head.span;
+    let first_location =
+        std::iter::once(&rule.head).chain(atoms(&rule.body)).find_map(|atom| atom.location.clone());
+    let location = match first_location {
+        Some(location) if location.kind != TermKind::Anonymous => location,
+        _ => Term { kind: TermKind::Variable(Variables::of_rule(rule).fresh("Node")), span },
+    };
+
+    for literal in &mut rule.body {
+        if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind {
+            let is_built_in = atom.name.text == "node" && atom.arguments.len() == 1;
+            if !is_built_in {
+                atom.location = Some(location.clone());
+            }
+        }
+    }
+
+    let name = Name { text: "node".to_string(), span };
+    let is_node = plain_atom(name, vec![term_argument(location.kind.clone(), span)], span);
+    rule.body.push(Literal { kind: LiteralKind::Positive(is_node), span, leading: Vec::new() });
+    rule.head.location = Some(location);
 }

@@ -1,20 +1,25 @@
-//! Rules that find broken promises: `key` and `seal` declarations (semantics §1, *Shorthands*).
+//! Desugars the *promises* `key` and `seal` into invariants (semantics §1, *Shorthands*).
 //!
-//! For each promise there is a relation that has a fact as soon as the promise is broken. So a
-//! promise is checked like `never`. The resolver adds these rules to a program, and
-//! `watershed expand` prints them.
+//! `key r(K, _);` promises a functional dependency, and `seal r(E, _) :- closed(E);` promises that
+//! no new fact matches `r(E, _)` once `closed(E)` has held. Each promise gets a relation that has a
+//! fact as soon as it is broken, which is then checked like `never`. The resolver adds these rules
+//! to a program, and `watershed expand` prints them.
 
-use super::{Relations, Variables, not_declared, numbered, plain_at, replace, term};
+use super::names::distinct_variables;
+use super::{Relations, Variables, not_declared, numbered, plain_at, rewrite_items, term};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Declaration, Expr, ExprKind, Item, ItemKind, Name, Term, TermKind,
+    Argument, Ast, Atom, Declaration, ExprKind, Item, ItemKind, Name, Term, TermKind, all_items,
 };
 use crate::syntax::visit::{change, read};
+use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// A `key` or `seal` declaration, with the relation that has a fact if the promise is broken.
+// RENAME: DesugaredPromise
 pub struct Promise {
     /// The relation that the promise is about.
+    // RENAME: relation
     pub about: Name,
     /// The relation that has a fact if the promise is broken.
     pub broken: String,
@@ -34,75 +39,28 @@ pub enum PromiseKind {
     Seal(Name),
 }
 
-/// Returns the promises of a program, and the relations that are needed to check them.
+/// Returns the valid promises of a program, and the names of the helper relations that check them.
+/// Invalid promises are reported in `diagnostics`.
 pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promise>, Vec<String>) {
-    let declared = || {
-        trees.iter().flat_map(|tree| &tree.items).filter_map(|item| match &item.kind {
-            ItemKind::Declaration(declaration @ (Declaration::Key(_) | Declaration::Seal(..))) => {
-                Some(declaration)
-            }
-            _ => None,
-        })
-    };
-    let mut promises = Vec::new();
-    if declared().next().is_none() {
-        return (promises, Vec::new());
+    if !all_items(trees).any(is_promise) {
+        return (Vec::new(), Vec::new());
     }
+
     let mut relations = Relations::of(trees);
-    for declaration in declared() {
-        match declaration {
-            Declaration::Key(atoms) => {
+    let mut promises = Vec::new();
+    let mut record = |result: Result<Promise, Box<Diagnostic>>| match result {
+        Ok(promise) => promises.push(promise),
+        Err(error) => diagnostics.push(*error),
+    };
+    for item in all_items(trees) {
+        match &item.kind {
+            ItemKind::Declaration(Declaration::Key(atoms)) => {
                 for atom in atoms {
-                    if !is_known("key", atom, &relations, diagnostics) {
-                        continue;
-                    }
-                    let Some(columns) = key_columns(atom, relations.first_column) else {
-                        let message =
-                            format!("this does not identify a fact of `{}`", atom.name.text);
-                        let finding =
-                            Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "not a key");
-                        let is_whole = !atom
-                            .arguments
-                            .iter()
-                            .any(|one| term(one) == Some(&TermKind::Anonymous));
-                        let help = if is_whole {
-                            "facts that agree in all columns are always equal: write `_` for the columns outside the key, \
-                             such as `key r(K, _);`"
-                        } else {
-                            "write a different variable for each column of the key, and `_` for the others: `key r(K, _);`"
-                        };
-                        diagnostics.push(finding.help(help));
-                        continue;
-                    };
-                    let broken = relations.fresh(&format!("{}_key", atom.name.text));
-                    let rules =
-                        plain_at(&key_rules(atom, &columns, &broken, &relations), atom.span);
-                    promises.push(Promise {
-                        about: atom.name.clone(),
-                        broken,
-                        kind: PromiseKind::Key(columns),
-                        rules,
-                    });
+                    record(expand_key(atom, &mut relations));
                 }
             }
-            Declaration::Seal(left, right) => {
-                let known = [left, right]
-                    .into_iter()
-                    .all(|atom| is_known("seal", atom, &relations, diagnostics));
-                if !known {
-                    continue;
-                }
-                let sides = match seal_sides(left, right, relations.first_column) {
-                    Ok(sides) => sides,
-                    Err(finding) => {
-                        diagnostics.push(*finding);
-                        continue;
-                    }
-                };
-                let broken = relations.fresh(&format!("{}_late", left.name.text));
-                let rules = plain_at(&seal_rules(sides, &broken, &mut relations), left.span);
-                let kind = PromiseKind::Seal(right.name.clone());
-                promises.push(Promise { about: left.name.clone(), broken, kind, rules });
+            ItemKind::Declaration(Declaration::Seal(left, right)) => {
+                record(expand_seal(left, right, &mut relations));
             }
             _ => {}
         }
@@ -110,210 +68,266 @@ pub fn promises(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> (Vec<Promis
     (promises, relations.added)
 }
 
-/// Replaces promises by the rules that check them, and by `never` declarations. A key of an input
-/// relation stays, because it is an assumption about the input.
+/// Returns the items of all trees, with each promise replaced by its rules and a `never`
+/// declaration. A key of an input relation stays, because it is an assumption about the input.
+// RENAME: desugared_items
 pub fn written_out(trees: &[Ast], is_input: impl Fn(&str) -> bool) -> Vec<Item> {
     let (promises, _) = promises(trees, &mut Vec::new());
-    let mut items = Vec::new();
-    for item in trees.iter().flat_map(|tree| &tree.items) {
-        let mut generated = Vec::new();
-        match &item.kind {
-            ItemKind::Declaration(Declaration::Key(atoms)) => {
-                let assumed: Vec<Atom> =
-                    atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
-                if !assumed.is_empty() {
-                    generated.push(super::item(
-                        ItemKind::Declaration(Declaration::Key(assumed)),
-                        item.span,
-                    ));
-                }
-            }
-            ItemKind::Declaration(Declaration::Seal(..)) => {}
-            _ => {
-                items.push(item.clone());
-                continue;
-            }
-        }
-        let span = item.span;
-        let inside = |name: &Name| {
-            name.span.file == span.file && (span.start..span.end).contains(&name.span.start)
-        };
-        let is_assumed = |promise: &Promise| {
-            matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text)
-        };
-        for promise in
-            promises.iter().filter(|promise| inside(&promise.about) && !is_assumed(promise))
-        {
-            generated.extend(promise.rules.clone());
-            generated.extend(plain_at(&format!("never {};", promise.broken), span));
-        }
-        replace(&mut items, item.clone(), generated);
-    }
+    let mut items = all_items(trees).cloned().collect();
+    rewrite_items(&mut items, |item| expand_item(item, &promises, &is_input));
     items
 }
 
-fn is_known(
-    word: &str,
-    atom: &Atom,
-    relations: &Relations,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> bool {
-    match relations.arguments(&atom.name.text) {
-        None => diagnostics.push(not_declared(word, &atom.name)),
-        Some(count) if count != atom.arguments.len() => {
-            let message =
-                format!("`{}` has {count} columns, not {}", atom.name.text, atom.arguments.len());
-            let finding =
-                Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, "wrong number of columns");
-            diagnostics.push(finding.help("write one variable or `_` for each column"));
-        }
-        Some(_) => return true,
+fn is_promise(item: &Item) -> bool {
+    matches!(item.kind, ItemKind::Declaration(Declaration::Key(_) | Declaration::Seal(..)))
+}
+
+/// Returns the items that replace `item`, or `None` if it declares no promise.
+fn expand_item(
+    item: &Item,
+    promises: &[Promise],
+    is_input: &dyn Fn(&str) -> bool,
+) -> Option<Vec<Item>> {
+    if !is_promise(item) {
+        return None;
     }
-    false
+
+    let mut generated = Vec::new();
+    if let ItemKind::Declaration(Declaration::Key(atoms)) = &item.kind {
+        let assumed: Vec<Atom> =
+            atoms.iter().filter(|atom| is_input(&atom.name.text)).cloned().collect();
+        if !assumed.is_empty() {
+            let declaration = ItemKind::Declaration(Declaration::Key(assumed));
+            generated.push(super::item(declaration, item.span));
+        }
+    }
+
+    for promise in promises {
+        let span = promise.about.span;
+        let is_declared_here =
+            span.file == item.span.file && (item.span.start..item.span.end).contains(&span.start);
+        if !is_declared_here {
+            continue;
+        }
+        let is_assumed =
+            matches!(promise.kind, PromiseKind::Key(_)) && is_input(&promise.about.text);
+        if !is_assumed {
+            generated.extend(promise.rules.clone());
+            generated.extend(plain_at(&format!("never {};", promise.broken), item.span));
+        }
+    }
+    Some(generated)
+}
+
+/// Checks that the program has the relation of `atom`, with as many columns.
+fn check_arity(keyword: &str, atom: &Atom, relations: &Relations) -> Result<(), Box<Diagnostic>> {
+    let name = &atom.name;
+    let arity = relations.arguments(&name.text).ok_or_else(|| not_declared(keyword, name))?;
+    if arity != atom.arguments.len() {
+        let message = format!("`{name}` has {arity} columns, not {}", atom.arguments.len());
+        let help = "write one variable or `_` for each column";
+        return Err(column_error(atom, &message, "wrong number of columns", help));
+    }
+    Ok(())
+}
+
+fn column_error(atom: &Atom, message: &str, label: &str, help: &str) -> Box<Diagnostic> {
+    Box::new(Diagnostic::at(codes::WRONG_COLUMNS, atom.span, message, label).help(help))
+}
+
+fn expand_key(atom: &Atom, relations: &mut Relations) -> Result<Promise, Box<Diagnostic>> {
+    check_arity("key", atom, relations)?;
+    let columns = key_columns(atom, relations.first_column).ok_or_else(|| not_a_key(atom))?;
+    let broken = relations.fresh(&format!("{}_key", atom.name));
+    let rules = plain_at(&key_rules(atom, &columns, &broken, relations), atom.span);
+    Ok(Promise { about: atom.name.clone(), broken, kind: PromiseKind::Key(columns), rules })
 }
 
 /// Returns the columns of a key, or `None` if the atom does not describe one. A location always
 /// belongs to the key.
 fn key_columns(atom: &Atom, first_column: bool) -> Option<Vec<usize>> {
+    if atom.location.is_some() || atom.time.is_some() {
+        return None;
+    }
+
     let mut names = BTreeSet::new();
     let mut columns = Vec::new();
-    for (number, argument) in atom.arguments.iter().enumerate() {
+    for (column, argument) in atom.arguments.iter().enumerate() {
         match term(argument)? {
-            TermKind::Variable(name) if names.insert(name) => columns.push(number),
-            TermKind::Anonymous if first_column && number == 0 => columns.push(number),
+            TermKind::Variable(name) if !names.contains(name) => {
+                names.insert(name);
+                columns.push(column);
+            }
+            TermKind::Anonymous if first_column && column == 0 => columns.push(column),
             TermKind::Anonymous => {}
             _ => return None,
         }
     }
-    (atom.location.is_none() && atom.time.is_none() && columns.len() < atom.arguments.len())
-        .then_some(columns)
+    // A key of all columns would promise nothing.
+    if columns.len() < atom.arguments.len() { Some(columns) } else { None }
 }
 
-/// Returns the distinct variables of an atom, in source order.
-fn variables<'a>(atom: &'a Atom) -> Vec<&'a str> {
-    let mut names = Vec::new();
-    let see = |part: read::Part<'a>| match part.variable() {
-        Some(name) if !names.contains(&name) => names.push(name),
-        _ => {}
+fn not_a_key(atom: &Atom) -> Box<Diagnostic> {
+    let message = format!("this does not identify a fact of `{}`", atom.name);
+    let has_wildcard =
+        atom.arguments.iter().any(|argument| term(argument) == Some(&TermKind::Anonymous));
+    let help = if has_wildcard {
+        "write a different variable for each column of the key, and `_` for the others: \
+         `key r(K, _);`"
+    } else {
+        "facts that agree in all columns are always equal: write `_` for the columns outside the \
+         key, such as `key r(K, _);`"
     };
-    read::Visitor(see).atom(atom);
-    names
+    column_error(atom, &message, "not a key", help)
 }
 
-/// One rule for each column outside the key: `r_key(K) :- r(K, A), r(K, B), A != B;`.
-fn key_rules(atom: &Atom, columns: &[usize], broken: &str, relations: &Relations) -> String {
-    let names = numbered("K", columns.len());
-    let key = names.join(", ");
-    let others = (0..atom.arguments.len()).filter(|column| !columns.contains(column));
-    let rule = |other: usize| {
-        let side = |value: &str| {
-            let mut key = names.iter();
-            let arguments =
-                (0..atom.arguments.len()).map(|column| match columns.contains(&column) {
-                    true => key.next().map_or("_", String::as_str),
-                    false if column == other => value,
-                    false => "_",
-                });
-            format!(
-                "{}{}({})",
-                relations.final_value(&atom.name.text),
-                atom.name.text,
-                arguments.collect::<Vec<_>>().join(", ")
-            )
-        };
-        format!("{broken}({key}) :- {}, {}, A != B;\n", side("A"), side("B"))
-    };
-    others.map(rule).collect()
-}
+/// Returns one rule for each column outside the key: `r_key(K) :- r(K, A), r(K, B), A != B;`.
+fn key_rules(atom: &Atom, key_columns: &[usize], broken: &str, relations: &Relations) -> String {
+    let name = &atom.name.text;
+    let exact = relations.exact_prefix(name);
+    let key_variables = numbered("K", key_columns.len());
+    let key = key_variables.join(", ");
 
-/// Returns both sides of a seal with the same location, and with a new variable for each `_` on the
-/// left.
-fn seal_sides(left: &Atom, right: &Atom, first_column: bool) -> Result<[Atom; 2], Box<Diagnostic>> {
-    let wrong = |message: &str, label: &str, help: &str| {
-        Err(Box::new(Diagnostic::at(codes::WRONG_COLUMNS, right.span, message, label).help(help)))
-    };
-    if first_column && (left.location.is_some() || right.location.is_some()) {
-        let help = "no rule or fact of this program has a `#`, so the first column is the location";
-        return wrong("this seal has a location with `#`", "expected no `#` in the seal", help);
+    let mut pattern = vec!["_"; atom.arguments.len()];
+    for (&column, variable) in key_columns.iter().zip(&key_variables) {
+        pattern[column] = variable;
     }
-    let mut names = Variables::default();
-    [left, right].into_iter().for_each(|side| read::Visitor(|part| names.see(&part)).atom(side));
-    let place = |side: &Atom| {
-        let written = if first_column {
-            side.arguments.first().and_then(term)
-        } else {
-            side.location.as_ref().map(|at| &at.kind)
-        };
-        written.filter(|kind| **kind != TermKind::Anonymous).cloned()
+    let atom_binding = |column: usize, variable: &str| {
+        let mut arguments = pattern.clone();
+        arguments[column] = variable;
+        format!("{exact}{name}({})", arguments.join(", "))
     };
-    let location = match (place(left), place(right)) {
-        (Some(one), Some(other)) if one != other => {
-            let help = "a seal applies to one node: write the same location on both sides";
-            return wrong(
-                "the sides of this seal have different locations",
-                &format!("expected `{one}`"),
-                help,
-            );
-        }
-        (one, other) => {
-            one.or(other).or_else(|| first_column.then(|| TermKind::Variable(names.fresh("Node"))))
-        }
-    };
-    let [mut left, right] = [left, right].map(|side| {
-        let mut side = side.clone();
-        match (side.arguments.first_mut(), &location) {
-            (Some(Argument::Expr(Expr { kind: ExprKind::Term(first), .. })), Some(location))
-                if first_column =>
-            {
-                *first = location.clone();
-            }
-            _ if first_column => {}
-            _ => side.location = location.clone().map(|kind| Term { kind, span: side.span }),
-        }
-        side
-    });
-    let bound = variables(&left);
-    if variables(&right).iter().any(|name| !bound.contains(name))
-        || left.time.is_some()
-        || right.time.is_some()
-    {
+
+    let mut rules = String::new();
+    for column in (0..pattern.len()).filter(|column| !key_columns.contains(column)) {
+        let first = atom_binding(column, "A");
+        let second = atom_binding(column, "B");
+        rules.push_str(&format!("{broken}({key}) :- {first}, {second}, A != B;\n"));
+    }
+    rules
+}
+
+/// Desugars `seal left :- right;`.
+fn expand_seal(
+    left: &Atom,
+    right: &Atom,
+    relations: &mut Relations,
+) -> Result<Promise, Box<Diagnostic>> {
+    check_arity("seal", left, relations)?;
+    check_arity("seal", right, relations)?;
+
+    let mut left = left.clone();
+    let mut right = right.clone();
+    let mut variables = Variables::default();
+    for side in [&left, &right] {
+        read::Visitor(|part| variables.see(&part)).atom(side);
+    }
+    let location = common_location(&left, &right, relations.first_column, &mut variables)?;
+    for side in [&mut left, &mut right] {
+        set_location(side, location.clone(), relations.first_column);
+    }
+
+    let bound = distinct_variables([&left]);
+    let has_unbound = distinct_variables([&right]).iter().any(|name| !bound.contains(name));
+    if has_unbound || left.time.is_some() || right.time.is_some() {
         let message = "the right side of this seal does not say which facts are complete";
-        return wrong(
-            message,
-            "not bound on the left",
-            "use only variables of the left side, without `@`",
-        );
+        let help = "use only variables of the left side, without `@`";
+        return Err(column_error(&right, message, "not bound on the left", help));
     }
-    let mut number = usize::from(left.location.is_none());
-    let name = |part: change::Part<'_>| {
-        let change::Part::Term(kind, _) = part else { return };
-        if *kind == TermKind::Anonymous {
-            *kind = TermKind::Variable(names.fresh(&format!("L{number}")));
-        }
-        number += 1;
-    };
-    change::Visitor(name).atom(&mut left);
-    Ok([left, right])
+
+    name_wildcards(&mut left, &mut variables);
+    let broken = relations.fresh(&format!("{}_late", left.name));
+    let rules = plain_at(&seal_rules(&left, &right, &broken, relations), left.span);
+    Ok(Promise { about: left.name, broken, kind: PromiseKind::Seal(right.name), rules })
 }
 
-/// Remembers both sides, even if the node restarts. A fact is late if the seal held in an earlier
-/// step and the fact did not.
-fn seal_rules([left, right]: [Atom; 2], broken: &str, relations: &mut Relations) -> String {
-    let before = relations.fresh(&format!("{}_before", left.name.text));
-    let sealed = relations.fresh(&format!("{}_sealed", left.name.text));
-    let columns: Vec<String> = left.arguments.iter().map(Argument::to_string).collect();
+/// Returns the location for both sides of a seal. If neither names one, the first-column spelling
+/// needs a fresh variable, whereas the hash spelling needs nothing.
+fn common_location(
+    left: &Atom,
+    right: &Atom,
+    first_column: bool,
+    variables: &mut Variables,
+) -> Result<Option<TermKind>, Box<Diagnostic>> {
+    if first_column && (left.location.is_some() || right.location.is_some()) {
+        let message = "this seal has a location with `#`";
+        let help = "no rule or fact of this program has a `#`, so the first column is the location";
+        return Err(column_error(right, message, "expected no `#` in the seal", help));
+    }
+
+    match (named_location(left, first_column), named_location(right, first_column)) {
+        (Some(on_left), Some(on_right)) if on_left != on_right => {
+            let message = "the sides of this seal have different locations";
+            let help = "a seal applies to one node: write the same location on both sides";
+            Err(column_error(right, message, &format!("expected `{on_left}`"), help))
+        }
+        (Some(location), _) | (None, Some(location)) => Ok(Some(location.clone())),
+        (None, None) if first_column => Ok(Some(TermKind::Variable(variables.fresh("Node")))),
+        (None, None) => Ok(None),
+    }
+}
+
+/// Returns the location of an atom, unless it is missing or `_`.
+fn named_location(atom: &Atom, first_column: bool) -> Option<&TermKind> {
     let location =
-        right.arguments.first().filter(|_| relations.first_column).map(Argument::to_string);
-    let others = variables(&right)
-        .into_iter()
-        .map(str::to_string)
-        .filter(|name| Some(name) != location.as_ref());
-    let shared: Vec<String> = location.iter().cloned().chain(others).collect();
-    let [any_columns, any_shared] =
-        [&columns, &shared].map(|list| numbered("X", list.len()).join(", "));
-    let (columns, shared) = (columns.join(", "), shared.join(", "));
-    let [left, right] =
-        [left, right].map(|side| format!("{}{side}", relations.final_value(&side.name.text)));
+        if first_column { term(atom.arguments.first()?)? } else { &atom.location.as_ref()?.kind };
+    if *location == TermKind::Anonymous { None } else { Some(location) }
+}
+
+fn set_location(atom: &mut Atom, location: Option<TermKind>, first_column: bool) {
+    if !first_column {
+        atom.location = location.map(|kind| Term { kind, span: atom.span });
+    } else if let Some(location) = location
+        && let Some(Argument::Expr(first)) = atom.arguments.first_mut()
+        && let ExprKind::Term(term) = &mut first.kind
+    {
+        *term = location;
+    }
+}
+
+/// Replaces each `_` by a fresh variable that is named after its position, so that `r(E, _)`
+/// becomes `r(E, L2)`.
+fn name_wildcards(atom: &mut Atom, variables: &mut Variables) {
+    // The visitor starts with the `#` location, if there is one.
+    let mut position = if atom.location.is_some() { 0 } else { 1 };
+    let mut visitor = change::Visitor(|part: change::Part<'_>| {
+        let change::Part::Term(term, _) = part else { return };
+        if *term == TermKind::Anonymous {
+            *term = TermKind::Variable(variables.fresh(&format!("L{position}")));
+        }
+        position += 1;
+    });
+    visitor.atom(atom);
+}
+
+/// Returns the rules that check a seal. `r_before` and `r_sealed` remember the matches of its left
+/// and right side in earlier steps, even if the node restarts. A fact is late if it is new although
+/// it was sealed:
+///
+/// ```text
+/// r_late(E, L2) :- r(E, L2), r_sealed(E), notin r_before(E, L2);
+/// ```
+fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut Relations) -> String {
+    let before = relations.fresh(&format!("{}_before", left.name));
+    let sealed = relations.fresh(&format!("{}_sealed", left.name));
+
+    // The columns of `r_sealed` are the variables that both sides share, after the location.
+    let mut shared: Vec<String> =
+        distinct_variables([right]).into_iter().map(String::from).collect();
+    if relations.first_column
+        && let Some(location) = right.arguments.first()
+    {
+        let location = location.to_string();
+        shared.retain(|name| *name != location);
+        shared.insert(0, location);
+    }
+
+    let any_columns = numbered("X", left.arguments.len()).join(", ");
+    let any_shared = numbered("X", shared.len()).join(", ");
+    let columns = left.arguments.iter().join(", ");
+    let shared = shared.join(", ");
+    let left = format!("{}{left}", relations.exact_prefix(&left.name.text));
+    let right = format!("{}{right}", relations.exact_prefix(&right.name.text));
     format!(
         "durable {before}, {sealed};\n\
          {before}({any_columns})@next :- {before}({any_columns});\n\

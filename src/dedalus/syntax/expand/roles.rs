@@ -4,10 +4,12 @@
 //! The facts hold at every node. In the first-column spelling, they are written once for each
 //! declared node. After `serial`, the name of a role stands for its nodes.
 
-use super::{Definitions, plain_at, replace};
+use super::{Definitions, plain_at, rewrite_items};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Declaration, Item, ItemKind, Member, Name, Term, TermKind};
+use crate::syntax::ast::{
+    Ast, Declaration, Item, ItemKind, Member, Name, Term, TermKind, all_items,
+};
 use std::collections::BTreeSet;
 
 /// The maximum number of nodes in all roles together. Each node gets a fact about each of them.
@@ -15,6 +17,7 @@ const MAX_NODES: usize = 256;
 
 /// A role with the names of its nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: DeclaredRole
 pub struct Role {
     /// The name of the role, where it is declared.
     pub name: Name,
@@ -22,85 +25,96 @@ pub struct Role {
     pub nodes: Vec<String>,
 }
 
-/// Writes out the roles of a program, and returns them. Constants must be replaced by their values.
-pub fn expand(
+/// Desugars the roles of a program, and returns them. Constants must have been replaced by their
+/// values.
+pub(super) fn expand(
     trees: &mut [Ast],
     definitions: &Definitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<Role> {
-    let (mut roles, mut network) = (Vec::<Role>::new(), Vec::new());
-    for item in trees.iter().flat_map(|tree| &tree.items) {
-        let members = match &item.kind {
-            ItemKind::Declaration(Declaration::Nodes(nodes)) => {
-                &nodes.iter().cloned().map(Member::Node).collect()
+    let mut roles = Vec::new();
+    let mut network = Vec::new();
+    for item in all_items(trees) {
+        match &item.kind {
+            ItemKind::Declaration(Declaration::Nodes(nodes)) => network.extend_from_slice(nodes),
+            ItemKind::Declaration(Declaration::Roles(members)) => {
+                for member in members {
+                    if let Member::Role(name, size) = member {
+                        roles.push(new_role(name, size, &roles, diagnostics));
+                    }
+                    network.extend(nodes_of(member, &roles));
+                }
             }
-            ItemKind::Declaration(Declaration::Roles(members)) => members,
-            _ => continue,
-        };
-        for member in members {
-            if let Member::Role(name, size) = member {
-                let room =
-                    MAX_NODES.saturating_sub(roles.iter().map(|role| role.nodes.len()).sum());
-                let size = checked_size(size, room)
-                    .map_err(|finding| diagnostics.push(*finding))
-                    .unwrap_or(1);
-                let nodes = (1..=size).map(|number| format!("{name}{number}")).collect();
-                roles.push(Role { name: name.clone(), nodes });
-            }
-            network.extend(nodes_of(member, &roles));
+            _ => {}
         }
     }
     if roles.is_empty() {
         return roles;
     }
-    diagnostics
-        .extend((0..roles.len()).find_map(|index| clash(&roles, index, &network, definitions)));
-    let locations: Vec<String> = match trees.iter().any(Ast::marks_locations) {
-        true => vec![String::new()],
-        false => network.iter().map(|node| format!("{node}, ")).collect(),
+
+    let first_clash =
+        (0..roles.len()).find_map(|index| name_clash(&roles, index, &network, definitions));
+    diagnostics.extend(first_clash);
+
+    // In the hash spelling, one fact without a location holds at all nodes.
+    let location_prefixes = if trees.iter().any(Ast::marks_locations) {
+        vec![String::new()]
+    } else {
+        network.iter().map(|node| format!("{node}, ")).collect()
     };
     for tree in trees {
-        for item in std::mem::take(&mut tree.items) {
-            match written_out(&item, &roles, &locations) {
-                Some(generated) => replace(&mut tree.items, item, generated),
-                None => tree.items.push(item),
-            }
-        }
+        rewrite_items(&mut tree.items, |item| expand_item(item, &roles, &location_prefixes));
     }
     roles
 }
 
-fn checked_size(size: &Term, room: usize) -> Result<usize, Box<Diagnostic>> {
+/// Creates the role `name[size]`. If the size is invalid, it is reported and the role gets one
+/// node.
+fn new_role(name: &Name, size: &Term, earlier: &[Role], diagnostics: &mut Vec<Diagnostic>) -> Role {
+    let nodes_so_far = earlier.iter().map(|role| role.nodes.len()).sum();
+    let size = match checked_size(size, MAX_NODES.saturating_sub(nodes_so_far)) {
+        Ok(size) => size,
+        Err(error) => {
+            diagnostics.push(*error);
+            1
+        }
+    };
+    let nodes = (1..=size).map(|number| format!("{name}{number}")).collect();
+    Role { name: name.clone(), nodes }
+}
+
+fn checked_size(size: &Term, max_size: usize) -> Result<usize, Box<Diagnostic>> {
     let number =
         size.kind.constant().and_then(|constant| usize::try_from(constant.integer()?).ok());
-    number.filter(|number| (1..=room).contains(number)).ok_or_else(|| {
-        let message = format!("expected a number of nodes from 1 to {room}, found `{}`", size.kind);
-        let help = match number {
-            Some(1..) => format!("all roles together can have at most {MAX_NODES} nodes"),
-            _ => "write a number, or the name of such a `const`: `nodes replica[3];`".to_string(),
-        };
-        Box::new(
-            Diagnostic::at(codes::ROLE_SIZE, size.span, message, "not the size of a role")
-                .help(help),
-        )
-    })
+    let help = match number {
+        None | Some(0) => {
+            "write a number, or the name of such a `const`: `nodes replica[3];`".to_string()
+        }
+        Some(number) if number <= max_size => return Ok(number),
+        Some(_) => format!("all roles together can have at most {MAX_NODES} nodes"),
+    };
+    let message = format!("expected a number of nodes from 1 to {max_size}, found `{size}`");
+    let error = Diagnostic::at(codes::ROLE_SIZE, size.span, message, "not the size of a role");
+    Err(Box::new(error.help(help)))
 }
 
 /// Returns an error if the name of a role, or of one of its nodes, already means something else.
-fn clash(
+fn name_clash(
     roles: &[Role],
     index: usize,
     network: &[Term],
     definitions: &Definitions,
 ) -> Option<Diagnostic> {
     let Role { name, nodes } = &roles[index];
-    let count = |name: &str| network.iter().filter(|node| node.kind.symbol() == Some(name)).count();
+    let times_declared =
+        |name: &str| network.iter().filter(|node| node.kind.symbol() == Some(name)).count();
     let constants: BTreeSet<&str> = definitions.names().collect();
-    let message = if roles[..index].iter().any(|other| other.name.text == name.text) {
+
+    let message = if roles[..index].iter().any(|earlier| earlier.name.text == name.text) {
         format!("the role `{name}` is declared twice")
-    } else if count(&name.text) > 0 {
+    } else if times_declared(&name.text) > 0 {
         format!("`{name}` is both a role and a node")
-    } else if let Some(node) = nodes.iter().find(|node| count(node) > 1) {
+    } else if let Some(node) = nodes.iter().find(|node| times_declared(node) > 1) {
         format!("the role `{name}` has the node `{node}`, which is also declared elsewhere")
     } else if let Some(word) =
         nodes.iter().chain([&name.text]).find(|word| constants.contains(word.as_str()))
@@ -121,10 +135,6 @@ fn symbols(names: &[String], span: Span) -> Vec<Term> {
     names.iter().map(|name| Term { kind: TermKind::from(name.clone()), span }).collect()
 }
 
-fn find<'r>(roles: &'r [Role], name: &str) -> Option<&'r Role> {
-    roles.iter().find(|role| role.name.text == name)
-}
-
 fn nodes_of(member: &Member, roles: &[Role]) -> Vec<Term> {
     match member {
         Member::Node(node) => vec![node.clone()],
@@ -135,28 +145,31 @@ fn nodes_of(member: &Member, roles: &[Role]) -> Vec<Term> {
     }
 }
 
-/// Returns what an item stands for, if it can name roles. `locations` has the texts before the
-/// column of a fact.
-fn written_out(item: &Item, roles: &[Role], locations: &[String]) -> Option<Vec<Item>> {
-    let declared = |declaration| vec![super::item(ItemKind::Declaration(declaration), item.span)];
+/// Returns the items that replace a `serial` declaration or a `nodes` declaration with roles. Each
+/// fact of a role is written once for each of `location_prefixes`, such as `"lock, "`.
+fn expand_item(item: &Item, roles: &[Role], location_prefixes: &[String]) -> Option<Vec<Item>> {
+    let to_item = |declaration| super::item(ItemKind::Declaration(declaration), item.span);
     match &item.kind {
-        ItemKind::Declaration(Declaration::Serial(named)) => {
-            let nodes = named.iter().flat_map(|term| {
-                match term.kind.symbol().and_then(|name| find(roles, name)) {
-                    Some(role) => symbols(&role.nodes, term.span),
-                    None => vec![term.clone()],
+        ItemKind::Declaration(Declaration::Serial(terms)) => {
+            let mut nodes = Vec::new();
+            for term in terms {
+                match roles.iter().find(|role| term.kind.symbol() == Some(&role.name.text)) {
+                    Some(role) => nodes.extend(symbols(&role.nodes, term.span)),
+                    None => nodes.push(term.clone()),
                 }
-            });
-            Some(declared(Declaration::Serial(nodes.collect())))
+            }
+            Some(vec![to_item(Declaration::Serial(nodes))])
         }
         ItemKind::Declaration(Declaration::Roles(members)) => {
-            let nodes = members.iter().flat_map(|member| nodes_of(member, roles));
-            let mut items = declared(Declaration::Nodes(nodes.collect()));
+            let nodes = members.iter().flat_map(|member| nodes_of(member, roles)).collect();
+            let mut items = vec![to_item(Declaration::Nodes(nodes))];
             for member in members {
                 let Member::Role(name, _) = member else { continue };
                 for node in nodes_of(member, roles) {
-                    let facts: String =
-                        locations.iter().map(|at| format!("{name}({at}{node});")).collect();
+                    let facts: String = location_prefixes
+                        .iter()
+                        .map(|prefix| format!("{name}({prefix}{node});"))
+                        .collect();
                     items.extend(plain_at(&facts, name.span));
                 }
             }

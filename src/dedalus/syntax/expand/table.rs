@@ -10,8 +10,10 @@
 //!
 //! account_balance(A, B - X) :- withdraw(A, X), account(A, B, _);
 //! account_next_balance(Owner, Balance) :- account_balance(Owner, Balance);
-//! account_next_balance(Owner, Balance) :- account(Owner, Balance, _), notin account_balance(Owner, _);
-//! account(Owner, Balance, Tier)@next :- account(Owner, _, Tier), account_next_balance(Owner, Balance);
+//! account_next_balance(Owner, Balance) :-
+//!     account(Owner, Balance, _), notin account_balance(Owner, _);
+//! account(Owner, Balance, Tier)@next :-
+//!     account(Owner, _, Tier), account_next_balance(Owner, Balance);
 //! key account(Owner, _, _);
 //! ```
 //!
@@ -22,316 +24,374 @@
 use super::{Relations, item};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Ast, Declaration, Item, ItemKind, Name, Rule, Shorthand, Table, Time,
+    Argument, Ast, Declaration, Item, ItemKind, Name, Rule, Shorthand, Table, Time, all_items,
 };
-use std::collections::{BTreeMap, BTreeSet};
-
-/// The tables of a program, by name.
-pub struct Tables(BTreeMap<String, Changes>);
+use itertools::Itertools;
+use std::collections::BTreeMap;
 
 /// What a rule does to a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+// RENAME: TableUpdate
 pub enum Change {
     /// It writes a whole row.
     Row,
     /// It removes the row of a key.
     Deletion,
-    /// It writes one column, whose index counts from the end of the key.
+    /// It writes one column, given by its index among the columns after `->`.
     Column(usize),
 }
 
-/// A table, and how its rules change it.
-struct Changes {
-    /// The variables of generated rules for the key, and for the other columns.
-    keys: Vec<String>,
-    columns: Vec<String>,
-    names: Vec<String>,
-    /// The relation of new rows, if a rule gives whole rows.
-    rows: Option<String>,
-    /// The relation of removed keys, if a rule removes rows.
-    removed: Option<String>,
-    /// For each column the relation of its new values, if a rule changes this column alone.
-    values: Vec<Option<String>>,
-    /// Names for these relations, and for the values of each column in the next step.
-    unused: Vec<String>,
-    next: Vec<String>,
+/// The tables of a program, by name.
+pub(super) struct DeclaredTables(BTreeMap<String, TableExpansion>);
+
+/// A table, and the kinds of update that its rules have used so far.
+struct TableExpansion {
+    name: String,
+    /// The variables that stand for the key in generated rules.
+    key_variables: Vec<String>,
+    /// The columns outside the key.
+    columns: Vec<ValueColumn>,
+    /// `account_row`: the rows that are written as a whole.
+    new_rows: UpdateHelper,
+    /// `account_deleted`: the keys of deleted rows.
+    deleted_keys: UpdateHelper,
 }
 
-impl Tables {
-    /// Collects the declared tables.
-    pub fn declared(
+struct ValueColumn {
+    name: String,
+    /// The variable that stands for the column in generated rules.
+    variable: String,
+    /// `account_balance`: the values that rules write to this column by name.
+    new_values: UpdateHelper,
+    /// `account_next_balance`: the relation with the values of the next step, whether new or old.
+    next_values: String,
+}
+
+/// A helper relation that holds one kind of update during a step.
+struct UpdateHelper {
+    name: String,
+    /// Whether any rule derives it. If not, the generated rules leave it out.
+    is_used: bool,
+}
+
+impl UpdateHelper {
+    fn new(table: &Name, suffix: &str, relations: &mut Relations) -> Self {
+        UpdateHelper { name: relations.fresh(&format!("{table}_{suffix}")), is_used: false }
+    }
+
+    /// Returns a copy of `update` that derives this helper in the same step, with `value` as an
+    /// additional last argument.
+    fn derive_from(&mut self, update: &Rule, value: Option<&Argument>) -> Item {
+        self.is_used = true;
+        let mut rule = Rule { shorthand: None, ..update.clone() };
+        rule.head.name.text.clone_from(&self.name);
+        rule.head.time = None;
+        rule.head.arguments.extend(value.cloned());
+        item(ItemKind::Rule(Box::new(rule)), update.head.span)
+    }
+}
+
+impl DeclaredTables {
+    /// Checks the `table` declarations, and reserves names for their helpers.
+    pub fn collect(
         trees: &[Ast],
         relations: &mut Relations,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
         let mut tables = BTreeMap::new();
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+        for item in all_items(trees) {
             let ItemKind::Declaration(Declaration::Table(table)) = &item.kind else { continue };
-            let mut seen = BTreeSet::new();
-            let repeated = table
-                .keys
-                .iter()
-                .chain(&table.columns)
-                .find(|column| !seen.insert(variable(column)));
-            if let Some(column) = repeated {
-                let message =
-                    format!("the table `{}` has two columns `{}`", table.name.text, column.text);
-                diagnostics.push(wrong(column, message, "the second column"));
+            let name = &table.name;
+
+            let columns = table.keys.iter().chain(&table.columns);
+            if let Some(column) = columns.duplicates_by(|column| variable(column)).next() {
+                let message = format!("the table `{name}` has two columns `{column}`");
+                diagnostics.push(column_error(column, message, "the second column"));
             }
             if relations.first_column && table.keys.is_empty() {
-                let message =
-                    format!("the key of the table `{}` lacks the location", table.name.text);
-                let help = "no atom of this program has a `#`, so write the location first: `table t(node -> value);`";
-                diagnostics
-                    .push(wrong(&table.name, message, "expected a column before `->`").help(help));
+                let message = format!("the key of the table `{name}` lacks the location");
+                let help = "no atom of this program has a `#`, so write the location first: \
+                    `table t(node -> value);`";
+                let error = column_error(name, message, "expected a column before `->`");
+                diagnostics.push(error.help(help));
             }
-            if tables.insert(table.name.text.clone(), Changes::none(table, relations)).is_some() {
-                let message = format!("`{}` is declared as a table twice", table.name.text);
-                diagnostics.push(wrong(&table.name, message, "the second declaration"));
+            if tables.contains_key(&name.text) {
+                let message = format!("`{name}` is declared as a table twice");
+                diagnostics.push(column_error(name, message, "the second declaration"));
             }
+
+            tables.insert(name.text.clone(), TableExpansion::new(table, relations));
         }
-        Tables(tables)
+        DeclaredTables(tables)
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
-    /// Returns the rules that say what `rule` changes.
-    pub fn rules(&mut self, rule: &Rule, diagnostics: &mut Vec<Diagnostic>) -> Vec<Item> {
-        let head = &rule.head;
-        let Some(table) = self.0.get_mut(&head.name.text) else {
-            let what = if rule.shorthand == Some(Shorthand::Delete) {
-                "`delete`"
-            } else {
-                "a head that names columns"
-            };
-            let message =
-                format!("{what} changes a table, but `{}` is not a table", head.name.text);
-            let finding =
-                Diagnostic::at(codes::NOT_DECLARED, head.name.span, message, "not a table");
-            let help = format!(
-                "declare it with its columns, such as `table {}(name -> value);`",
-                head.name.text
-            );
-            let finding = finding.help(help);
-            let timer = format!("if it is a timer, declare it: `timer {};`", head.name.text);
-            diagnostics.push(if rule.shorthand == Some(Shorthand::Delete) {
-                finding.help(timer)
-            } else {
-                finding
-            });
-            return Vec::new();
-        };
-        if matches!(rule.shorthand, Some(Shorthand::May(_) | Shorthand::Must)) {
-            let word = if rule.shorthand == Some(Shorthand::Must) { "must" } else { "may" };
-            let message = format!("`{word}` gives an input, but `{}` is a table", head.name.text);
-            let finding = Diagnostic::at(
-                codes::MISPLACED_SHORTHAND,
-                head.span,
-                message,
-                "expected a plain relation",
-            );
-            diagnostics
-                .push(finding.help("use a separate input relation, and update the table from it"));
-            return Vec::new();
-        }
-        if rule.shorthand == Some(Shorthand::Once) {
-            let message = format!("`once` sends a message, but `{}` is a table", head.name.text);
-            let finding = Diagnostic::at(
-                codes::MISPLACED_SHORTHAND,
-                head.span,
-                message,
-                "expected a message",
-            );
-            diagnostics
-                .push(finding.help("send another relation, and change the table when it arrives"));
-            return Vec::new();
-        }
-        if !matches!(head.time, Some((Time::Next, _))) {
-            let message =
-                format!("a rule that updates the table `{}` needs `@next`", head.name.text);
-            let finding = Diagnostic::at(codes::TABLE_NOW, head.span, message, "missing `@next`");
-            diagnostics.push(
-                finding.help("write `@next` after the head, or `@1` if this is the initial state"),
-            );
-            return Vec::new();
-        }
-        let given = head.arguments.len();
-        let (wanted, what) = match &rule.shorthand {
-            Some(_) => (table.keys.len(), "the columns of its key"),
-            None => (table.keys.len() + table.columns.len(), "all its columns"),
-        };
-        if given != wanted {
-            let message = format!(
-                "this head gives {given} columns of `{}` in order, not {wanted}",
-                head.name.text
-            );
-            let finding =
-                Diagnostic::at(codes::WRONG_COLUMNS, head.span, message, "wrong number of columns");
-            diagnostics.push(
-                finding.help(format!("write {what} in order; other columns need their names")),
-            );
-            return Vec::new();
-        }
-        let derive = |relation: &str, value: Option<&Argument>| {
-            let mut changed = Rule { shorthand: None, ..rule.clone() };
-            changed.head.name.text = relation.to_string();
-            changed.head.time = None;
-            changed.head.arguments.extend(value.cloned());
-            item(ItemKind::Rule(Box::new(changed)), head.span)
-        };
-        match &rule.shorthand {
-            Some(Shorthand::Change(changes)) => {
-                let mut rules = Vec::new();
-                for (number, (column, value)) in changes.iter().enumerate() {
-                    if changes[..number].iter().any(|(other, _)| other.text == column.text) {
-                        let message = format!("this head gives two values to `{}`", column.text);
-                        diagnostics.push(
-                            wrong(column, message, "the second value").help("remove one of them"),
-                        );
-                    }
-                    match table.names.iter().position(|name| *name == column.text) {
-                        Some(index) => rules.push(derive(table.value(index), Some(value))),
-                        None => {
-                            let message = format!(
-                                "`{}` has no column `{}` that can change",
-                                head.name.text, column.text
-                            );
-                            let help = format!(
-                                "the columns that can change are {}",
-                                table.names.join(", ")
-                            );
-                            diagnostics.push(wrong(column, message, "unknown").help(help));
-                        }
-                    }
-                }
-                rules
+    /// Turns a rule that updates a table into rules for its helpers.
+    ///
+    /// # Errors
+    /// Fails if the rule as a whole is invalid. Errors in single named columns go to `diagnostics`
+    /// instead, and the other columns still get their rules.
+    pub fn expand_update(
+        &mut self,
+        rule: &Rule,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Result<Vec<Item>, Box<Diagnostic>> {
+        let table = self.0.get_mut(&rule.head.name.text).ok_or_else(|| not_a_table(rule))?;
+        check_rule_kind(rule)?;
+        table.check_arity(rule)?;
+
+        Ok(match &rule.shorthand {
+            None => vec![table.new_rows.derive_from(rule, None)],
+            Some(Shorthand::Change(values)) => {
+                table.expand_named_columns(rule, values, diagnostics)
             }
-            Some(_) => {
-                vec![derive(table.removed.get_or_insert_with(|| table.unused[1].clone()), None)]
-            }
-            None => vec![derive(table.rows.get_or_insert_with(|| table.unused[0].clone()), None)],
-        }
+            // Only `delete` is left.
+            Some(_) => vec![table.deleted_keys.derive_from(rule, None)],
+        })
     }
 
     /// Returns the names of the helpers that rules for a table can derive.
     pub fn helpers(&self, name: &str) -> Vec<(String, Change)> {
-        let changes = [Change::Row, Change::Deletion].into_iter().chain((0..).map(Change::Column));
-        self.0[name].unused.iter().cloned().zip(changes).collect()
-    }
-
-    /// Returns the rules for the next step of a table, and its key. All rules that change it must
-    /// have been seen.
-    pub fn text(&self, name: &str) -> String {
-        self.0[name].text(name)
-    }
-}
-
-impl Changes {
-    fn none(table: &Table, relations: &mut Relations) -> Self {
-        let name = &table.name.text;
-        let suffixes = ["row", "deleted"]
-            .into_iter()
-            .chain(table.columns.iter().map(|column| column.text.as_str()));
-        let unused = suffixes.map(|suffix| relations.fresh(&format!("{name}_{suffix}"))).collect();
-        let next = table
-            .columns
-            .iter()
-            .map(|column| relations.fresh(&format!("{name}_next_{}", column.text)));
-        Changes {
-            keys: table.keys.iter().map(variable).collect(),
-            columns: table.columns.iter().map(variable).collect(),
-            names: table.columns.iter().map(|column| column.text.clone()).collect(),
-            rows: None,
-            removed: None,
-            values: vec![None; table.columns.len()],
-            unused,
-            next: next.collect(),
+        let table = &self.0[name];
+        let mut helpers = vec![
+            (table.new_rows.name.clone(), Change::Row),
+            (table.deleted_keys.name.clone(), Change::Deletion),
+        ];
+        for (index, column) in table.columns.iter().enumerate() {
+            helpers.push((column.new_values.name.clone(), Change::Column(index)));
         }
+        helpers
     }
 
-    fn value(&mut self, column: usize) -> &str {
-        self.values[column].get_or_insert_with(|| self.unused[2 + column].clone())
-    }
-
-    /// Returns an atom with the key and the columns that `keep` selects. Others are `_`.
-    fn atom(&self, relation: &str, keep: impl Fn(usize) -> bool) -> String {
-        let columns = self.columns.iter().enumerate();
-        let columns = columns.map(|(i, column)| if keep(i) { column.as_str() } else { "_" });
-        let arguments: Vec<&str> = self.keys.iter().map(String::as_str).chain(columns).collect();
-        format!("{relation}({})", arguments.join(", "))
-    }
-
-    /// Returns an atom with the key and one column, or `_` instead of this column.
-    fn single(&self, relation: &str, column: &str) -> String {
-        let arguments: Vec<&str> = self.keys.iter().map(String::as_str).chain([column]).collect();
-        format!("{relation}({})", arguments.join(", "))
-    }
-
-    fn text(&self, name: &str) -> String {
-        let keys = self.keys.join(", ");
-        let removed = self
-            .removed
-            .iter()
-            .map(|removed| format!(", notin {removed}({keys})"))
-            .collect::<String>();
-        let next = self.atom(name, |_| true);
-        let mut text = String::new();
-        if self.values.iter().all(Option::is_none) {
-            let mut kept = String::new();
-            if let Some(rows) = &self.rows {
-                text.push_str(&format!("{next}@next :- {}{removed};\n", self.atom(rows, |_| true)));
-                kept = format!(", notin {}", self.atom(rows, |_| false));
-            }
-            text.push_str(&format!("{next}@next :- {next}{kept}{removed};\n"));
-        } else {
-            // Whole rows change every column.
-            let changes = |column: usize| self.rows.is_some() || self.values[column].is_some();
-            for column in (0..self.columns.len()).filter(|&column| changes(column)) {
-                self.next_values(name, column, &mut text);
-            }
-            let mut body = Vec::new();
-            if self.rows.is_none() {
-                body.push(self.atom(name, |column| !changes(column)));
-            }
-            for column in (0..self.columns.len()).filter(|&column| changes(column)) {
-                body.push(self.single(&self.next[column], &self.columns[column]));
-            }
-            text.push_str(&format!("{next}@next :- {}{removed};\n", body.join(", ")));
-        }
-        if !self.columns.is_empty() {
-            text.push_str(&format!("key {};\n", self.atom(name, |_| false)));
+    /// Returns the text that replaces the declaration of a table: the rules for its next step, and
+    /// its key. All its updates must have been expanded.
+    pub fn declaration_text(&self, name: &str) -> String {
+        let table = &self.0[name];
+        let has_column_updates = table.columns.iter().any(|column| column.new_values.is_used);
+        let mut text =
+            if has_column_updates { table.rules_by_column() } else { table.rules_by_row() };
+        if !table.columns.is_empty() {
+            text.push_str(&format!("key {};\n", table.any_row(name)));
         }
         text
     }
+}
 
-    /// Writes the rules for the values of one column in the next step: its new values, or its old
-    /// one.
-    fn next_values(&self, name: &str, column: usize, text: &mut String) {
-        let head = self.single(&self.next[column], &self.columns[column]);
-        let mut unchanged = String::new();
-        if let Some(values) = &self.values[column] {
-            // A row that does not exist does not come into being column by column.
-            let exists = if self.rows.is_some() {
-                format!(", {}", self.atom(name, |_| false))
-            } else {
-                String::new()
-            };
-            text.push_str(&format!(
-                "{head} :- {}{exists};\n",
-                self.single(values, &self.columns[column])
-            ));
-            unchanged.push_str(&format!(", notin {}", self.single(values, "_")));
+impl TableExpansion {
+    fn new(table: &Table, relations: &mut Relations) -> Self {
+        let name = &table.name;
+        let new_rows = UpdateHelper::new(name, "row", relations);
+        let deleted_keys = UpdateHelper::new(name, "deleted", relations);
+        let column_helpers: Vec<UpdateHelper> = table
+            .columns
+            .iter()
+            .map(|column| UpdateHelper::new(name, &column.text, relations))
+            .collect();
+
+        let mut columns = Vec::new();
+        for (column, new_values) in table.columns.iter().zip(column_helpers) {
+            columns.push(ValueColumn {
+                name: column.text.clone(),
+                variable: variable(column),
+                new_values,
+                next_values: relations.fresh(&format!("{name}_next_{column}")),
+            });
         }
-        if let Some(rows) = &self.rows {
-            text.push_str(&format!("{head} :- {};\n", self.atom(rows, |other| other == column)));
-            unchanged.push_str(&format!(", notin {}", self.atom(rows, |_| false)));
+        let key_variables = table.keys.iter().map(variable).collect();
+        TableExpansion { name: name.text.clone(), key_variables, columns, new_rows, deleted_keys }
+    }
+
+    /// Checks the number of positional arguments in the head of an update.
+    fn check_arity(&self, rule: &Rule) -> Result<(), Box<Diagnostic>> {
+        let head = &rule.head;
+        let actual = head.arguments.len();
+        let (expected, description) = match &rule.shorthand {
+            Some(_) => (self.key_variables.len(), "the columns of its key"),
+            None => (self.key_variables.len() + self.columns.len(), "all its columns"),
+        };
+        if actual == expected {
+            return Ok(());
         }
-        text.push_str(&format!(
-            "{head} :- {}{unchanged};\n",
-            self.atom(name, |other| other == column)
-        ));
+
+        let message =
+            format!("this head gives {actual} columns of `{}` in order, not {expected}", head.name);
+        let help = format!("write {description} in order; other columns need their names");
+        let error =
+            Diagnostic::at(codes::WRONG_COLUMNS, head.span, message, "wrong number of columns");
+        Err(Box::new(error.help(help)))
+    }
+
+    /// Returns one rule for each `column: value` in the head of an update.
+    fn expand_named_columns(
+        &mut self,
+        rule: &Rule,
+        values: &[(Name, Argument)],
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Vec<Item> {
+        let mut rules = Vec::new();
+        for (index, (name, value)) in values.iter().enumerate() {
+            if values[..index].iter().any(|(earlier, _)| earlier.text == name.text) {
+                let message = format!("this head gives two values to `{name}`");
+                let error = column_error(name, message, "the second value");
+                diagnostics.push(error.help("remove one of them"));
+            }
+            match self.columns.iter_mut().find(|column| column.name == name.text) {
+                Some(column) => rules.push(column.new_values.derive_from(rule, Some(value))),
+                None => diagnostics.push(self.unknown_column(name)),
+            }
+        }
+        rules
+    }
+
+    fn unknown_column(&self, name: &Name) -> Diagnostic {
+        let message = format!("`{}` has no column `{name}` that can change", self.name);
+        let names = self.columns.iter().map(|column| &column.name).join(", ");
+        column_error(name, message, "unknown")
+            .help(format!("the columns that can change are {names}"))
+    }
+
+    /// Returns the rules for the next step if rows are only written as a whole.
+    fn rules_by_row(&self) -> String {
+        let row = self.full_row(&self.name);
+        let not_deleted = self.not_deleted();
+        if !self.new_rows.is_used {
+            return format!("{row}@next :- {row}{not_deleted};\n");
+        }
+
+        let new_row = self.full_row(&self.new_rows.name);
+        let replaced = self.any_row(&self.new_rows.name);
+        format!(
+            "{row}@next :- {new_row}{not_deleted};\n\
+             {row}@next :- {row}, notin {replaced}{not_deleted};\n"
+        )
+    }
+
+    /// Returns rules that compute each changing column separately, and one that joins the columns
+    /// into the rows of the next step.
+    fn rules_by_column(&self) -> String {
+        let can_change =
+            |index: usize| self.new_rows.is_used || self.columns[index].new_values.is_used;
+
+        let mut text = String::new();
+        let mut body = Vec::new();
+        if !self.new_rows.is_used {
+            // The row must exist already, and supplies the columns that never change.
+            body.push(self.partial_row(&self.name, |index| !can_change(index)));
+        }
+        for (index, column) in self.columns.iter().enumerate() {
+            if can_change(index) {
+                text.push_str(&self.next_value_rules(index));
+                body.push(self.cell(&column.next_values, &column.variable));
+            }
+        }
+
+        let row = self.full_row(&self.name);
+        text.push_str(&format!("{row}@next :- {}{};\n", body.join(", "), self.not_deleted()));
+        text
+    }
+
+    /// Returns the rules for the value of one column in the next step: a new value if there is one,
+    /// and otherwise the old one.
+    fn next_value_rules(&self, index: usize) -> String {
+        let column = &self.columns[index];
+        let head = self.cell(&column.next_values, &column.variable);
+        let read_column = |relation| self.partial_row(relation, |candidate| candidate == index);
+
+        let mut text = String::new();
+        let mut old_value = vec![read_column(&self.name)];
+        if column.new_values.is_used {
+            let mut new_value = vec![self.cell(&column.new_values.name, &column.variable)];
+            if self.new_rows.is_used {
+                // Updates of single columns must not create a row, and in this case the final join
+                // does not check that it exists.
+                new_value.push(self.any_row(&self.name));
+            }
+            text.push_str(&format!("{head} :- {};\n", new_value.join(", ")));
+            old_value.push(format!("notin {}", self.cell(&column.new_values.name, "_")));
+        }
+        if self.new_rows.is_used {
+            text.push_str(&format!("{head} :- {};\n", read_column(&self.new_rows.name)));
+            old_value.push(format!("notin {}", self.any_row(&self.new_rows.name)));
+        }
+        text.push_str(&format!("{head} :- {};\n", old_value.join(", ")));
+        text
+    }
+
+    /// Returns `, notin account_deleted(Owner)`, or nothing if no rule deletes rows.
+    fn not_deleted(&self) -> String {
+        if !self.deleted_keys.is_used {
+            return String::new();
+        }
+        format!(", notin {}({})", self.deleted_keys.name, self.key_variables.join(", "))
+    }
+
+    /// Returns an atom such as `relation(Owner, Balance, Tier)`.
+    fn full_row(&self, relation: &str) -> String {
+        self.partial_row(relation, |_| true)
+    }
+
+    /// Returns an atom such as `relation(Owner, _, _)`.
+    fn any_row(&self, relation: &str) -> String {
+        self.partial_row(relation, |_| false)
+    }
+
+    /// Returns an atom that binds the key and the selected columns, such as
+    /// `relation(Owner, _, Tier)`.
+    fn partial_row(&self, relation: &str, is_selected: impl Fn(usize) -> bool) -> String {
+        let mut arguments: Vec<&str> = self.key_variables.iter().map(String::as_str).collect();
+        for (index, column) in self.columns.iter().enumerate() {
+            arguments.push(if is_selected(index) { &column.variable } else { "_" });
+        }
+        format!("{relation}({})", arguments.join(", "))
+    }
+
+    /// Returns an atom with the key and one more argument, such as `relation(Owner, value)`.
+    fn cell(&self, relation: &str, value: &str) -> String {
+        let arguments = self.key_variables.iter().map(String::as_str).chain([value]).join(", ");
+        format!("{relation}({arguments})")
+    }
+}
+
+/// Checks that a rule for a table has `@next`, and is not a `may`, `must` or `once` rule.
+fn check_rule_kind(rule: &Rule) -> Result<(), Box<Diagnostic>> {
+    let name = &rule.head.name;
+    let span = rule.head.span;
+    let error = match &rule.shorthand {
+        Some(shorthand @ (Shorthand::May(_) | Shorthand::Must)) => {
+            let keyword = if *shorthand == Shorthand::Must { "must" } else { "may" };
+            let message = format!("`{keyword}` gives an input, but `{name}` is a table");
+            Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected a plain relation")
+                .help("use a separate input relation, and update the table from it")
+        }
+        Some(Shorthand::Once) => {
+            let message = format!("`once` sends a message, but `{name}` is a table");
+            Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected a message")
+                .help("send another relation, and change the table when it arrives")
+        }
+        _ if !matches!(rule.head.time, Some((Time::Next, _))) => {
+            let message = format!("a rule that updates the table `{name}` needs `@next`");
+            Diagnostic::at(codes::TABLE_NOW, span, message, "missing `@next`")
+                .help("write `@next` after the head, or `@1` if this is the initial state")
+        }
+        _ => return Ok(()),
+    };
+    Err(Box::new(error))
+}
+
+fn not_a_table(rule: &Rule) -> Diagnostic {
+    let name = &rule.head.name;
+    let is_deletion = rule.shorthand == Some(Shorthand::Delete);
+    let syntax = if is_deletion { "`delete`" } else { "a head that names columns" };
+    let message = format!("{syntax} changes a table, but `{name}` is not a table");
+    let error = Diagnostic::at(codes::NOT_DECLARED, name.span, message, "not a table")
+        .help(format!("declare it with its columns, such as `table {name}(name -> value);`"));
+    if is_deletion {
+        error.help(format!("if it is a timer, declare it: `timer {name};`"))
+    } else {
+        error
     }
 }
 
@@ -341,6 +401,6 @@ fn variable(column: &Name) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-fn wrong(name: &Name, message: String, label: &str) -> Diagnostic {
+fn column_error(name: &Name, message: String, label: &str) -> Diagnostic {
     Diagnostic::at(codes::WRONG_COLUMNS, name.span, message, label)
 }

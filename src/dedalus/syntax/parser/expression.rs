@@ -1,5 +1,5 @@
 //! Parses expressions and terms. Unary minus binds tightest, then `*`, `/` and `%`, then `+` and
-//! `-`. Binary operators associate to the left.
+//! `-`, and last the lattice join `|`. Binary operators associate to the left.
 
 use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser, Reported};
@@ -14,17 +14,17 @@ const TERM_HELP: &str = "a term is a variable, a number, a symbol, a string in q
 
 /// An expression and the height of its tree. The height is limited, because later stages traverse
 /// and drop trees recursively.
-struct Measured {
+struct Subtree {
     expr: Expr,
     height: usize,
 }
 
 impl Parser<'_> {
     pub(super) fn expression(&mut self) -> Parsed<Expr> {
-        self.join().map(|measured| measured.expr)
+        self.join().map(|subtree| subtree.expr)
     }
 
-    pub(super) fn operator(&self) -> Option<BinaryOperator> {
+    pub(super) fn peek_operator(&self) -> Option<BinaryOperator> {
         match self.kind() {
             TokenKind::Plus => Some(BinaryOperator::Add),
             TokenKind::Minus => Some(BinaryOperator::Subtract),
@@ -35,156 +35,165 @@ impl Parser<'_> {
         }
     }
 
-    fn join(&mut self) -> Parsed<Measured> {
+    fn join(&mut self) -> Parsed<Subtree> {
         let mut left = self.sum()?;
         while self.accept(TokenKind::Bar) {
             let right = self.sum()?;
-            let (height, span) =
-                (left.height.max(right.height) + 1, left.expr.span.to(right.expr.span));
-            if height > MAX_NESTING {
-                return Err(self.too_deep(span));
-            }
-            let kind = ExprKind::Apply(Function::Join, vec![left.expr, right.expr]);
-            left = Measured { expr: Expr { kind, span }, height };
+            let span = left.expr.span.to(right.expr.span);
+            left = self.build_application(Function::Join, vec![left, right], span)?;
         }
         Ok(left)
     }
 
-    fn sum(&mut self) -> Parsed<Measured> {
+    fn sum(&mut self) -> Parsed<Subtree> {
         let mut left = self.product()?;
         while let Some(operator @ (BinaryOperator::Add | BinaryOperator::Subtract)) =
-            self.operator()
+            self.peek_operator()
         {
             self.advance();
             let right = self.product()?;
-            left = self.binary(operator, left, right)?;
+            left = self.build_binary(operator, left, right)?;
         }
         Ok(left)
     }
 
-    fn product(&mut self) -> Parsed<Measured> {
+    fn product(&mut self) -> Parsed<Subtree> {
         let mut left = self.factor()?;
         while let Some(
             operator @ (BinaryOperator::Multiply
             | BinaryOperator::Divide
             | BinaryOperator::Remainder),
-        ) = self.operator()
+        ) = self.peek_operator()
         {
             self.advance();
             let right = self.factor()?;
-            left = self.binary(operator, left, right)?;
+            left = self.build_binary(operator, left, right)?;
         }
         Ok(left)
     }
 
-    fn binary(
+    fn build_binary(
         &mut self,
         operator: BinaryOperator,
-        left: Measured,
-        right: Measured,
-    ) -> Parsed<Measured> {
+        left: Subtree,
+        right: Subtree,
+    ) -> Parsed<Subtree> {
         let height = left.height.max(right.height) + 1;
         let span = left.expr.span.to(right.expr.span);
-        if height > MAX_NESTING {
-            return Err(self.too_deep(span));
-        }
         let kind = ExprKind::Binary(operator, Box::new(left.expr), Box::new(right.expr));
-        Ok(Measured { expr: Expr { kind, span }, height })
+        self.check_height(Expr { kind, span }, height)
     }
 
-    /// Parses a term or an expression in parentheses, with any number of minus signs before it. A
-    /// minus sign directly before a number is part of the number.
-    fn factor(&mut self) -> Parsed<Measured> {
-        let start = self.span();
-        let minus = self.kind() == TokenKind::Minus && self.kind_ahead(1) != TokenKind::Integer;
-        let call =
-            self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::LeftParen;
-        if call && self.is_function() {
-            let function = Function::Named(self.name("a function", TERM_HELP)?);
-            return self.parts(function, start);
-        }
-        if self.kind() == TokenKind::LeftBrace {
-            return self.parts(Function::Set, start);
-        }
-        if !minus && self.kind() != TokenKind::LeftParen {
-            let term = self.term(TERM, TERM_HELP)?;
-            return Ok(Measured {
-                expr: Expr { kind: ExprKind::Term(term.kind), span: term.span },
-                height: 1,
-            });
-        }
-        self.advance();
-        self.nesting += 1;
-        if self.nesting > MAX_NESTING {
-            return Err(self.too_deep(start));
-        }
-        let measured = if minus {
-            let inner = self.factor()?;
-            let height = inner.height + 1;
-            let span = start.to(inner.expr.span);
-            if height > MAX_NESTING {
-                return Err(self.too_deep(span));
-            }
-            Measured { expr: Expr { kind: ExprKind::Negate(Box::new(inner.expr)), span }, height }
-        } else {
-            let mut inner = self.join()?;
-            if self.kind() == TokenKind::Comma {
-                self.nesting -= 1;
-                return self.further_parts(Function::Tuple, vec![inner], start);
-            }
-            self.expect(
-                TokenKind::RightParen,
-                "an operator or `)`",
-                "close the parenthesis with `)`",
-            )?;
-            inner.expr.span = start.to(self.previous_span());
-            inner
-        };
-        self.nesting -= 1;
-        Ok(measured)
-    }
-
-    /// Parses the parts of a function call, a set or a map. The cursor is at the opening
-    /// parenthesis or brace.
-    fn parts(&mut self, function: Function, start: Span) -> Parsed<Measured> {
-        self.advance();
-        self.nesting += 1;
-        if self.nesting > MAX_NESTING {
-            return Err(self.too_deep(start));
-        }
-        let mut parts = Vec::new();
-        let mut function = function;
-        if !matches!(self.kind(), TokenKind::RightParen | TokenKind::RightBrace) {
-            parts.push(self.join()?);
-            if function == Function::Set && self.accept(TokenKind::Colon) {
-                function = Function::Map;
-                parts.push(self.join()?);
-            }
-        }
-        self.nesting -= 1;
-        self.further_parts(function, parts, start)
-    }
-
-    /// Parses the remaining parts, and the closing parenthesis or brace.
-    fn further_parts(
+    fn build_application(
         &mut self,
         function: Function,
-        mut parts: Vec<Measured>,
-        start: Span,
-    ) -> Parsed<Measured> {
+        operands: Vec<Subtree>,
+        span: Span,
+    ) -> Parsed<Subtree> {
+        let height = operands.iter().map(|operand| operand.height).max().unwrap_or(0) + 1;
+        let operands = operands.into_iter().map(|operand| operand.expr).collect();
+        self.check_height(Expr { kind: ExprKind::Apply(function, operands), span }, height)
+    }
+
+    fn check_height(&mut self, expr: Expr, height: usize) -> Parsed<Subtree> {
+        if height > MAX_NESTING {
+            return Err(self.report_too_deep(expr.span));
+        }
+        Ok(Subtree { expr, height })
+    }
+
+    /// Increments `nesting`, whose limit keeps the parser from overflowing its stack. The caller
+    /// decrements it on success, and error recovery resets it.
+    pub(super) fn enter_nesting(&mut self, start: Span) -> Parsed<()> {
         self.nesting += 1;
+        if self.nesting > MAX_NESTING {
+            return Err(self.report_too_deep(start));
+        }
+        Ok(())
+    }
+
+    /// Parses an expression that has no binary operator at its top level. A minus sign before a
+    /// number is part of the number.
+    fn factor(&mut self) -> Parsed<Subtree> {
+        let start = self.span();
+        match self.kind() {
+            TokenKind::Identifier if self.is_call_ahead(0) && self.is_function(self.word()) => {
+                let function = Function::Named(self.name("a function", TERM_HELP)?);
+                self.operands(function, start)
+            }
+            TokenKind::LeftBrace => self.operands(Function::Set, start),
+            TokenKind::LeftParen => self.parenthesized_or_tuple(),
+            TokenKind::Minus if self.kind_ahead(1) != TokenKind::Integer => self.unary_minus(),
+            _ => {
+                let Term { kind, span } = self.term(TERM, TERM_HELP)?;
+                Ok(Subtree { expr: Expr { kind: ExprKind::Term(kind), span }, height: 1 })
+            }
+        }
+    }
+
+    fn unary_minus(&mut self) -> Parsed<Subtree> {
+        let start = self.advance().span(self.file);
+        self.enter_nesting(start)?;
+        let operand = self.factor()?;
+        self.nesting -= 1;
+
+        let span = start.to(operand.expr.span);
+        let kind = ExprKind::Negate(Box::new(operand.expr));
+        self.check_height(Expr { kind, span }, operand.height + 1)
+    }
+
+    fn parenthesized_or_tuple(&mut self) -> Parsed<Subtree> {
+        let start = self.advance().span(self.file);
+        self.enter_nesting(start)?;
+        let mut inner = self.join()?;
+        if self.kind() == TokenKind::Comma {
+            return self.remaining_operands(Function::Tuple, vec![inner], start);
+        }
+        self.expect(TokenKind::RightParen, "an operator or `)`", "close the parenthesis with `)`")?;
+        self.nesting -= 1;
+
+        inner.expr.span = start.to(self.previous_span());
+        Ok(inner)
+    }
+
+    /// Parses the operands of a function call, a set or a map. The cursor is at the opening
+    /// parenthesis or brace.
+    fn operands(&mut self, mut function: Function, start: Span) -> Parsed<Subtree> {
+        self.advance();
+        self.enter_nesting(start)?;
+        let mut operands = Vec::new();
+        if !matches!(self.kind(), TokenKind::RightParen | TokenKind::RightBrace) {
+            operands.push(self.join()?);
+            // Only the `:` after its first key tells a map from a set.
+            if function == Function::Set && self.accept(TokenKind::Colon) {
+                function = Function::Map;
+                operands.push(self.join()?);
+            }
+        }
+        self.remaining_operands(function, operands, start)
+    }
+
+    /// Parses the remaining operands and the closing parenthesis or brace. This leaves the level of
+    /// nesting that the caller has entered.
+    fn remaining_operands(
+        &mut self,
+        function: Function,
+        mut operands: Vec<Subtree>,
+        start: Span,
+    ) -> Parsed<Subtree> {
         while self.accept(TokenKind::Comma) {
-            parts.push(self.join()?);
+            operands.push(self.join()?);
             if function == Function::Map {
                 self.expect(
                     TokenKind::Colon,
                     "`:` and a value",
                     "a map has a value for each key: `{a: 1, b: 2}`",
                 )?;
-                parts.push(self.join()?);
+                operands.push(self.join()?);
             }
         }
         self.nesting -= 1;
+
         match function {
             Function::Set | Function::Map | Function::Join => {
                 self.expect(TokenKind::RightBrace, "`,` or `}`", "close the set with `}`")?;
@@ -194,12 +203,30 @@ impl Parser<'_> {
             }
         }
         let span = start.to(self.previous_span());
-        let height = parts.iter().map(|part| part.height).max().unwrap_or(0) + 1;
-        if height > MAX_NESTING {
-            return Err(self.too_deep(span));
-        }
-        let kind = ExprKind::Apply(function, parts.into_iter().map(|part| part.expr).collect());
-        Ok(Measured { expr: Expr { kind, span }, height })
+        self.build_application(function, operands, span)
+    }
+
+    /// Parses an integer or a symbol. `what` describes it in errors, for example "a node".
+    pub(super) fn constant(&mut self, what: &str) -> Parsed<Term> {
+        let expected = format!("{what}: an integer or a symbol");
+        let term =
+            self.term(&expected, "a symbol starts with a lower-case letter or is in quotes")?;
+        let (found, help) = match term.kind {
+            TermKind::Variable(_) | TermKind::Anonymous => (
+                "a variable",
+                "write a symbol that starts with an upper-case letter or `_` in quotes",
+            ),
+            TermKind::Unknown(_) => (
+                "an unknown constant",
+                "only the columns of facts can have unknown constants, not the network",
+            ),
+            _ => return Ok(term),
+        };
+        let message = format!("expected {expected}, found {found}");
+        Err(self.report(
+            Diagnostic::at(codes::NOT_A_CONSTANT, term.span, message, format!("this is {found}"))
+                .help(help),
+        ))
     }
 
     pub(super) fn term(&mut self, expected: &str, help: &str) -> Parsed<Term> {
@@ -212,10 +239,10 @@ impl Parser<'_> {
             },
             TokenKind::String => unescape(self.word()).into(),
             TokenKind::Unknown => TermKind::Unknown(self.word()[1..].to_string()),
-            TokenKind::Integer => self.integer("", start)?,
+            TokenKind::Integer => self.peek_integer("", start)?,
             TokenKind::Minus if self.kind_ahead(1) == TokenKind::Integer => {
                 self.advance();
-                self.integer("-", start)?
+                self.peek_integer("-", start)?
             }
             _ => return Err(self.unexpected(expected, help)),
         };
@@ -224,18 +251,19 @@ impl Parser<'_> {
     }
 
     /// Parses the number at the cursor, but does not move past it.
-    fn integer(&mut self, sign: &str, start: Span) -> Parsed<TermKind> {
+    fn peek_integer(&mut self, sign: &str, start: Span) -> Parsed<TermKind> {
         match format!("{sign}{}", self.word()).parse::<i64>() {
             Ok(value) => Ok(value.into()),
-            Err(_) => Err(self.too_large(
+            Err(_) => Err(self.report_too_large(
                 start.to(self.span()),
-                "integers range from -9223372036854775808 to 9223372036854775807; write a longer number as a string",
+                "integers range from -9223372036854775808 to 9223372036854775807; write a longer \
+                 number as a string",
             )),
         }
     }
 
-    pub(super) fn too_large(&mut self, span: Span, help: &str) -> Reported {
-        let found = self.found();
+    pub(super) fn report_too_large(&mut self, span: Span, help: &str) -> Reported {
+        let found = self.describe_token();
         self.report(
             Diagnostic::at(
                 codes::INTEGER_TOO_LARGE,
@@ -247,7 +275,7 @@ impl Parser<'_> {
         )
     }
 
-    pub(super) fn too_deep(&mut self, span: Span) -> Reported {
+    fn report_too_deep(&mut self, span: Span) -> Reported {
         self.report(
             Diagnostic::at(
                 codes::NESTING_TOO_DEEP,

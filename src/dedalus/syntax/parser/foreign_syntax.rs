@@ -23,42 +23,50 @@ pub(super) const INVARIANT: &str =
 
 impl Parser<'_> {
     /// Returns a suggestion if the text at the cursor is syntax of another language.
-    pub(super) fn habit(&self) -> Option<&'static str> {
-        let before = self.text_of(self.previous());
+    pub(super) fn foreign_syntax_help(&self) -> Option<&'static str> {
+        let previous = self.text_of(self.previous());
         let rest = &self.text[self.token().start as usize..];
-        let follows_variable = before.starts_with(char::is_uppercase);
+        let follows_variable = previous.starts_with(char::is_uppercase);
+        let follows_aggregate = self.cursor > 0 && atom::aggregate_function(previous).is_some();
+        let follows_invariant_name =
+            self.cursor > 1 && self.text_of(self.tokens[self.cursor - 2]) == "never";
+
+        let help = match self.kind() {
+            // `count(X)`
+            TokenKind::LeftParen if follows_aggregate => AGGREGATE,
+            // `never bad(X)`
+            TokenKind::LeftParen if follows_invariant_name => ONLY_NAME,
+            // `X /= Y` and `X # Y`
+            TokenKind::Equal if previous == "/" => UNEQUAL,
+            TokenKind::Hash if follows_variable && rest.starts_with("# ") => UNEQUAL,
+            // `X notin {a, b}`
+            TokenKind::Identifier if follows_variable && rest.starts_with("notin {") => NOT_MEMBER,
+            // `not in p(X)`
+            TokenKind::Identifier if previous == "not" && self.word() == "in" => NEGATION,
+            // `p(X) | q(X)`
+            TokenKind::Bar => CONJUNCTION,
+            // `Y := X + 1`
+            TokenKind::Colon if rest.starts_with(":=") => EQUATION,
+            // `X =< Y`, and `X => Y` outside a `forall`
+            TokenKind::Less | TokenKind::Greater if previous == "=" => AT_MOST,
+            TokenKind::Implies if self.nesting == 0 => AT_MOST,
+            _ => return None,
+        };
+        Some(help)
+    }
+
+    /// Like [`Parser::foreign_syntax_help`], but at the start of an item.
+    pub(super) fn foreign_syntax_help_at_item(&self) -> Option<&'static str> {
         match self.kind() {
-            TokenKind::LeftParen if self.at > 0 && atom::aggregate_function(before).is_some() => {
-                Some(AGGREGATE)
-            }
-            TokenKind::Equal if before == "/" => Some(UNEQUAL),
-            TokenKind::Hash if follows_variable && rest.starts_with("# ") => Some(UNEQUAL),
-            TokenKind::Identifier if follows_variable && rest.starts_with("notin {") => {
-                Some(NOT_MEMBER)
-            }
-            TokenKind::LeftParen
-                if self.at > 1 && self.text_of(self.tokens[self.at - 2]) == "never" =>
-            {
-                Some(ONLY_NAME)
-            }
-            TokenKind::Bar => Some(CONJUNCTION),
-            TokenKind::Identifier if before == "not" && self.word() == "in" => Some(NEGATION),
-            TokenKind::Colon if rest.starts_with(":=") => Some(EQUATION),
-            TokenKind::Less | TokenKind::Greater if before == "=" => Some(AT_MOST),
-            TokenKind::Implies if self.nesting == 0 => Some(AT_MOST),
+            TokenKind::Hash | TokenKind::Percent => Some(COMMENT),
+            TokenKind::Minus if self.kind_ahead(1) == TokenKind::Minus => Some(COMMENT),
             _ => None,
         }
     }
 
-    /// Like [`Parser::habit`], but at the start of an item.
-    pub(super) fn habit_at_item(&self) -> Option<&'static str> {
-        let dashes = self.kind() == TokenKind::Minus && self.kind_ahead(1) == TokenKind::Minus;
-        (dashes || matches!(self.kind(), TokenKind::Hash | TokenKind::Percent)).then_some(COMMENT)
-    }
-
-    /// Like [`Parser::habit`], but at the end of an item.
-    pub(super) fn habit_at_end(&self, kind: &ItemKind) -> Option<&'static str> {
-        let arrow = matches!(
+    /// Like [`Parser::foreign_syntax_help`], but at the end of an item.
+    pub(super) fn foreign_syntax_help_at_end(&self, kind: &ItemKind) -> Option<&'static str> {
+        let resembles_arrow = matches!(
             self.kind(),
             TokenKind::Colon
                 | TokenKind::Equal
@@ -67,7 +75,7 @@ impl Parser<'_> {
                 | TokenKind::Less
         );
         match kind {
-            ItemKind::Fact(_) if arrow || self.word() == "if" => Some(ARROW),
+            ItemKind::Fact(_) if resembles_arrow || self.word() == "if" => Some(ARROW),
             ItemKind::Rule(_) if matches!(self.word(), "and" | "or") => Some(CONJUNCTION),
             ItemKind::Declaration(_) if self.kind() == TokenKind::Identifier => Some(NAMES),
             _ => None,
@@ -77,13 +85,18 @@ impl Parser<'_> {
 
 /// Finds the declaration keyword that a word resembles. Case, a final `s` and one missing or
 /// additional letter are ignored.
-pub(super) fn declaration_like(word: &str) -> Option<&'static str> {
+pub(super) fn similar_keyword(word: &str) -> Option<&'static str> {
+    /// Shorter words resemble a keyword too easily by accident.
+    const MIN_TYPO_LENGTH: usize = 4;
+
     let stem = |word: &str| word.to_ascii_lowercase().trim_end_matches('s').to_string();
-    let lacks_one = |short: &str, long: &str| {
-        let without = |(at, c): (usize, char)| [&long[..at], &long[at + c.len_utf8()..]].concat();
-        long.len() == short.len() + 1 && long.char_indices().any(|letter| without(letter) == short)
-    };
-    let exact = DECLARATIONS.into_iter().find(|known| stem(known) == stem(word));
-    let near = |known: &&str| word.len() > 3 && (lacks_one(word, known) || lacks_one(known, word));
-    exact.or_else(|| DECLARATIONS.into_iter().find(near))
+    if let Some(keyword) = DECLARATIONS.into_iter().find(|keyword| stem(keyword) == stem(word)) {
+        return Some(keyword);
+    }
+    if word.len() < MIN_TYPO_LENGTH {
+        return None;
+    }
+    DECLARATIONS.into_iter().find(|keyword| {
+        word.len().abs_diff(keyword.len()) == 1 && strsim::levenshtein(word, keyword) == 1
+    })
 }

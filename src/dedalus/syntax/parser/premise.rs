@@ -1,4 +1,5 @@
-//! Parses assumptions about instances, and lemmas.
+//! Parses lemmas and *premises*, the `assume` declarations that restrict the network and the
+//! inputs, such as `assume shared acceptor;`.
 
 use super::{Parsed, Parser};
 use crate::syntax::aspect::Aspect;
@@ -6,121 +7,114 @@ use crate::syntax::ast::{Declaration, Literal, LiteralKind, Premise, Term};
 use crate::syntax::token::TokenKind;
 
 impl Parser<'_> {
-    fn next_word(&self) -> &str {
-        self.text_of(self.tokens[(self.at + 1).min(self.tokens.len() - 1)])
-    }
+    /// Whether the `assume` before the cursor starts a premise, and not a comparison of unknown
+    /// constants. In `assume ring != ?shape;`, for example, `ring` is just a symbol.
+    pub(super) fn at_premise(&self) -> bool {
+        // No comparison starts with two words, even if the first is a misspelled keyword.
+        if self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::Identifier {
+            return true;
+        }
+        if !matches!(self.word(), "never" | "shared" | "once" | "ring" | "nodes") {
+            return false;
+        }
 
-    /// Whether the `assume` at the cursor is about instances. Before an operator, its second word
-    /// is a symbol.
-    pub(super) fn starts_premise(&self) -> bool {
-        let is_word = |ahead| self.kind_ahead(ahead) == TokenKind::Identifier;
         // In `assume nodes -1;`, the minus is a sign. In `assume nodes - 1 > ?n;`, it subtracts.
-        let touches = |ahead: usize| {
-            self.tokens[self.at + ahead].end == self.tokens[self.at + ahead + 1].start
-        };
-        let is_sign = self.kind_ahead(2) == TokenKind::Minus && !touches(1) && touches(2);
-        let is_operator = self.kind_ahead(2).is_operator() && !is_sign;
-        ["never", "shared", "once", "ring", "nodes"].contains(&self.next_word()) && !is_operator
-            || is_word(1) && is_word(2)
+        let touches_next = |ahead| self.token_ahead(ahead).end == self.token_ahead(ahead + 1).start;
+        let is_sign = self.kind_ahead(1) == TokenKind::Minus && !touches_next(0) && touches_next(1);
+        is_sign || !self.kind_ahead(1).is_operator()
     }
 
-    pub(super) fn premise(&mut self) -> Parsed<Declaration> {
-        self.advance();
-        let premise = match self.word() {
-            "never" => Premise::Never(self.forbidden()?),
-            "shared" => Premise::Shared(self.names()?),
-            "once" => Premise::Once(self.names()?),
-            "ring" => {
-                self.advance();
-                Premise::Ring(
-                    self.name("the name of a relation", "name the ring: `assume ring successor;`")?,
-                )
-            }
-            "nodes" => {
-                self.advance();
-                Premise::Nodes(self.list(|parser| parser.constant("a node"))?)
-            }
-            _ => {
-                return Err(self.unexpected(
-                    "`never`, `shared`, `once`, `ring` or `nodes`",
-                    "for example, write `assume shared acceptor;`",
-                ));
-            }
-        };
-        Ok(Declaration::Premise(premise))
+    /// Parses a premise after `assume`.
+    pub(super) fn premise(&mut self) -> Parsed<Premise> {
+        if self.accept_word("never") {
+            self.forbidden_body().map(Premise::Never)
+        } else if self.accept_word("shared") {
+            self.relation_names().map(Premise::Shared)
+        } else if self.accept_word("once") {
+            self.relation_names().map(Premise::Once)
+        } else if self.accept_word("ring") {
+            let help = "name the ring: `assume ring successor;`";
+            self.name("the name of a relation", help).map(Premise::Ring)
+        } else if self.accept_word("nodes") {
+            self.node_names().map(Premise::Nodes)
+        } else {
+            let help = "for example, write `assume shared acceptor;`";
+            Err(self.unexpected("`never`, `shared`, `once`, `ring` or `nodes`", help))
+        }
     }
 
+    /// Parses what follows `lemma`. If any atom has an [`Aspect`], the result is a *hint*, which
+    /// only proofs read.
     pub(super) fn lemma(&mut self) -> Parsed<Declaration> {
-        self.advance();
-        if self.word() != "never" {
-            return Err(self.unexpected(
-                "`never`",
-                "state the bad case: `lemma never won(#A), won(#B), A != B;`",
-            ));
+        if !self.accept_word("never") {
+            let help = "state the bad case: `lemma never won(#A), won(#B), A != B;`";
+            return Err(self.unexpected("`never`", help));
         }
-        let is_inside = |&ahead: &usize| {
-            !matches!(
-                self.kind_ahead(ahead),
-                TokenKind::Semicolon | TokenKind::Dot | TokenKind::End
-            )
-        };
-        if (1..).take_while(is_inside).all(|ahead| self.aspect(ahead).is_none()) {
-            return self.forbidden().map(Declaration::Lemma);
+        let mut rest_of_item = (0..).take_while(|&ahead| !self.kind_ahead(ahead).ends_item());
+        if rest_of_item.any(|ahead| self.aspect_ahead(ahead).is_some()) {
+            self.list(Self::hint_literal).map(Declaration::Hint)
+        } else {
+            self.forbidden_body().map(Declaration::Lemma)
         }
-        self.advance();
-        self.list(Self::hinted).map(Declaration::Hint)
     }
 
     /// Returns the aspect that a token stands for, if an atom follows it.
-    fn aspect(&self, ahead: usize) -> Option<Aspect> {
-        let has_atom = self.kind_ahead(ahead + 1) == TokenKind::Identifier
-            && self.kind_ahead(ahead + 2) == TokenKind::LeftParen;
-        let word = has_atom.then(|| self.text_of(self.tokens[self.at + ahead]))?;
-        Aspect::WRITTEN.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
+    fn aspect_ahead(&self, ahead: usize) -> Option<Aspect> {
+        if !self.is_call_ahead(ahead + 1) {
+            return None;
+        }
+        let word = self.word_ahead(ahead);
+        Aspect::WITH_KEYWORD.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
     }
 
     /// Parses a literal such as `notin flying m(#A) from S at T`. Its comments are left to the
     /// item.
-    fn hinted(&mut self) -> Parsed<(Aspect, Literal, [Option<Term>; 2])> {
+    fn hint_literal(&mut self) -> Parsed<(Aspect, Literal, [Option<Term>; 2])> {
         let start = self.span();
-        let is_negated = self.kind() == TokenKind::Bang || self.is_negation_word();
-        let Some(aspect) = self.aspect(is_negated.into()) else {
+        let is_negated = self.at_negation();
+        let aspect = if is_negated { self.aspect_ahead(1) } else { self.aspect_ahead(0) };
+        let Some(aspect) = aspect else {
             let first_comment = self.next_comment;
-            let literal = Literal { leading: Vec::new(), ..self.literal()? };
+            let literal = self.literal_without_comments()?;
             self.next_comment = first_comment;
             return Ok((Aspect::Plain, literal, [None, None]));
         };
-        (0..=u8::from(is_negated)).for_each(|_| _ = self.advance());
-        let kind =
-            if is_negated { LiteralKind::Negative } else { LiteralKind::Positive }(self.atom()?);
-        let mut stamp = [None, None];
-        for (word, term) in ["from", "at"].into_iter().zip(&mut stamp) {
-            if self.word() == word {
-                self.advance();
-                *term = Some(
-                    self.term("a variable", "for example, write `flying grant(#C) from S at T`")?,
-                );
-            }
+
+        // Skip the negation and the aspect.
+        if is_negated {
+            self.advance();
         }
-        Ok((
-            aspect,
-            Literal { kind, span: start.to(self.previous_span()), leading: Vec::new() },
-            stamp,
-        ))
+        self.advance();
+
+        let atom = self.atom()?;
+        let kind =
+            if is_negated { LiteralKind::Negative(atom) } else { LiteralKind::Positive(atom) };
+        let sender = self.optional_term_after("from")?;
+        let send_time = self.optional_term_after("at")?;
+        let literal = Literal { kind, span: start.to(self.previous_span()), leading: Vec::new() };
+        Ok((aspect, literal, [sender, send_time]))
     }
 
-    /// Parses `never` and a body. Its comments are left to the item.
-    fn forbidden(&mut self) -> Parsed<Vec<Literal>> {
-        self.advance();
+    fn optional_term_after(&mut self, keyword: &str) -> Parsed<Option<Term>> {
+        if !self.accept_word(keyword) {
+            return Ok(None);
+        }
+        self.term("a variable", "for example, write `flying grant(#C) from S at T`").map(Some)
+    }
+
+    /// Parses the body after `never`.
+    fn forbidden_body(&mut self) -> Parsed<Vec<Literal>> {
         if self.at_end_mark() {
-            return Err(self.unexpected(
-                "a literal after `never`",
-                "write atoms and comparisons, as in the body of a rule",
-            ));
+            let help = "write atoms and comparisons, as in the body of a rule";
+            return Err(self.unexpected("a literal after `never`", help));
         }
         let first_comment = self.next_comment;
         let (mut body, _) = self.body()?;
-        body.iter_mut().for_each(|literal| literal.leading.clear());
+
+        // A declaration is printed on one line, so give its comments back for the item to take.
+        for literal in &mut body {
+            literal.leading.clear();
+        }
         self.next_comment = first_comment;
         Ok(body)
     }

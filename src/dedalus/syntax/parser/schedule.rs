@@ -2,54 +2,52 @@
 
 use super::{Parsed, Parser, Reported};
 use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
 use crate::syntax::ast::{Argument, Atom};
 use crate::syntax::schedule_tree::{CopyPhrase, FaultPhrase, SchedulePhrase, StepPhrase};
-use crate::syntax::token::{Token, TokenKind};
+use crate::syntax::token::TokenKind;
 
-const STEP_HELP: &str = "a step names a node and the messages that it receives: `n1`, or `s{m(#s, a), m(#s, b) from n1}`";
-const FAULT_HELP: &str = "the faults of a step are written after it: `n1 omission s`, `n1 duplication s`, `n1 restart` or `n1 crash`";
+const STEP_HELP: &str = "a step names a node and the messages that it receives: `n1`, or \
+    `s{m(#s, a), m(#s, b) from n1}`";
+const FAULT_HELP: &str = "the faults of a step are written after it: `n1 omission s`, \
+    `n1 duplication s`, `n1 restart` or `n1 crash`";
 const WAITING_HELP: &str =
     "a waiting loop consists of steps without faults: `s{t(#s)} waiting (n1 ; s{m(#s)})`";
-const FACT_HELP: &str = "the arguments of a fact are integers, symbols, or sets, maps and tuples of them; it has no `@`";
+const FACT_HELP: &str = "the arguments of a fact are integers, symbols, or sets, maps and \
+    tuples of them; it has no `@`";
 
 impl Parser<'_> {
     pub(super) fn schedule(&mut self) -> SchedulePhrase {
-        let mut phrase = SchedulePhrase { stem: self.steps(), cycle: Vec::new() };
-        if self.loop_mark() {
-            phrase.cycle = self.steps();
-            if phrase.cycle.is_empty() && self.diagnostics.is_empty() {
+        let mut schedule = SchedulePhrase { stem: self.steps(), cycle: Vec::new() };
+        if self.accept_loop_mark() {
+            schedule.cycle = self.steps();
+            if schedule.cycle.is_empty() && self.diagnostics.is_empty() {
                 self.unexpected("a step after `loop:`", STEP_HELP);
             }
         }
         if self.kind() != TokenKind::End && self.diagnostics.is_empty() {
             self.unexpected("`;`, `loop:` or the end of the schedule", STEP_HELP);
         }
-        phrase
+        schedule
     }
 
-    /// Whether `loop:` is at the cursor. In `loop:-1`, the lexer has read `:-` as an arrow. `loop←`
-    /// does not count.
+    /// Whether `loop:` is at the cursor. In `loop:-1`, the lexer has read `:-` as one token.
     fn at_loop_mark(&self) -> bool {
-        let colon = |token: &Token| match token.kind {
-            TokenKind::Colon => true,
-            TokenKind::Arrow => self.text_of(*token) == ":-",
-            _ => false,
-        };
-        self.kind() == TokenKind::Identifier
-            && self.word() == "loop"
-            && self.tokens.get(self.at + 1).is_some_and(colon)
+        self.word() == "loop" && matches!(self.word_ahead(1), ":" | ":-")
+    }
+
+    fn at_end_of_step(&self) -> bool {
+        matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) || self.at_loop_mark()
     }
 
     /// Reads `loop:` if it is at the cursor, and returns whether it was.
-    fn loop_mark(&mut self) -> bool {
+    fn accept_loop_mark(&mut self) -> bool {
         if !self.at_loop_mark() {
             return false;
         }
         self.advance();
         if self.kind() == TokenKind::Arrow {
-            let minus = &mut self.tokens[self.at];
-            minus.kind = TokenKind::Minus;
-            minus.start += 1;
+            self.split_arrow();
         } else {
             self.advance();
         }
@@ -74,8 +72,7 @@ impl Parser<'_> {
 
     fn skip_step(&mut self) {
         self.nesting = 0;
-        while !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark()
-        {
+        while !self.at_end_of_step() {
             self.advance();
         }
     }
@@ -83,49 +80,48 @@ impl Parser<'_> {
     fn step(&mut self) -> Parsed<StepPhrase> {
         let mut step = self.plain_step()?;
         while self.accept_word("waiting") {
-            self.expect(TokenKind::LeftParen, "`(`", WAITING_HELP)?;
-            let mut steps = vec![self.plain_step()?];
-            while self.accept(TokenKind::Semicolon) {
-                steps.push(self.plain_step()?);
-            }
-            self.expect(TokenKind::RightParen, "`;` or `)`", WAITING_HELP)?;
-            step.waiting_loops.push(steps);
+            step.waiting_loops.push(self.waiting_loop()?);
         }
         while self.kind() == TokenKind::Identifier && !self.at_loop_mark() {
             step.faults.push(self.fault()?);
         }
-        if !matches!(self.kind(), TokenKind::Semicolon | TokenKind::End) && !self.at_loop_mark() {
+        if !self.at_end_of_step() {
             return Err(self.unexpected("`{`, `;`, `loop:` or the end of the schedule", STEP_HELP));
         }
         step.span = step.span.to(self.previous_span());
         Ok(step)
     }
 
-    /// Parses a node and what it receives.
+    /// Parses the steps in parentheses after `waiting`.
+    fn waiting_loop(&mut self) -> Parsed<Vec<StepPhrase>> {
+        self.expect(TokenKind::LeftParen, "`(`", WAITING_HELP)?;
+        let mut steps = vec![self.plain_step()?];
+        while self.accept(TokenKind::Semicolon) {
+            steps.push(self.plain_step()?);
+        }
+        self.expect(TokenKind::RightParen, "`;` or `)`", WAITING_HELP)?;
+        Ok(steps)
+    }
+
+    /// Parses a node and what it receives, without waiting loops or faults.
     fn plain_step(&mut self) -> Parsed<StepPhrase> {
         let node = self.constant("a node")?;
-        let (mut deliver, mut input) = (Vec::new(), None);
-        if self.accept_word("may") || self.accept_word("must") {
+        let mut deliver = Vec::new();
+        let mut input = None;
+        if matches!(self.word(), "may" | "must") {
+            self.advance();
             let fact = self.ground_atom()?;
-            input = Some((
-                fact,
-                if self.accept_word("by") {
-                    Some(self.constant("the number of a rule")?)
-                } else {
-                    None
-                },
-            ));
+            let rule_number = if self.accept_word("by") {
+                Some(self.constant("the number of a rule")?)
+            } else {
+                None
+            };
+            input = Some((fact, rule_number));
         } else {
-            deliver = self.in_braces(Self::copy)?.unwrap_or_default();
+            deliver = self.in_braces(Self::delivery)?.unwrap_or_default();
         }
         let span = node.span.to(self.previous_span());
         Ok(StepPhrase { node, deliver, input, waiting_loops: Vec::new(), faults: Vec::new(), span })
-    }
-
-    fn accept_word(&mut self, word: &str) -> bool {
-        self.kind() == TokenKind::Identifier
-            && self.word() == word
-            && self.accept(TokenKind::Identifier)
     }
 
     /// Parses a list in braces, if there is one.
@@ -150,16 +146,16 @@ impl Parser<'_> {
             "omission" | "duplication" => Some(self.constant("the node that it is sent to")?),
             _ => {
                 let message = format!("expected `;` or a fault, found `{}`", word.text);
-                let finding =
+                let error =
                     Diagnostic::at(codes::UNEXPECTED_TOKEN, word.span, message, "not a fault");
-                return Err(self.report(finding.help(FAULT_HELP)));
+                return Err(self.report(error.help(FAULT_HELP)));
             }
         };
         Ok(FaultPhrase { word, to, only: self.in_braces(Self::ground_atom)? })
     }
 
     /// Parses a fact, and the sender if `from` follows.
-    fn copy(&mut self) -> Parsed<CopyPhrase> {
+    fn delivery(&mut self) -> Parsed<CopyPhrase> {
         let fact = self.ground_atom()?;
         if !self.accept_word("from") {
             return Ok(CopyPhrase { fact, from: None });
@@ -167,6 +163,7 @@ impl Parser<'_> {
         Ok(CopyPhrase { fact, from: Some(self.constant("the node that sent it")?) })
     }
 
+    /// Parses a text that consists of one fact, with an optional end mark.
     pub(super) fn lone_fact(&mut self) -> Parsed<Atom> {
         let atom = self.ground_atom()?;
         if self.at_end_mark() {
@@ -181,24 +178,27 @@ impl Parser<'_> {
     /// Parses an atom whose arguments are all constants.
     fn ground_atom(&mut self) -> Parsed<Atom> {
         let atom = self.atom()?;
-        let location =
-            atom.location.iter().filter(|term| !term.kind.is_constant()).map(|term| term.span);
-        let arguments = atom.arguments.iter().filter_map(|argument| match argument {
-            Argument::Expr(expr) => expr.not_constant(),
-            Argument::Aggregate(aggregate) => Some(aggregate.span),
-        });
-        let wrong = location.chain(arguments).chain(atom.time.iter().map(|(_, span)| *span)).next();
-        match wrong {
-            None => Ok(atom),
-            Some(span) => Err(self.report(
-                Diagnostic::at(
-                    codes::NOT_A_CONSTANT,
-                    span,
-                    "expected a fact, found an atom that is not a fact",
-                    "not a constant",
-                )
-                .help(FACT_HELP),
-            )),
+        if let Some(span) = first_non_ground_part(&atom) {
+            let message = "expected a fact, found an atom that is not a fact";
+            let error = Diagnostic::at(codes::NOT_A_CONSTANT, span, message, "not a constant");
+            return Err(self.report(error.help(FACT_HELP)));
         }
+        Ok(atom)
     }
+}
+
+/// Returns the position of the first location or argument that is not a constant, or else that of
+/// the suffix.
+fn first_non_ground_part(atom: &Atom) -> Option<Span> {
+    if let Some(location) = &atom.location
+        && !location.kind.is_constant()
+    {
+        return Some(location.span);
+    }
+    let argument = atom.arguments.iter().find_map(|argument| match argument {
+        Argument::Expr(expr) => expr.first_non_constant(),
+        Argument::Aggregate(aggregate) => Some(aggregate.span),
+    });
+    let suffix = atom.time.as_ref().map(|(_, span)| *span);
+    argument.or(suffix)
 }

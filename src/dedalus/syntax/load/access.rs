@@ -1,0 +1,178 @@
+//! Decides which files a program may read, reads them as text, and explains why that fails.
+
+use crate::diagnostic::{Code, Diagnostic, codes};
+use crate::files::{self, File};
+use crate::source::Span;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+/// Maximum size of a file, in bytes.
+pub const MAX_FILE_BYTES: u64 = 1 << 30;
+
+/// The directories whose files a program may name. It may also name `.ded` files below the current
+/// directory. Only regular files are allowed, because opening a pipe could block forever.
+#[derive(Debug, Clone, Default)]
+// RENAME: ReadableDirectories
+pub struct Readable(Vec<PathBuf>);
+
+impl Readable {
+    /// Allows all files below `directory`.
+    pub fn allow(&mut self, directory: &Path) {
+        self.0.push(if directory.as_os_str().is_empty() {
+            PathBuf::from(".")
+        } else {
+            directory.to_path_buf()
+        });
+    }
+
+    /// Checks whether the program may read the file `path`, which it names at `span`.
+    ///
+    /// # Errors
+    /// Returns a diagnostic if the program may not read the file, or if the file system reports an
+    /// error.
+    pub fn check(&self, path: &Path, span: Span) -> Result<(), Box<Diagnostic>> {
+        self.check_access(path)
+            .map_err(|error| Box::new(error.diagnostic(&path.display().to_string(), Some(span))))
+    }
+
+    pub(super) fn check_access(&self, path: &Path) -> Result<(), ReadError> {
+        // Compare canonical paths, so that neither `..` nor a symbolic link can escape.
+        let path = files::canonicalize(path)?;
+        let mut is_allowed = false;
+        // Go on after a match, so that a misspelled directory is always reported.
+        for directory in &self.0 {
+            let canonical = files::canonicalize(directory).map_err(|error| {
+                ReadError::Unreadable(format!("`{}`: {error}", directory.display()))
+            })?;
+            if path.starts_with(canonical) {
+                is_allowed = true;
+            }
+        }
+        if !is_allowed && path.extension().is_some_and(|extension| extension == "ded") {
+            is_allowed = path.starts_with(files::canonicalize(Path::new("."))?);
+        }
+        if !is_allowed {
+            return Err(ReadError::Outside);
+        }
+
+        // A directory gets a more specific error when it is read.
+        let metadata = files::metadata(&path)?;
+        if metadata.is_file() || metadata.is_dir() { Ok(()) } else { Err(ReadError::NotRegular) }
+    }
+}
+
+/// The reason why a file cannot be read as text.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReadError {
+    /// The operating system reports this error.
+    #[error("{0}")]
+    Unreadable(String),
+    #[error("it is a directory")]
+    Directory,
+    #[error("it is larger than 1 GiB")]
+    TooLarge,
+    #[error("it is not UTF-8: the first invalid byte is at offset {offset}")]
+    NotUtf8 { offset: usize },
+    #[error("it is not text: there is a zero byte at offset {offset}")]
+    Binary { offset: usize },
+    #[error("it is a pipe or a device")]
+    NotRegular,
+    #[error(
+        "it is neither below the directory of the program nor a `.ded` file below the current one"
+    )]
+    Outside,
+    /// An [isolated input](super::Input::Isolated) includes a file that does not come with it.
+    #[error("a program in the browser cannot open more files")]
+    Isolated,
+    /// A program in the first-column spelling includes a ready-made file.
+    #[error("it writes locations with `#`, and the program does not")]
+    WrongSpelling,
+}
+
+impl From<io::Error> for ReadError {
+    fn from(error: io::Error) -> Self {
+        ReadError::Unreadable(error.to_string())
+    }
+}
+
+impl ReadError {
+    /// Describes the failure to read the file `name`. `include` is where the program names it, if
+    /// it does.
+    pub(super) fn diagnostic(self, name: &str, include: Option<Span>) -> Diagnostic {
+        let message = format!("cannot read `{name}`: {self}");
+        let diagnostic = match include {
+            Some(span) => Diagnostic::at(self.code(), span, message, "included here"),
+            None => Diagnostic::new(self.code(), message),
+        };
+        diagnostic.help(self.help(name))
+    }
+
+    pub(super) fn code(&self) -> Code {
+        match self {
+            Self::Unreadable(_) => codes::CANNOT_READ,
+            Self::Directory => codes::IS_DIRECTORY,
+            Self::TooLarge => codes::FILE_TOO_LARGE,
+            Self::NotUtf8 { .. } | Self::Binary { .. } => codes::NOT_UTF8,
+            Self::NotRegular | Self::Isolated | Self::WrongSpelling | Self::Outside => {
+                codes::INCLUDE_REFUSED
+            }
+        }
+    }
+
+    pub(super) fn help(&self, name: &str) -> &'static str {
+        let looks_like_path = name.contains(['.', '/']);
+        match self {
+            Self::Unreadable(_) if looks_like_path => {
+                "check the name and the permissions; `-` reads standard input"
+            }
+            Self::Unreadable(_) => {
+                "this argument is read as a file; separate list items with commas and no spaces: \
+                 `--nodes a,b`"
+            }
+            Self::Directory => "name the files in it instead",
+            Self::TooLarge => "split the facts into several files",
+            Self::NotUtf8 { .. } => "convert the file to UTF-8",
+            Self::Binary { .. } => "use a file with text in UTF-8",
+            Self::NotRegular => "include only regular files, or name this one on the command line",
+            Self::Isolated => "add the `include` to your file, and start `watershed serve` again",
+            Self::WrongSpelling => "write each location with `#`, as in `put(#client, x)`",
+            Self::Outside => "to allow the program to read it, use `--include DIR`",
+        }
+    }
+}
+
+pub(super) fn read_path(path: &Path) -> Result<String, ReadError> {
+    let metadata = files::metadata(path)?;
+    if metadata.is_dir() {
+        return Err(ReadError::Directory);
+    }
+    if metadata.len() > MAX_FILE_BYTES {
+        return Err(ReadError::TooLarge);
+    }
+    read_all(File::open(path)?)
+}
+
+/// Reads to the end in chunks, because a pipe or a device has no known size and may never end.
+pub(super) fn read_all(mut reader: impl Read) -> Result<String, ReadError> {
+    const CHUNK_BYTES: u64 = 1 << 20;
+    let mut bytes = Vec::new();
+    loop {
+        let start = bytes.len();
+        if reader.by_ref().take(CHUNK_BYTES).read_to_end(&mut bytes)? == 0 {
+            break;
+        }
+        if let Some(index) = bytes[start..].iter().position(|&byte| byte == 0) {
+            return Err(ReadError::Binary { offset: start + index });
+        }
+        if bytes.len() as u64 > MAX_FILE_BYTES {
+            return Err(ReadError::TooLarge);
+        }
+    }
+    String::from_utf8(bytes)
+        .map_err(|error| ReadError::NotUtf8 { offset: error.utf8_error().valid_up_to() })
+}
+
+/// Copies a text that is already in memory, unless it is larger than a file may be.
+pub(super) fn check_size(text: &str) -> Result<String, ReadError> {
+    if text.len() as u64 > MAX_FILE_BYTES { Err(ReadError::TooLarge) } else { Ok(text.to_string()) }
+}
