@@ -1,17 +1,23 @@
-//! Schedules: the choices that determine a run. Each step says which node acts and which messages
-//! it receives.
+//! Schedules: the nondeterministic choices that determine a run. Each step says which node acts and
+//! which messages it receives. What the node derives and sends follows from the program.
 //!
-//! A schedule has a short text form (interface, *A schedule in text*):
-//! `n1 ; s{m(#s, a), m(#s, a)} ; s loop: n1 ; s`. With ordered channels, a message may name its
-//! sender: `s{m(#s, a) from n1}`. Faults follow the step: `n1 omission s`, `n1 duplication s`,
-//! `n1 restart` and `n1 crash`. A fault that affects only some messages lists them:
-//! `n1 omission s{m(#s, a)}`. An input replaces the messages: `n1 may put(#n1, x)`. A waiting loop
-//! follows the timer that it justifies: `s{t(#s)} waiting (n1 ; s)`. A schedule does not contain
-//! what is derived or sent, because this follows from the program.
+//! A schedule has a short text form (`docs/interface.md`, *A schedule in text*):
+//!
+//! | Text | Meaning |
+//! |---|---|
+//! | `n1 ; s loop: n1 ; s` | `n1` and `s` take a step each. What follows `loop:` repeats forever. |
+//! | `s{m(#s, a), m(#s, a)}` | `s` receives two copies of a message. |
+//! | `s{m(#s, a) from n1}` | The message comes from `n1`, which matters on ordered channels. |
+//! | `n1 may put(#n1, x)` | `n1` takes an input instead of messages. |
+//! | `n1 restart`, `n1 crash` | `n1` takes a step, and then fails. |
+//! | `n1 omission s`, `n1 duplication s` | What the step sends to `s` is lost or duplicated. |
+//! | `n1 omission s{m(#s, a)}` | Only the listed messages are lost. |
+//! | `s{t(#s)} waiting (n1 ; s)` | The timer `t` fires, without which `n1 ; s` could repeat. |
 
 pub mod parse;
 
 use crate::program::{Fact, Fault, LocatedFact, NodeId, Program};
+use itertools::Itertools;
 use std::collections::BTreeMap;
 
 /// A step of a run: a node receives messages and takes a local step.
@@ -22,14 +28,15 @@ pub struct ScheduledStep {
     /// The messages it receives, sorted and without duplicates. With ordered channels, a fact may
     /// have one entry for each sender.
     pub deliver: Vec<Delivered>,
-    /// The offer of a `may` or `must` rule that it takes
-    /// ([`crate::program::environment::InputRule`]). Such a step receives no message.
+    /// The input that the node takes instead of messages. It is an *offer*: a fact of the helper
+    /// relation of a [`may` or `must` rule](crate::program::environment::InputRule).
     pub input: Option<Fact>,
     /// The faults of the step, sorted and without duplicates.
     pub faults: Vec<Fault>,
-    /// Loops from the state before the step, in which the system could wait forever for the timers
-    /// that fire. They are not part of the run, but `timely` needs them if the step repeats forever
-    /// and the system is not quiet.
+    /// Evidence that the timers of this step do not fire early: loops from the state before the
+    /// step, in which the system could wait for them forever. They are not part of the run.
+    /// `timely` requires them if the step repeats forever and the system is not quiescent
+    /// (semantics §2).
     pub waiting_loops: Vec<Vec<ScheduledStep>>,
 }
 
@@ -47,15 +54,18 @@ pub struct Delivered {
 
 impl ScheduledStep {
     /// Creates a step from deliveries in any order. Equal messages are combined.
-    pub fn of(node: NodeId, copies: impl IntoIterator<Item = Delivered>) -> Self {
-        let mut sums: BTreeMap<(Fact, Option<NodeId>), u64> = BTreeMap::new();
-        for Delivered { fact, from, copies } in copies {
-            let sum = sums.entry((fact, from)).or_insert(0);
-            *sum = sum.saturating_add(copies);
+    // RENAME: new
+    pub fn of(node: NodeId, deliveries: impl IntoIterator<Item = Delivered>) -> Self {
+        let mut totals: BTreeMap<(Fact, Option<NodeId>), u64> = BTreeMap::new();
+        for Delivered { fact, from, copies } in deliveries {
+            let total = totals.entry((fact, from)).or_insert(0);
+            *total = total.saturating_add(copies);
         }
-        let deliver = sums.into_iter().filter(|&(_, copies)| copies > 0);
-        let deliver =
-            deliver.map(|((fact, from), copies)| Delivered { fact, from, copies }).collect();
+        let deliver = totals
+            .into_iter()
+            .map(|((fact, from), copies)| Delivered { fact, from, copies })
+            .filter(|delivered| delivered.copies > 0)
+            .collect();
         ScheduledStep { node, deliver, input: None, faults: Vec::new(), waiting_loops: Vec::new() }
     }
 
@@ -93,42 +103,47 @@ impl Schedule {
     /// Returns the inputs that each node gets from `may` rules: node by node, and for each node in
     /// the order of its steps.
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
-        let input = |step: &ScheduledStep| {
-            let offer =
-                step.input.as_ref().filter(|offer| !program.is_obligation(offer.relation))?;
-            Some(LocatedFact { node: step.node, fact: program.input_of(offer) })
-        };
-        let mut inputs: Vec<LocatedFact> = self.steps().filter_map(input).collect();
+        let mut inputs = Vec::new();
+        for step in self.steps() {
+            if let Some(offer) = &step.input
+                && !program.is_obligation(offer.relation)
+            {
+                inputs.push(LocatedFact { node: step.node, fact: program.input_of(offer) });
+            }
+        }
         inputs.sort_by_key(|input| input.node);
         inputs
     }
 
     /// Returns the schedule in its text form.
     pub fn show(&self, program: &Program) -> String {
-        let part = |steps| show_steps(program, steps);
-        match (self.stem.is_empty(), self.cycle.is_empty()) {
-            (_, true) => part(&self.stem),
-            (true, false) => format!("loop: {}", part(&self.cycle)),
-            (false, false) => format!("{} loop: {}", part(&self.stem), part(&self.cycle)),
+        let stem = show_steps(program, &self.stem);
+        if self.cycle.is_empty() {
+            return stem;
+        }
+        let cycle = show_steps(program, &self.cycle);
+        if self.stem.is_empty() {
+            format!("loop: {cycle}")
+        } else {
+            format!("{stem} loop: {cycle}")
         }
     }
 }
 
 /// Formats a sequence of steps as in a schedule.
 pub fn show_steps(program: &Program, steps: &[ScheduledStep]) -> String {
-    steps.iter().map(|step| show_step(program, step)).collect::<Vec<_>>().join(" ; ")
+    steps.iter().map(|step| show_step(program, step)).join(" ; ")
 }
 
 fn show_step(program: &Program, step: &ScheduledStep) -> String {
     let mut text = program.show_node(step.node);
     if !step.deliver.is_empty() {
-        let copies: Vec<String> = step
-            .deliver
-            .iter()
-            .flat_map(|delivered| {
-                (0..delivered.copies).map(|_| show_copy(program, step.node, delivered))
-            })
-            .collect();
+        let mut copies = Vec::new();
+        for delivered in &step.deliver {
+            for _ in 0..delivered.copies {
+                copies.push(show_copy(program, step.node, delivered));
+            }
+        }
         text.push_str(&format!("{{{}}}", copies.join(", ")));
     }
     if let Some(offer) = &step.input {
@@ -158,6 +173,7 @@ pub fn show_input(program: &Program, node: NodeId, offer: &Fact) -> String {
 }
 
 /// Formats one copy of a message to `node`, with its sender if `delivered` has one.
+// RENAME: show_message
 pub fn show_copy(program: &Program, node: NodeId, delivered: &Delivered) -> String {
     let fact = program.show_fact(node, &delivered.fact);
     match delivered.from {
@@ -167,6 +183,7 @@ pub fn show_copy(program: &Program, node: NodeId, delivered: &Delivered) -> Stri
 }
 
 /// Returns the number of leading steps in which two schedules agree.
+// RENAME: common_prefix_length
 pub fn critical(a: &Schedule, b: &Schedule) -> usize {
     a.steps().zip(b.steps()).take_while(|(x, y)| x == y).count()
 }

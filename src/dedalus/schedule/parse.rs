@@ -1,4 +1,8 @@
-//! Parses schedules and the facts in them. [`Schedule::show`] does the reverse.
+//! Parses schedules and single facts, and resolves their names in a program. [`Schedule::show`]
+//! does the reverse.
+//!
+//! Facts must write their location as the program does: `m(#s, a)` in the hash spelling, and
+//! `m(s, a)` in the first-column spelling.
 
 use super::{Delivered, Fault, Schedule, ScheduledStep};
 use crate::diagnostic::{Code, Diagnostic, any_error, codes};
@@ -22,12 +26,13 @@ pub fn parse(
 ) -> Result<Schedule, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
-    let (phrase, diagnostics) = parser::parse_steps(&sources, file);
-    let mut reader = Reader { program, diagnostics };
-    let mut read =
-        |steps: &[StepPhrase]| steps.iter().filter_map(|step| reader.step(step)).collect();
-    let schedule = Schedule { stem: read(&phrase.stem), cycle: read(&phrase.cycle) };
-    let diagnostics = each_node_once(reader.diagnostics);
+    let (syntax, diagnostics) = parser::parse_steps(&sources, file);
+    let mut resolver = Resolver { program, diagnostics };
+    let stem = resolver.steps(&syntax.stem);
+    let cycle = resolver.steps(&syntax.cycle);
+    let schedule = Schedule { stem, cycle };
+
+    let diagnostics = each_node_once(resolver.diagnostics);
     if any_error(&diagnostics) { Err((sources, diagnostics)) } else { Ok(schedule) }
 }
 
@@ -36,19 +41,23 @@ pub fn parse(
 pub fn parse_prefix(program: &Program, text: &str) -> Schedule {
     let mut sources = SourceMap::new();
     let file = sources.add("", text);
-    let (phrase, diagnostics) = parser::parse_steps(&sources, file);
-    let mut reader = Reader { program, diagnostics };
-    let read = |step| reader.step(step).filter(|_| !any_error(&reader.diagnostics));
-    Schedule {
-        stem: phrase.stem.iter().chain(&phrase.cycle).map_while(read).collect(),
-        cycle: Vec::new(),
+    let (syntax, diagnostics) = parser::parse_steps(&sources, file);
+    let mut resolver = Resolver { program, diagnostics };
+
+    let mut stem = Vec::new();
+    for step in syntax.stem.iter().chain(&syntax.cycle) {
+        match resolver.step(step) {
+            Some(step) if !any_error(&resolver.diagnostics) => stem.push(step),
+            _ => break,
+        }
     }
+    Schedule { stem, cycle: Vec::new() }
 }
 
 /// Parses one fact. `name` is the name of the text in diagnostics.
 ///
-/// If `here` is given, the fact must be at that node. In the hash spelling, it may then lack its
-/// location.
+/// If `expected_node` is given, the fact must be at that node. In the hash spelling, it may then
+/// lack its location.
 ///
 /// # Errors
 /// Returns all errors of the text, with the source map for their spans.
@@ -56,15 +65,9 @@ pub fn parse_fact(
     program: &Program,
     name: &str,
     text: &str,
-    here: Option<NodeId>,
+    expected_node: Option<NodeId>,
 ) -> Result<LocatedFact, (SourceMap, Vec<Diagnostic>)> {
-    let mut sources = SourceMap::new();
-    let file = sources.add(name, text);
-    let (atom, diagnostics) = parser::parse_fact(&sources, file);
-    let mut reader = Reader { program, diagnostics };
-    let fact = atom.and_then(|atom| reader.fact(&atom, here));
-    let diagnostics = reader.diagnostics;
-    fact.filter(|_| !any_error(&diagnostics)).ok_or((sources, diagnostics))
+    parse_atom(program, name, text, |resolver, atom| resolver.fact(atom, expected_node))
 }
 
 /// Parses one fact of a global snapshot. Its location is the first value of the result. In the
@@ -77,75 +80,81 @@ pub fn parse_global_fact(
     name: &str,
     text: &str,
 ) -> Result<Fact, (SourceMap, Vec<Diagnostic>)> {
+    parse_atom(program, name, text, |resolver, atom| match program.spelling {
+        Spelling::Hash => resolver.global_hash_fact(atom),
+        Spelling::FirstColumn => resolver.global_first_column_fact(atom),
+    })
+}
+
+/// Parses a text that consists of one atom, and converts it with `resolve`.
+fn parse_atom<T>(
+    program: &Program,
+    name: &str,
+    text: &str,
+    resolve: impl FnOnce(&mut Resolver<'_>, &Atom) -> Option<T>,
+) -> Result<T, (SourceMap, Vec<Diagnostic>)> {
     let mut sources = SourceMap::new();
     let file = sources.add(name, text);
     let (atom, diagnostics) = parser::parse_fact(&sources, file);
-    let mut reader = Reader { program, diagnostics };
-    let is_unlocated = |atom: &Atom| {
-        program
-            .relation_named(&atom.name.text)
-            .is_some_and(|relation| program.environment.unlocated.contains(&relation))
-    };
-    let fact = atom.and_then(|atom| match program.spelling {
-        Spelling::Hash if is_unlocated(&atom) => {
-            reader.fact(&atom, Some(NodeId(0))).map(|LocatedFact { fact, .. }| Fact {
-                values: std::iter::once(NOWHERE).chain(fact.values).collect(),
-                ..fact
-            })
-        }
-        Spelling::Hash => reader.fact(&atom, None).map(|located| {
-            let values =
-                std::iter::once(program.node_value(located.node)).chain(located.fact.values);
-            Fact { relation: located.fact.relation, values: values.collect() }
-        }),
-        Spelling::FirstColumn => reader.global(&atom),
-    });
-    let diagnostics = reader.diagnostics;
-    fact.filter(|_| !any_error(&diagnostics)).ok_or((sources, diagnostics))
+    let mut resolver = Resolver { program, diagnostics };
+    match atom.and_then(|atom| resolve(&mut resolver, &atom)) {
+        Some(fact) if !any_error(&resolver.diagnostics) => Ok(fact),
+        _ => Err((sources, resolver.diagnostics)),
+    }
 }
 
 /// Returns a help text that lists the nodes of the network.
+// RENAME: network_help
 pub fn network(program: &Program) -> String {
-    const SHOWN: usize = 8;
+    const MAX_LISTED: usize = 8;
     let names: Vec<String> =
-        program.node_ids().take(SHOWN).map(|node| program.show_node(node)).collect();
+        program.node_ids().take(MAX_LISTED).map(|node| program.show_node(node)).collect();
     match program.nodes.len() {
         0 => "the network has no nodes".to_string(),
         1 => format!("the only node is {}", names[0]),
-        n if n > SHOWN => format!("the nodes are {} and {} more", names.join(", "), n - SHOWN),
+        n if n > MAX_LISTED => {
+            format!("the nodes are {} and {} more", names.join(", "), n - MAX_LISTED)
+        }
         _ => format!("the nodes are {}", names.join(", ")),
     }
 }
 
 /// Reports each unknown node only once: at its first position, with the number of times that it is
 /// named.
-pub fn each_node_once(findings: Vec<Diagnostic>) -> Vec<Diagnostic> {
-    let unknown = |finding: &Diagnostic| finding.code == codes::UNKNOWN_NODE_IN_SCHEDULE;
-    let mut places: BTreeMap<String, usize> = BTreeMap::new();
-    for finding in findings.iter().filter(|finding| unknown(finding)) {
-        *places.entry(finding.message.clone()).or_default() += 1;
+// RENAME: merge_unknown_node_errors
+pub fn each_node_once(diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    // The message identifies the node.
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    for diagnostic in &diagnostics {
+        if diagnostic.code == codes::UNKNOWN_NODE_IN_SCHEDULE {
+            *counts.entry(diagnostic.message.clone()).or_default() += 1;
+        }
     }
-    let mut once = Vec::with_capacity(findings.len());
-    for mut finding in findings {
-        if unknown(&finding) {
-            let Some(count) = places.remove(&finding.message) else { continue };
+
+    let mut merged = Vec::with_capacity(diagnostics.len());
+    for mut diagnostic in diagnostics {
+        if diagnostic.code == codes::UNKNOWN_NODE_IN_SCHEDULE {
+            // The first occurrence removes the count, so the later ones are skipped.
+            let Some(count) = counts.remove(&diagnostic.message) else { continue };
             if count > 1 {
-                finding.message.push_str(&format!("; it is named {count} times"));
+                diagnostic.message.push_str(&format!("; it is named {count} times"));
             }
         }
-        once.push(finding);
+        merged.push(diagnostic);
     }
-    once
+    merged
 }
 
-const CONSTANTS: &str = "the arguments of a fact must be constants";
+const EXPECTED_CONSTANTS: &str = "the arguments of a fact must be constants";
 
-struct Reader<'p> {
+/// Resolves the names in a schedule. A method that returns `None` has reported why.
+struct Resolver<'p> {
     program: &'p Program,
     diagnostics: Vec<Diagnostic>,
 }
 
-impl Reader<'_> {
+impl Resolver<'_> {
+    /// Reports an error and returns `None`.
     fn fail<T>(
         &mut self,
         code: Code,
@@ -157,36 +166,37 @@ impl Reader<'_> {
         None
     }
 
+    /// Resolves a list of steps, and goes on after errors in order to report them all.
+    fn steps(&mut self, steps: &[StepPhrase]) -> Vec<ScheduledStep> {
+        steps.iter().filter_map(|step| self.step(step)).collect()
+    }
+
     fn step(&mut self, step: &StepPhrase) -> Option<ScheduledStep> {
         let node = self.node(&step.node)?;
-        let copies: Vec<Delivered> =
-            step.deliver.iter().filter_map(|copy| self.copy(copy, node)).collect();
+        let deliveries: Vec<Delivered> =
+            step.deliver.iter().filter_map(|copy| self.delivery(copy, node)).collect();
         let input = match &step.input {
-            Some((atom, number)) => Some(self.input(atom, number.as_ref(), node)?),
+            Some((atom, rule_number)) => Some(self.input(atom, rule_number.as_ref(), node)?),
             None => None,
         };
+
         let mut faults: Vec<Fault> =
             step.faults.iter().map(|fault| self.fault(fault)).collect::<Option<_>>()?;
         faults.sort_unstable();
         faults.dedup();
-        let read =
-            |steps: &Vec<StepPhrase>| steps.iter().filter_map(|step| self.step(step)).collect();
-        let loops = step.waiting_loops.iter().map(read).collect();
-        Some(
-            ScheduledStep::of(node, copies)
-                .with_input(input)
-                .with_faults(faults)
-                .with_waiting_loops(loops),
-        )
+
+        let waiting_loops = step.waiting_loops.iter().map(|steps| self.steps(steps)).collect();
+        Some(ScheduledStep { input, faults, waiting_loops, ..ScheduledStep::of(node, deliveries) })
     }
 
-    /// Reads an input as the offer of a `may` rule. `number` says which rule of its relation that
-    /// is.
-    fn input(&mut self, atom: &Atom, number: Option<&Term>, here: NodeId) -> Option<Fact> {
-        let LocatedFact { fact, .. } = self.fact(atom, Some(here))?;
-        let index = number.map_or(Some(0), |number| {
-            usize::try_from(number.kind.constant()?.integer()?).ok()?.checked_sub(1)
-        });
+    /// Resolves an input to the offer of a `may` or `must` rule. `number` is the term after `by`,
+    /// which selects among the rules of the relation.
+    fn input(&mut self, atom: &Atom, number: Option<&Term>, expected_node: NodeId) -> Option<Fact> {
+        let LocatedFact { fact, .. } = self.fact(atom, Some(expected_node))?;
+        let index = match number {
+            Some(number) => rule_index(number),
+            None => Some(0),
+        };
         let mut rules =
             self.program.environment.inputs.iter().filter(|rule| rule.relation == fact.relation);
         match index.and_then(|index| rules.nth(index)) {
@@ -216,23 +226,26 @@ impl Reader<'_> {
             ("omission", Some(to)) => Fault::Omission(to, affected),
             ("duplication", Some(to)) => Fault::Duplication(to, affected),
             ("restart", _) => Fault::Restart,
+            // The parser allows no other word.
             _ => Fault::Crash(affected),
         })
     }
 
-    /// Reads one copy of a message. If the message is not on an ordered channel, the sender does
+    /// Resolves one copy of a message. If the message is not on an ordered channel, the sender does
     /// not matter and is dropped.
-    fn copy(&mut self, copy: &CopyPhrase, here: NodeId) -> Option<Delivered> {
-        let LocatedFact { fact, .. } = self.fact(&copy.fact, Some(here))?;
+    fn delivery(&mut self, copy: &CopyPhrase, expected_node: NodeId) -> Option<Delivered> {
+        let LocatedFact { fact, .. } = self.fact(&copy.fact, Some(expected_node))?;
         let from = match &copy.from {
             Some(term) => Some(self.node(term)?),
             None => None,
         };
         let is_ordered = self.program.connection(fact.relation).is_some();
-        Some(Delivered { fact, from: from.filter(|_| is_ordered), copies: 1 })
+        let from = if is_ordered { from } else { None };
+        Some(Delivered { fact, from, copies: 1 })
     }
 
-    fn fact(&mut self, atom: &Atom, here: Option<NodeId>) -> Option<LocatedFact> {
+    /// Resolves a fact. If `expected_node` is given, the fact must be at that node.
+    fn fact(&mut self, atom: &Atom, expected_node: Option<NodeId>) -> Option<LocatedFact> {
         if let Some((_, span)) = &atom.time {
             return self.fail(
                 codes::NO_FACT_IN_SCHEDULE,
@@ -241,11 +254,13 @@ impl Reader<'_> {
                 "remove this",
             );
         }
-        let (node, columns) = self.location(atom, here)?;
+
+        let (node, columns) = self.split_location(atom, expected_node)?;
         let name = &atom.name.text;
         let relation = self.relation(atom)?;
         let values: Vec<Value> =
             columns.iter().map(|argument| self.value(argument)).collect::<Option<_>>()?;
+
         let arity = self.program.relation(relation).arity;
         if values.len() != arity {
             let columns =
@@ -261,14 +276,15 @@ impl Reader<'_> {
                 "wrong number of columns",
             );
         }
+
         let fact = Fact { relation, values: values.into() };
-        match here {
-            Some(here) if here != node => {
+        match expected_node {
+            Some(expected_node) if expected_node != node => {
                 let message = format!(
                     "{} is located at {}, but this is a step of {}",
                     self.program.show_fact(node, &fact),
                     self.program.show_node(node),
-                    self.program.show_node(here)
+                    self.program.show_node(expected_node)
                 );
                 self.fail(codes::DELIVERY_ELSEWHERE, atom.span, message, "for another node")
             }
@@ -277,24 +293,36 @@ impl Reader<'_> {
     }
 
     fn relation(&mut self, atom: &Atom) -> Option<RelationId> {
-        let name = &atom.name.text;
-        let found = self.program.relation_named(name);
-        if found.is_none() {
+        let name = &atom.name;
+        let Some(relation) = self.program.relation_named(&name.text) else {
             let message = format!("the program has no relation `{name}`");
-            self.fail::<()>(codes::UNKNOWN_FACT_IN_SCHEDULE, atom.name.span, message, "unknown");
-        }
-        found
+            return self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, name.span, message, "unknown");
+        };
+        Some(relation)
     }
 
-    /// Reads a fact whose first column is its location, which need not be a node.
-    fn global(&mut self, atom: &Atom) -> Option<Fact> {
-        if let Some(term) = &atom.location {
-            let message = "the program writes locations as first columns, without `#`";
-            return self.fail(codes::NO_FACT_IN_SCHEDULE, term.span, message, "written with `#`");
-        }
+    /// Resolves a fact in the hash spelling, and makes its location the first value.
+    fn global_hash_fact(&mut self, atom: &Atom) -> Option<Fact> {
+        let program = self.program;
+        let is_unlocated = program
+            .relation_named(&atom.name.text)
+            .is_some_and(|relation| program.environment.unlocated.contains(&relation));
+
+        // A fact without a location is resolved at an arbitrary node, which is then ignored.
+        let expected_node = if is_unlocated { Some(NodeId(0)) } else { None };
+        let LocatedFact { node, fact } = self.fact(atom, expected_node)?;
+        let location = if is_unlocated { NOWHERE } else { program.node_value(node) };
+        let values = std::iter::once(location).chain(fact.values).collect();
+        Some(Fact { relation: fact.relation, values })
+    }
+
+    /// Resolves a fact whose first column is its location, which need not be a node.
+    fn global_first_column_fact(&mut self, atom: &Atom) -> Option<Fact> {
+        self.reject_hash(atom)?;
         let relation = self.relation(atom)?;
         let values: Vec<Value> =
             atom.arguments.iter().map(|argument| self.value(argument)).collect::<Option<_>>()?;
+
         let columns = self.program.relation(relation).arity + 1;
         if values.len() != columns {
             let message = format!(
@@ -313,45 +341,51 @@ impl Reader<'_> {
     }
 
     /// Returns the location of an atom and its arguments without the location.
-    fn location<'a>(
+    fn split_location<'a>(
         &mut self,
         atom: &'a Atom,
-        here: Option<NodeId>,
+        expected_node: Option<NodeId>,
     ) -> Option<(NodeId, &'a [Argument])> {
         let code = codes::NO_FACT_IN_SCHEDULE;
-        match (self.program.spelling, &atom.location, here) {
-            (Spelling::Hash, Some(term), _) => Some((self.node(term)?, &atom.arguments)),
-            (Spelling::Hash, None, Some(here)) => Some((here, &atom.arguments)),
-            (Spelling::Hash, None, None) => {
-                self.fail(code, atom.span, "the fact has no location", "needs `#node`")
-            }
-            (Spelling::FirstColumn, Some(term), _) => {
-                let message = "the program writes locations as first columns, without `#`";
-                self.fail(code, term.span, message, "written with `#`")
-            }
-            (Spelling::FirstColumn, None, _) => match atom.arguments.split_first() {
-                Some((Argument::Expr(expr), rest)) => match &expr.kind {
-                    ExprKind::Term(kind) => {
-                        Some((self.node(&Term { kind: kind.clone(), span: expr.span })?, rest))
-                    }
-                    _ => self.fail(
-                        code,
-                        expr.span,
-                        "the location of a fact must be a node",
-                        "an expression",
-                    ),
-                },
-                _ => self.fail(code, atom.span, "the fact has no location", "needs a node"),
+        match self.program.spelling {
+            Spelling::Hash => match (&atom.location, expected_node) {
+                (Some(term), _) => Some((self.node(term)?, &atom.arguments)),
+                (None, Some(expected_node)) => Some((expected_node, &atom.arguments)),
+                (None, None) => {
+                    self.fail(code, atom.span, "the fact has no location", "needs `#node`")
+                }
             },
+            Spelling::FirstColumn => {
+                self.reject_hash(atom)?;
+                let Some((Argument::Expr(first), rest)) = atom.arguments.split_first() else {
+                    return self.fail(code, atom.span, "the fact has no location", "needs a node");
+                };
+                let ExprKind::Term(kind) = &first.kind else {
+                    let message = "the location of a fact must be a node";
+                    return self.fail(code, first.span, message, "an expression");
+                };
+                let node = self.node(&Term { kind: kind.clone(), span: first.span })?;
+                Some((node, rest))
+            }
         }
+    }
+
+    /// Fails if the atom has a `#`, which the first-column spelling forbids.
+    fn reject_hash(&mut self, atom: &Atom) -> Option<()> {
+        let Some(location) = &atom.location else { return Some(()) };
+        let message = "the program writes locations as first columns, without `#`";
+        self.fail(codes::NO_FACT_IN_SCHEDULE, location.span, message, "written with `#`")
     }
 
     fn value(&mut self, argument: &Argument) -> Option<Value> {
         match argument {
             Argument::Expr(expr) => self.constant(expr),
-            Argument::Aggregate(aggregate) => {
-                self.fail(codes::NO_FACT_IN_SCHEDULE, aggregate.span, CONSTANTS, "an aggregate")
-            }
+            Argument::Aggregate(aggregate) => self.fail(
+                codes::NO_FACT_IN_SCHEDULE,
+                aggregate.span,
+                EXPECTED_CONSTANTS,
+                "an aggregate",
+            ),
         }
     }
 
@@ -372,11 +406,12 @@ impl Reader<'_> {
                 return self.fail(
                     codes::NO_FACT_IN_SCHEDULE,
                     expr.span,
-                    CONSTANTS,
+                    EXPECTED_CONSTANTS,
                     "not a constant",
                 );
             }
         };
+
         let parts: Vec<Value> =
             parts.iter().map(|part| self.constant(part)).collect::<Option<_>>()?;
         match function.apply(&parts) {
@@ -404,4 +439,10 @@ impl Reader<'_> {
         }
         node
     }
+}
+
+/// Converts the number after `by`, which counts from 1, to an index.
+fn rule_index(number: &Term) -> Option<usize> {
+    let number = number.kind.constant()?.integer()?;
+    usize::try_from(number).ok()?.checked_sub(1)
 }
