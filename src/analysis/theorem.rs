@@ -1,8 +1,8 @@
 //! Theorems that make every instance of a program confluent.
 //!
 //! **Theorem 1** of Marczak et al., *Confluence analysis for distributed programs*
-//! (<https://doi.org/10.1007/978-3-642-32925-8_14>), says that every Dedalus⁺ program is confluent.
-//! It is a form of the CALM theorem: monotonic programs need no coordination.
+//! (<https://www.neilconway.org/docs/dedalus_confluence_tr.pdf>), says that every Dedalus⁺ program
+//! is confluent. It is a form of the CALM theorem: monotonic programs need no coordination.
 //!
 //! ```text
 //! item(#a, x);  item(#a, y);
