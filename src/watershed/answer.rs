@@ -17,6 +17,7 @@ use semantics::StepRecord;
 use std::fmt;
 use std::time::Instant;
 use verify::Goal;
+use verify::answer::Witness;
 use verify::read::Model;
 
 /// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people,
@@ -158,12 +159,15 @@ impl Answer {
     /// Panics if the program has no such property, so that a misspelled name cannot pass a test.
     #[track_caller]
     pub fn property(&self, name: &str) -> &Property {
-        let all = self.properties.iter().zip(&self.program.properties);
-        let named = all
+        let results = self.properties.iter().zip(&self.program.properties);
+        let with_name = results
             .filter(|(_, declared)| self.program.is_named(declared, name))
             .map(|(result, _)| result);
-        let worst = named
-            .min_by_key(|one| (one.verdict != Verdict::Violated, one.verdict == Verdict::Holds));
+        let worst = with_name.min_by_key(|result| match result.verdict {
+            Verdict::Violated => 0,
+            Verdict::Holds => 2,
+            _ => 1,
+        });
         let Some(property) = worst else {
             let names: Vec<_> = self.properties.iter().map(|property| &property.name).collect();
             panic!("the program has no property `{name}`, only {names:?}");
@@ -171,29 +175,22 @@ impl Answer {
         property
     }
 
-    pub(crate) fn of_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
+    /// Converts the result of a `check` or `explore` that began at `start`.
+    pub(crate) fn from_case(case: &Case<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let statistics = machine::statistics(&case.answer.known.statistics, start, || 0);
         let document = view::document(case, &statistics);
-        Answer::new(
-            case,
-            |goal| case.answer.goal_status(goal).holds(),
-            warnings,
-            statistics,
-            document,
-        )
+        let holds = |goal| case.answer.goal_status(goal).holds();
+        Answer::new(case, holds, warnings, statistics, document)
     }
 
-    pub(crate) fn of_proof(proof: &Proof<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
+    /// Converts the result of a `prove` that began at `start`.
+    pub(crate) fn from_proof(proof: &Proof<'_>, warnings: &[Diagnostic], start: Instant) -> Self {
         let valuation = proof.valuation.map(str::to_string);
         let statistics = machine::statistics(&proof.search_statistics(), start, || 0);
         let document = prove::view::document(proof, &statistics);
-        let answer = Answer::new(
-            &proof.case(),
-            |goal| proof.goal_status(goal).holds(),
-            warnings,
-            statistics,
-            document,
-        );
+        let holds = |goal| proof.goal_status(goal).holds();
+        let answer = Answer::new(&proof.case(), holds, warnings, statistics, document);
+
         // The outcomes of one instance say nothing about the others, which the scope of a proof
         // includes.
         Answer {
@@ -211,42 +208,18 @@ impl Answer {
         holds: impl Fn(Goal) -> Option<bool>,
         warnings: &[Diagnostic],
         statistics: Statistics,
-        mut document: Document<'_>,
+        document: Document<'_>,
     ) -> Self {
         let Case { program, answer, sources, .. } = *case;
-        let property = |(index, declared)| {
-            let found = answer
-                .violations
-                .iter()
-                .chain(&answer.examples)
-                .find(|run| &run.property == declared);
-            let run = found.map(|found| {
-                Run::new(program, &found.schedule, &found.violation.records, found.violation.stem)
-            });
-            let verdict = match holds(Goal::Property(index)) {
-                Some(true) => Verdict::Holds,
-                Some(false) => Verdict::Violated,
-                None => Verdict::Inconclusive,
-            };
-            Property { name: program.show_property(declared), verdict, run }
-        };
-        let divergence =
-            answer.witness.as_ref().map(|verify::answer::Witness { fact, schedules, runs }| {
-                let [with, without] = [0, 1]
-                    .map(|at| Run::new(program, &schedules[at], &runs[at].records, runs[at].stem));
-                Divergence { fact: program.show_fact(fact.node, &fact.fact), with, without }
-            });
-        // Suggested command lines would lack the settings of the checker.
-        for part in &mut document.parts {
-            part.blocks.retain(|block| !matches!(block, Block::Commands(_)));
-        }
-        document.parts.retain(|part| !part.blocks.is_empty());
+        let properties = (0..program.properties.len())
+            .map(|index| Property::new(case, index, holds(Goal::Property(index))))
+            .collect();
         Answer {
             verdict: answer.verdict,
             scope: answer.scope,
             basis: answer.basis,
-            properties: program.properties.iter().enumerate().map(property).collect(),
-            divergence,
+            properties,
+            divergence: answer.witness.as_ref().map(|witness| Divergence::new(program, witness)),
             outcomes: shown_models(program, &answer.known.models),
             has_all_outcomes: answer.known.models_complete,
             certain: answer.known.certain.as_ref().map(|certain| shown(program, certain)),
@@ -256,22 +229,34 @@ impl Answer {
                 .valuations
                 .and_then(|searched| searched.valuation())
                 .map(str::to_string),
-            warnings: rendered(sources, warnings),
+            warnings: render_warnings(sources, warnings),
             statistics,
             program: program.clone(),
-            text: report::terminal::print(&document, Style::plain(), false),
+            text: render_without_commands(document),
         }
     }
 }
 
-/// Returns those findings that are warnings, unless the program suppresses them.
-fn rendered(sources: &SourceMap, findings: &[Diagnostic]) -> Vec<Warning> {
-    let warnings =
-        findings.iter().filter(|one| one.severity() == Severity::Warning && !sources.silences(one));
+/// Renders a document as plain text. Its suggested command lines are left out, because they would
+/// lack the settings of the checker.
+fn render_without_commands(mut document: Document<'_>) -> String {
+    for part in &mut document.parts {
+        part.blocks.retain(|block| !matches!(block, Block::Commands(_)));
+    }
+    document.parts.retain(|part| !part.blocks.is_empty());
+    report::terminal::print(&document, Style::plain(), false)
+}
+
+/// Renders the warnings among `diagnostics` that no `// allow:` comment suppresses.
+fn render_warnings(sources: &SourceMap, diagnostics: &[Diagnostic]) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for diagnostic in diagnostics {
+        if diagnostic.severity() == Severity::Warning && !sources.silences(diagnostic) {
+            let text = render(sources, std::slice::from_ref(diagnostic), false);
+            warnings.push(Warning { code: diagnostic.code.0, text });
+        }
+    }
     warnings
-        .cloned()
-        .map(|one| Warning { code: one.code.0, text: render(sources, &[one], false) })
-        .collect()
 }
 
 impl fmt::Display for Answer {
@@ -286,12 +271,42 @@ impl fmt::Debug for Answer {
     }
 }
 
+impl Property {
+    /// Creates the result for the property with this index. `holds` is `None` if it is undecided.
+    fn new(case: &Case<'_>, index: usize, holds: Option<bool>) -> Self {
+        let program = case.program;
+        let declared = &program.properties[index];
+        let verdict = match holds {
+            Some(true) => Verdict::Holds,
+            Some(false) => Verdict::Violated,
+            None => Verdict::Inconclusive,
+        };
+        let run = case.run_for(declared).map(|run| {
+            Run::new(program, &run.schedule, &run.violation.records, run.violation.stem)
+        });
+        Property { name: program.show_property(declared), verdict, run }
+    }
+}
+
+impl Divergence {
+    fn new(program: &Program, witness: &Witness) -> Self {
+        let [schedule_with, schedule_without] = &witness.schedules;
+        let [with, without] = &witness.runs;
+        Divergence {
+            fact: program.show_fact(witness.fact.node, &witness.fact.fact),
+            with: Run::new(program, schedule_with, &with.records, with.stem),
+            without: Run::new(program, schedule_without, &without.records, without.stem),
+        }
+    }
+}
+
 impl Run {
     /// Iterates over the stem, and then once over the loop.
     pub fn steps(&self) -> impl DoubleEndedIterator<Item = &Step> {
         self.stem.iter().chain(&self.cycle)
     }
 
+    /// Converts the replay of `schedule`. The first `stem` records come before the loop.
     #[doc(hidden)]
     pub fn new(
         program: &Program,
@@ -324,7 +339,7 @@ impl Replay {
                 ),
                 violations: replayed.violations,
                 reached: replayed.reached,
-                warnings: rendered(sources, warnings),
+                warnings: render_warnings(sources, warnings),
                 outcome: replayed.lasso.map(|lasso| shown(program, &lasso.ultimate_model(program))),
             },
         }

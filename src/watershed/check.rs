@@ -1,4 +1,8 @@
-//! Answers whether the outcome of a program depends on when messages arrive, and shows the answer.
+//! Explains the verdict of `check` and `explore`, after [`decide`](crate::decide) has found it.
+//!
+//! Nothing here changes a verdict. [`race`] finds the messages behind a divergence, [`vacuous`]
+//! finds properties that hold for the wrong reason, [`warnings`] chooses what to warn about, and
+//! [`view`] puts the answer into words. A [`Case`] bundles what they need.
 
 pub mod environment;
 pub mod race;
@@ -13,16 +17,18 @@ use crate::check::race::Race;
 use crate::check::sizes::Sizes;
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
-use dedalus::program::Program;
+use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
+use verify::answer::ReplayedViolation;
 use verify::instances::Searched;
 use verify::valuations::Searched as Cases;
-use verify::{Answer, Verdict};
+use verify::{Answer, Goal, GoalStatus, Verdict};
 
 /// A program and the answer of `check` or `explore`, with everything that the output shows.
 #[derive(Debug, Clone, Copy)]
+// RENAME: CheckCase
 pub struct Case<'a> {
-    /// The command.
+    /// The name of the command, such as `check`.
     pub command: &'a str,
     /// The files, as the user wrote them.
     pub files: &'a [String],
@@ -30,11 +36,11 @@ pub struct Case<'a> {
     pub shell_words: &'a [String],
     /// The texts of the program.
     pub sources: &'a SourceMap,
-    /// The program.
+    /// The program, with the instance that the runs of the answer belong to.
     pub program: &'a Program,
     /// The analysis of the program.
     pub analysis: &'a Analysis,
-    /// The answer.
+    /// The verdict with its evidence.
     pub answer: &'a Answer,
     /// Whether `--why` asks for all reasons.
     pub in_depth: bool,
@@ -59,8 +65,7 @@ pub struct Case<'a> {
 }
 
 impl<'a> Case<'a> {
-    /// Creates the case of an answer about a single instance, without explanations. `names` has the
-    /// files, and then the arguments that pass the program to another command.
+    /// Creates the case of an answer about a single instance, without explanations.
     pub fn new(
         command: &'a str,
         [files, shell_words]: [&'a [String]; 2],
@@ -87,8 +92,29 @@ impl<'a> Case<'a> {
         }
     }
 
+    /// Returns the counterexample to a property, or the example of a `reachable` one.
+    pub(crate) fn run_for(&self, property: &Property) -> Option<&'a ReplayedViolation> {
+        let mut runs = self.answer.violations.iter().chain(&self.answer.examples);
+        runs.find(|run| run.property == *property)
+    }
+
     /// Returns whether everything that was asked holds.
     pub fn is_verified(&self) -> bool {
         matches!(self.answer.verdict, Verdict::Holds | Verdict::Confluent)
     }
+}
+
+/// Returns the properties whose status in `answer` is wanted, in the order of their declarations.
+fn properties_with_status<'p>(
+    program: &'p Program,
+    answer: &Answer,
+    is_wanted: impl Fn(GoalStatus<'_>) -> bool,
+) -> Vec<&'p Property> {
+    let mut properties = Vec::new();
+    for (index, property) in program.properties.iter().enumerate() {
+        if is_wanted(answer.goal_status(Goal::Property(index))) {
+            properties.push(property);
+        }
+    }
+    properties
 }

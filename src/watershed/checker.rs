@@ -1,15 +1,16 @@
-//! The interface for other programs, on which the commands are built too.
+//! [`Checker`], the entry point of the library, on which the commands are built too.
 //!
 //! A command fills a [`Checker`] from its options, and calls the same two stages as the public
-//! methods do: [`load`] and [`decide`]. It adds only what needs a process of its own, such as
-//! signals, checkpoints and other machines.
+//! methods do: [`load`](crate::load) and [`decide`](crate::decide). It adds only what needs a
+//! process of its own, such as signals, checkpoints and other machines.
 
+use crate::check::vacuous;
 use crate::check::warnings::warnings;
-use crate::check::{Case, vacuous};
 use crate::decide::Silent;
 use crate::limits::{Limits, MAX_FAULTS};
 use crate::load::Subject;
 use crate::prove::proof::Proof;
+use crate::prove::view::obstacles;
 use crate::replay::Stop;
 use crate::{Answer, Error, Replay, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -45,20 +46,28 @@ use verify::read::Model;
 #[derive(Debug, Clone)]
 #[must_use = "a checker does nothing until you ask it a question"]
 pub struct Checker {
+    /// The source files and texts, the include permissions, and the values of constants.
     #[doc(hidden)]
     pub inputs: Vec<Input>,
+    /// The faults, and the settings that override declarations of the program.
     #[doc(hidden)]
     pub options: resolve::Options,
+    /// The text that replaces the network and the input facts.
     #[doc(hidden)]
     pub instance: Option<String>,
+    /// The text that gives values to the unknown inputs.
     #[doc(hidden)]
     pub valuation: Option<String>,
+    /// The names of the selected properties. If there are none, everything is checked.
     #[doc(hidden)]
     pub properties: Vec<String>,
+    /// Whether a theorem or a proof may replace the search.
     #[doc(hidden)]
     pub theorems: bool,
+    /// Whether a check goes on after the first violation.
     #[doc(hidden)]
     pub keep_going: bool,
+    /// The limits that apply to each question.
     #[doc(hidden)]
     pub limits: Limits,
 }
@@ -79,6 +88,7 @@ impl Checker {
         Checker::new(vec![input], resolve::Options::default())
     }
 
+    /// Creates a checker from the inputs and options of a command, with the default limits.
     #[doc(hidden)]
     pub fn new(inputs: Vec<Input>, options: resolve::Options) -> Self {
         Checker {
@@ -245,7 +255,7 @@ impl Checker {
     /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a
     /// rule fails in a reachable step, or if a declared type breaks its laws.
     pub fn check(&self) -> Result<Answer, Error> {
-        self.ask("check", Plan::CHECK)
+        self.answer_for_instance("check", Plan::CHECK)
     }
 
     /// Finds all outcomes by exhaustive search, like `watershed explore`.
@@ -253,7 +263,7 @@ impl Checker {
     /// # Errors
     /// Returns the same errors as [`Self::check`].
     pub fn explore(&self) -> Result<Answer, Error> {
-        self.ask("explore", Plan::EXPLORE)
+        self.answer_for_instance("explore", Plan::EXPLORE)
     }
 
     /// Looks for a proof for every network and every input, and for a counterexample, like
@@ -269,6 +279,7 @@ impl Checker {
             let message = "`prove` does not accept the settings `keep_going` and `theorems`";
             return Err(Diagnostic::new(codes::USAGE, message).into());
         }
+
         let start = Instant::now();
         let budget = self.limits.starting_at(start);
         let mut checker = self.clone();
@@ -281,6 +292,7 @@ impl Checker {
                 .help("enable the feature `z3`")
                 .into());
         }
+
         let Model { sources, program, analysis } = &subject.model;
         let proof = Proof {
             files: &[],
@@ -291,10 +303,9 @@ impl Checker {
             analysis,
             found: &found,
         };
-        let obstacles =
-            crate::prove::view::obstacles::warnings(&checker.proof_problem(program, analysis)?);
+        let obstacles = obstacles::warnings(&checker.proof_problem(program, analysis)?);
         let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
-        Ok(Answer::of_proof(&proof, &warnings, start))
+        Ok(Answer::from_proof(&proof, &warnings, start))
     }
 
     /// Runs one schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`, with the reference evaluator,
@@ -309,8 +320,8 @@ impl Checker {
         let subject = Subject::closed(self.read()?)?;
         let warnings = subject.warnings.clone();
         let model = subject.runnable()?;
-        // This refuses a misspelled property.
-        self.problem(&model)?;
+        self.check_property_names(&model.program)?;
+
         let schedule = crate::replay::read_schedule(&model.program, "<schedule>", schedule)?;
         match crate::replay::alone(&model.program, &schedule, &budget) {
             Ok(replayed) => Ok(Replay::new(&model, replayed, &warnings)),
@@ -319,24 +330,25 @@ impl Checker {
         }
     }
 
-    fn ask(&self, command: &str, plan: Plan) -> Result<Answer, Error> {
+    /// Answers `check` or `explore`, which differ only in their plan.
+    fn answer_for_instance(&self, command: &str, plan: Plan) -> Result<Answer, Error> {
         let start = Instant::now();
         let budget = self.limits.starting_at(start);
         let subject = self.load()?;
         let decided = self.decide(&subject, plan, &budget, &mut Silent)?;
-        let names = Default::default();
-        let case = decided.case(command, &names);
-        // With unknown inputs, the facts of the model are only one case, which can explain only its
-        // own violation.
-        let examines =
-            subject.open.is_none() || !vacuous::unreached(case.program, case.answer).is_empty();
-        let vacuity =
-            examines.then(|| vacuous::examine(&case, self.limits.reductions, false, &budget));
-        let case = Case { vacuity: vacuity.as_ref(), ..case };
-        Ok(Answer::of_case(
-            &case,
-            &[subject.warnings.clone(), warnings(&case, &[])].concat(),
-            start,
-        ))
+        let no_file_names = Default::default();
+        let mut case = decided.case(command, &no_file_names);
+
+        // With unknown inputs, the model has only one of many valuations. That can explain why a
+        // `reachable` property fails for it, but a rule that never fires here may fire for others.
+        let has_unknowns = subject.open.is_some();
+        let vacuity;
+        if !has_unknowns || !vacuous::unreached(case.program, case.answer).is_empty() {
+            vacuity = vacuous::examine(&case, self.limits.reductions, false, &budget);
+            case.vacuity = Some(&vacuity);
+        }
+
+        let warnings = [subject.warnings.clone(), warnings(&case, &[])].concat();
+        Ok(Answer::from_case(&case, &warnings, start))
     }
 }

@@ -1,5 +1,7 @@
-//! Decides the questions of a [`Checker`]. The public methods and the commands all get their
-//! verdicts and refusals here.
+//! Selects the goals of a [`Checker`], and has `verify` decide them.
+//!
+//! The public methods and the commands all come through here, so they agree on verdicts and on
+//! which programs they reject.
 
 use crate::check::Case;
 use crate::error::{no_nodes, no_solver, runtime_error_diagnostic};
@@ -10,6 +12,7 @@ use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, unsupported};
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
@@ -37,6 +40,7 @@ pub trait Host: Watcher {
 }
 
 /// A host that shows nothing.
+// RENAME: SilentHost
 pub struct Silent;
 
 impl Watcher for Silent {
@@ -46,36 +50,51 @@ impl Watcher for Silent {
 impl Host for Silent {}
 
 /// An answer, and the instance that it is about.
+// RENAME: DecidedInstance
 pub struct Decided<'m> {
     /// The model. If the runs of the answer belong to a valuation, it has these values.
     pub model: Cow<'m, Model>,
+    /// The verdict with its evidence.
     pub answer: Answer,
-    /// The cases of the unknown inputs.
+    /// The cases into which the search has split the unknown inputs, if the program has any.
     pub valuations: Option<valuations::Searched>,
 }
 
 impl<'m> Decided<'m> {
-    /// Pairs an answer with the instance that was `found`, or else with `model`. It is an error if
-    /// the search has met values that break a law of a declared type, because the program then has
-    /// no meaning.
-    pub fn new(model: &'m Model, found: Option<Read>, answer: Answer) -> Result<Self, Error> {
-        let model = found.and_then(Read::into_model).map_or(Cow::Borrowed(model), Cow::Owned);
+    /// Pairs an answer with the instance of its runs: `counterexample` if the search has chosen its
+    /// own inputs, and otherwise `model`.
+    ///
+    /// # Errors
+    /// Fails if the search has met values that break a law of a declared type, because the program
+    /// then has no meaning.
+    fn new(model: &'m Model, counterexample: Option<Read>, answer: Answer) -> Result<Self, Error> {
+        let model = match counterexample.and_then(Read::into_model) {
+            Some(instance) => Cow::Owned(instance),
+            None => Cow::Borrowed(model),
+        };
         if answer.basis == Basis::Bound(Bound::Law) {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
         Ok(Decided { model, answer, valuations: None })
     }
 
-    /// Returns the answer in the form that views take. `names` is as for [`Case::new`].
-    pub fn case<'a>(&'a self, command: &'a str, names: &'a [Vec<String>; 2]) -> Case<'a> {
+    /// Returns the answer in the form that views take, with the given [`Case::files`] and
+    /// [`Case::shell_words`].
+    pub fn case<'a>(
+        &'a self,
+        command: &'a str,
+        [files, shell_words]: &'a [Vec<String>; 2],
+    ) -> Case<'a> {
         let Model { sources, program, analysis } = &*self.model;
         Case {
             valuations: self.valuations.as_ref(),
-            ..Case::new(command, [&names[0], &names[1]], sources, (program, analysis), &self.answer)
+            ..Case::new(command, [files, shell_words], sources, (program, analysis), &self.answer)
         }
     }
 }
 
+// The commands call these stages one by one, but they are not part of the API.
+#[doc(hidden)]
 impl Checker {
     /// Applies the settings to the plan of a command.
     pub fn plan(&self, plan: Plan) -> Plan {
@@ -86,7 +105,7 @@ impl Checker {
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
     pub fn problem<'m>(&self, model: &'m Model) -> Result<Problem<'m>, Error> {
-        self.selected(&model.program, &model.analysis)
+        self.select_goals(&model.program, &model.analysis)
     }
 
     /// Returns what `prove` is asked about a program, or an error if a selected property is missing
@@ -96,7 +115,7 @@ impl Checker {
         program: &'m Program,
         analysis: &'m Analysis,
     ) -> Result<Problem<'m>, Error> {
-        let problem = self.selected(program, analysis)?.for_any_inputs();
+        let problem = self.select_goals(program, analysis)?.for_any_inputs();
         if problem.goals.count() == 0 {
             let message = "`--property` selects only the key of an input, which `prove` assumes";
             return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message)
@@ -106,38 +125,37 @@ impl Checker {
         Ok(problem)
     }
 
-    fn selected<'m>(
+    /// Returns the problem with only the selected properties, or with all goals if none is
+    /// selected.
+    fn select_goals<'m>(
         &self,
         program: &'m Program,
         analysis: &'m Analysis,
     ) -> Result<Problem<'m>, Error> {
-        let is_declared =
-            |name: &str| program.properties.iter().any(|property| program.is_named(property, name));
-        if let Some(name) = self.properties.iter().find(|name| !is_declared(name)) {
-            let all: Vec<String> = program
-                .properties
-                .iter()
-                .map(|one| format!("`{}`", program.show_property(one)))
-                .collect();
-            let help = if all.is_empty() {
-                "the program has none; declare one with `never` or `finally`".to_string()
-            } else {
-                format!("the program has {}", all.join(", "))
-            };
-            let message = format!("expected a property after `--property`, found `{name}`");
-            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help).into());
-        }
+        self.check_property_names(program)?;
         let problem = Problem::new(program, analysis);
+        if self.properties.is_empty() {
+            return Ok(problem);
+        }
         let is_selected =
             |property: &_| self.properties.iter().any(|name| program.is_named(property, name));
-        Ok(if self.properties.is_empty() {
-            problem
-        } else {
-            problem.without_outcome().with_properties(is_selected)
-        })
+        Ok(problem.without_outcome().with_properties(is_selected))
     }
 
-    /// Answers for the program's own instance, or for all values of its unknown inputs.
+    /// Fails if a selected property is not declared, so that a misspelled name cannot pass a check.
+    pub(crate) fn check_property_names(&self, program: &Program) -> Result<(), Error> {
+        for name in &self.properties {
+            if !program.properties.iter().any(|property| program.is_named(property, name)) {
+                return Err(no_such_property(program, name).into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Decides the goals for the program's own instance, or for all values of its unknown inputs.
+    ///
+    /// # Errors
+    /// Fails as [`Self::check`] does after it has read the program.
     pub fn decide<'m>(
         &self,
         subject: &'m Subject,
@@ -148,23 +166,34 @@ impl Checker {
         let model = &subject.model;
         let problem = self.problem(model)?;
         let plan = self.plan(plan);
+
         if let Some(open) = &subject.open {
             check_unknowns(open, &model.sources)?;
-            let outcome = valuations::search(open, |_| true, problem.goals, plan, budget, host)
-                .map_err(|why| without_answer(why, &model.sources))?;
-            let decided = Decided::new(model, outcome.found, outcome.answer)?;
-            return Ok(Decided { valuations: Some(outcome.searched), ..decided });
+            tracing::info!("the program has unknown inputs, so they are searched case by case");
+            let result = valuations::search(open, |_| true, problem.goals, plan, budget, host)
+                .map_err(|why| valuation_error(why, &model.sources))?;
+            let decided = Decided::new(model, result.found, result.answer)?;
+            return Ok(Decided { valuations: Some(result.searched), ..decided });
         }
+
         let answer = if model.program.nodes.is_empty() {
-            let proved = decide_by_rules(&problem, plan, Clock::default(), budget);
-            proved.filter(|_| !model.program.rules.is_empty()).ok_or_else(no_nodes)?
+            tracing::info!("there are no nodes to run, so only the rules can decide the goals");
+            match decide_by_rules(&problem, plan, Clock::default(), budget) {
+                Some(answer) if !model.program.rules.is_empty() => answer,
+                _ => return Err(no_nodes().into()),
+            }
         } else {
             host.search(model, &problem, plan, budget)?
         };
         Decided::new(model, None, answer)
     }
 
-    /// Looks for a proof for every network and every input, and for a counterexample.
+    /// Looks for a proof for every network and every input, and for a counterexample. See [`prove`]
+    /// for `on_interim`.
+    ///
+    /// # Errors
+    /// Fails if the selection of properties is invalid, a rule fails in a reachable step, or a
+    /// declared type breaks its laws.
     pub fn find_proof(
         &self,
         subject: &Subject,
@@ -175,13 +204,24 @@ impl Checker {
         let Subject { model, bare, .. } = subject;
         let problem =
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
-        let found = prove(&problem, budget, self.limits.instance(), watch, on_interim);
-        let found = found.map_err(|failure| Error::with_failing_run(model, &failure))?;
-        model
-            .program
-            .broken_law()
-            .map_or(Ok(found), |broken| Err(Error::new(&model.sources, [broken])))
+        let result = prove(&problem, budget, self.limits.instance(), watch, on_interim)
+            .map_err(|failure| Error::with_failing_run(model, &failure))?;
+        if let Some(broken_law) = model.program.broken_law() {
+            return Err(Error::new(&model.sources, [broken_law]));
+        }
+        Ok(result)
     }
+}
+
+fn no_such_property(program: &Program, name: &str) -> Diagnostic {
+    let help = if program.properties.is_empty() {
+        "the program has none; declare one with `never` or `finally`".to_string()
+    } else {
+        let quote = |property| format!("`{}`", program.show_property(property));
+        format!("the program has {}", program.properties.iter().map(quote).join(", "))
+    };
+    let message = format!("expected a property after `--property`, found `{name}`");
+    Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help)
 }
 
 /// Refuses a program whose unknown inputs cannot be searched.
@@ -192,12 +232,11 @@ fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
     if open.program.nodes.is_empty() {
         return Err(no_nodes().into());
     }
-    let of_constants = || {
-        unsupported::UNKNOWN_CONSTANTS
-            .refusal(&open.program)
-            .filter(|_| !open.unknowns.constants.is_empty())
-    };
-    if let Some(refusal) = unsupported::UNKNOWN_INPUTS.refusal(&open.program).or_else(of_constants)
+    if let Some(refusal) = unsupported::UNKNOWN_INPUTS.refusal(&open.program) {
+        return Err(Error::new(sources, [refusal]));
+    }
+    if !open.unknowns.constants.is_empty()
+        && let Some(refusal) = unsupported::UNKNOWN_CONSTANTS.refusal(&open.program)
     {
         return Err(Error::new(sources, [refusal]));
     }
@@ -205,11 +244,12 @@ fn check_unknowns(open: &Open, sources: &SourceMap) -> Result<(), Error> {
 }
 
 /// Explains why a search of unknown inputs has no answer.
-fn without_answer(why: NoAnswer, sources: &SourceMap) -> Error {
+fn valuation_error(why: NoAnswer, sources: &SourceMap) -> Error {
     match why {
         NoAnswer::Assumption(finding) => Error::new(sources, [*finding]),
         NoAnswer::Contradictory => {
-            let message = "the assumptions contradict each other: no values of the unknown constants satisfy all of them";
+            let message = "the assumptions contradict each other: no values of the unknown \
+                constants satisfy all of them";
             Diagnostic::new(codes::CONTRADICTORY, message)
                 .help("remove or change an `assume` declaration")
                 .into()

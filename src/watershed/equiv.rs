@@ -13,8 +13,8 @@ pub struct EquivCase {
     pub files: [Vec<String>; 2],
     /// The arguments that pass each program to another command, quoted for a shell.
     pub shell_words: [Vec<String>; 2],
-    /// The programs.
+    /// The two programs, in the order of the command line.
     pub sides: [Model; 2],
-    /// The answer.
+    /// The result of comparing them.
     pub compared: Compared,
 }

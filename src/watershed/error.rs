@@ -22,7 +22,10 @@ use verify::read::Model;
 #[derive(Clone)]
 pub struct Error {
     /// The errors and the warnings that came with them, grouped by the texts that they point into.
+    #[doc(hidden)]
     pub reports: Vec<(SourceMap, Vec<Diagnostic>)>,
+    /// The run that leads to a runtime error, as [`Self::schedule()`] returns it.
+    #[doc(hidden)]
     pub schedule: Option<String>,
 }
 
@@ -38,12 +41,18 @@ impl Error {
     pub fn schedule(&self) -> Option<&str> {
         self.schedule.as_deref()
     }
+}
 
+// The commands build and take apart errors with these, but they are not part of the API.
+#[doc(hidden)]
+impl Error {
+    /// Creates an error from diagnostics whose spans point into `sources`.
     pub fn new(sources: &SourceMap, diagnostics: impl Into<Vec<Diagnostic>>) -> Self {
         (sources.clone(), diagnostics.into()).into()
     }
 
-    /// Fails unless there are no errors. They must have no place in a file.
+    /// Fails with `errors` if there are any. They must have no spans, since no sources are
+    /// attached.
     pub fn if_any(errors: Vec<Diagnostic>) -> Result<(), Self> {
         if errors.is_empty() { Ok(()) } else { Err(errors.into()) }
     }
@@ -59,6 +68,7 @@ impl Error {
         Error { schedule, ..Error::failing_rule(&model.sources, &model.program, failure) }
     }
 
+    /// Iterates over the errors and warnings of all reports.
     pub fn diagnostics(&self) -> impl Iterator<Item = &Diagnostic> {
         self.reports.iter().flat_map(|(_, diagnostics)| diagnostics)
     }
@@ -66,9 +76,10 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.reports.iter().try_for_each(|(sources, diagnostics)| {
-            f.write_str(&render(sources, diagnostics, false))
-        })
+        for (sources, diagnostics) in &self.reports {
+            f.write_str(&render(sources, diagnostics, false))?;
+        }
+        Ok(())
     }
 }
 
@@ -138,24 +149,23 @@ pub fn no_solver() -> Diagnostic {
 
 /// Returns the diagnostic for a rule that fails with a runtime error in the last step of a
 /// schedule.
-pub fn runtime_error_diagnostic(program: &Program, report: &RuntimeFailure) -> Diagnostic {
-    let Stop::RuntimeError { rule, error } = report.error else {
+pub fn runtime_error_diagnostic(program: &Program, failure: &RuntimeFailure) -> Diagnostic {
+    let Stop::RuntimeError { rule: rule_id, error } = failure.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
-    // Observer rules have numbers of their own. The replay tells whether an observer rule failed.
-    let replayed = failing_step_in(&mut FAST(program, &Budget::default()), &report.schedule);
-    let rule = replayed
-        .as_ref()
-        .and_then(|step| step.failing_rule(program))
-        .or(program.rules.get(rule.0 as usize));
-    let finding = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
-    if report.schedule.steps().next().is_none() {
-        return finding.help("it fails in the initial state, before any node takes a step");
+
+    // Observer rules and ordinary rules are numbered separately, so the identifier is ambiguous. A
+    // replay tells which of the two has failed.
+    let failing_step = failing_step_in(&mut FAST(program, &Budget::default()), &failure.schedule);
+    let replayed_rule = failing_step.as_ref().and_then(|step| step.failing_rule(program));
+    let rule = replayed_rule.or(program.rules.get(rule_id.0 as usize));
+
+    let diagnostic = rule_failure(error, rule.map(|rule| rule.span), "in a reachable step");
+    if failure.schedule.steps().next().is_none() {
+        return diagnostic.help("it fails in the initial state, before any node takes a step");
     }
-    finding.help(format!(
-        "it fails in the last step of this schedule: {}",
-        report.schedule.show(program)
-    ))
+    let schedule = failure.schedule.show(program);
+    diagnostic.help(format!("it fails in the last step of this schedule: {schedule}"))
 }
 
 /// Returns the diagnostic for a runtime error in a rule. `when` ends the message, as in

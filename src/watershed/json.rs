@@ -1,9 +1,12 @@
-//! The objects that commands print with `--format json` (interface, *JSON*).
+//! The objects that commands print with `--format json` (`docs/interface.md`, *JSON*).
 //!
 //! An object starts with the fields that the interface defines, in the same order. All of them are
 //! always present, and unknown ones are `null`. Additional fields follow after `statistics`. Facts
 //! are sorted by their text. If a command runs twice with the same input, only `wall_seconds` and
 //! `peak_bytes` differ.
+//!
+//! The names and doc comments of these types are output too, because `docs/schema.json` is
+//! generated from them.
 
 mod classification;
 mod diagnostic;
@@ -37,8 +40,9 @@ pub use valuations::{CaseObject, ValuationsObject};
 
 use crate::check::Case;
 use crate::keywords::{ClassName, Network, RefusalScope, RefusalVerdict};
-use crate::view::{advice, scope};
-use dedalus::program::{Program, Property};
+use crate::view::{self, advice, scope};
+use analysis::Theorem;
+use dedalus::program::Program;
 use report::words::{shown, shown_models};
 use schemars::JsonSchema;
 use semantics::budget::Bound;
@@ -74,7 +78,7 @@ impl<T> Envelope<T> {
 
 /// The costs of an answer.
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
-#[schemars(transform = require_what_the_interface_fixes)]
+#[schemars(transform = require_only_promised_fields)]
 pub struct Statistics {
     /// The number of distinct states. If there were several searches, this is the sum over those
     /// that the answer is based on.
@@ -101,7 +105,7 @@ pub struct Statistics {
 
 /// The answer of `check` and `explore`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-#[schemars(transform = require_what_the_interface_fixes)]
+#[schemars(transform = require_only_promised_fields)]
 pub struct CheckObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
@@ -246,6 +250,12 @@ pub struct TheoremObject {
     pub argument: &'static str,
 }
 
+impl TheoremObject {
+    fn new(Theorem { name, source, argument, .. }: Theorem) -> Self {
+        TheoremObject { name, source, argument }
+    }
+}
+
 impl CheckObject {
     /// Creates the object for the answer of `check` or `explore`.
     pub fn new(
@@ -254,11 +264,16 @@ impl CheckObject {
         statistics: Statistics,
     ) -> Self {
         let Case { program, analysis, answer, sources, .. } = *case;
-        let findings = &answer.known;
-        let search = &findings.statistics;
-        let complete = findings.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
+        let known = &answer.known;
+        let search = &known.statistics;
+        let complete = known.has_all_facts(program) || matches!(answer.basis, Basis::Theorem(_));
         // If the search is incomplete, an empty list does not mean that there are no such facts.
-        let known = |facts: &[_]| (complete || !facts.is_empty()).then(|| shown(program, facts));
+        let if_known = |facts: &[_]| {
+            if complete || !facts.is_empty() { Some(shown(program, facts)) } else { None }
+        };
+        let chosen =
+            if program.choices.is_empty() { None } else { Some(shown(program, &known.chosen)) };
+
         CheckObject {
             program: case.files.to_vec(),
             class: analysis.classification.class.into(),
@@ -267,27 +282,23 @@ impl CheckObject {
             basis: answer.basis.to_string(),
             nodes: nodes(program),
             outputs: outputs(program),
-            certain: findings.certain.as_ref().map(|facts| shown(program, facts)),
-            contested: known(&findings.contested),
-            undecided: known(&findings.undecided),
-            chosen: (!program.choices.is_empty()).then(|| shown(program, &findings.chosen)),
-            ultimate_models: shown_models(program, &findings.models),
-            models_complete: findings.models_complete,
+            certain: known.certain.as_ref().map(|facts| shown(program, facts)),
+            contested: if_known(&known.contested),
+            undecided: if_known(&known.undecided),
+            chosen,
+            ultimate_models: shown_models(program, &known.models),
+            models_complete: known.models_complete,
             witness: witness(case),
             invariants: invariants(case),
             diagnostics,
             statistics,
             confluent: answer.goal_status(Goal::Outcome).holds(),
             network: program.order.into(),
-            serial: program
-                .node_ids()
-                .filter(|&node| program.is_serial(node))
-                .map(|node| program.show_node(node))
-                .collect(),
+            serial: view::serial_nodes(program),
             drift: program.delivery.drift,
             constants: program.given_constants.clone(),
             faults: FaultLimitsObject::new(program),
-            models_found: findings.models_found,
+            models_found: known.models_found,
             contested_complete: complete,
             frontier: search.frontier,
             copies_cap: search.cap,
@@ -297,22 +308,16 @@ impl CheckObject {
             theorem: theorem(case),
             edb: classification::edb(program),
             assumptions: scope::sentences(program, sources, &answer.restrictions),
-            unexamined: scope::unexamined(sources, &findings.unexamined),
+            unexamined: scope::unexamined(sources, &known.unexamined),
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {
                 Basis::Bound(bound) => advice::advice(program, analysis, bound, answer),
                 _ => Vec::new(),
             },
-            why: case.in_depth.then(|| {
-                crate::view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect()
-            }),
+            why: explanations(case),
             valuations: case.valuations.map(ValuationsObject::new),
-            sizes: case.sizes.map(if case.is_verified() {
-                SizesObject::complete
-            } else {
-                SizesObject::stopped
-            }),
+            sizes: checked_sizes(case),
         }
     }
 }
@@ -329,7 +334,24 @@ pub fn outputs(program: &Program) -> Vec<String> {
 
 fn theorem(case: &Case<'_>) -> Option<TheoremObject> {
     let Basis::Theorem(theorem) = case.answer.basis else { return None };
-    Some(TheoremObject { name: theorem.name, source: theorem.source, argument: theorem.argument })
+    Some(TheoremObject::new(theorem))
+}
+
+/// Explains the runs of an answer, if `--why` asks for that.
+fn explanations(case: &Case<'_>) -> Option<Vec<RunWhyObject>> {
+    if !case.in_depth {
+        return None;
+    }
+    Some(view::runs::of_case(case).iter().flat_map(RunWhyObject::all).collect())
+}
+
+fn checked_sizes(case: &Case<'_>) -> Option<SizesObject> {
+    let sizes = case.sizes?;
+    if case.is_verified() {
+        Some(SizesObject::complete(sizes))
+    } else {
+        Some(SizesObject::stopped(sizes))
+    }
 }
 
 /// Returns the two runs with different outcomes, if there are any.
@@ -342,24 +364,22 @@ pub fn witness(case: &Case<'_>) -> Option<WitnessObject> {
 /// Returns the answer for each property.
 pub fn invariants(case: &Case<'_>) -> Vec<InvariantObject> {
     let program = case.program;
-    let runs = || case.answer.violations.iter().chain(&case.answer.examples);
-    let object = |(index, property): (usize, &Property)| match case
-        .answer
-        .goal_status(Goal::Property(index))
-    {
-        status @ (GoalStatus::Fails | GoalStatus::Holds(_)) => {
-            match runs().find(|run| run.property == *property) {
-                Some(run) => InvariantObject::violated(program, property, &run.violation),
-                None => InvariantObject::new(program, property, status.holds()),
+    let mut objects = Vec::new();
+    for (index, property) in program.properties.iter().enumerate() {
+        let status = case.answer.goal_status(Goal::Property(index));
+        objects.push(match (status, case.run_for(property)) {
+            // A property that holds has a run if it is `reachable`.
+            (GoalStatus::Fails | GoalStatus::Holds(_), Some(run)) => {
+                InvariantObject::violated(program, property, &run.violation)
             }
-        }
-        GoalStatus::FailsFor(other) => InvariantObject {
-            case: Some(other.to_string()),
-            ..InvariantObject::new(program, property, Some(false))
-        },
-        status => InvariantObject::new(program, property, status.holds()),
-    };
-    program.properties.iter().enumerate().map(object).collect()
+            (GoalStatus::FailsFor(inputs), _) => InvariantObject {
+                case: Some(inputs.to_string()),
+                ..InvariantObject::new(program, property, Some(false))
+            },
+            _ => InvariantObject::new(program, property, status.holds()),
+        });
+    }
+    objects
 }
 
 /// The object of a command without an answer. Its input is wrong, or a limit ended it.
@@ -462,20 +482,19 @@ impl Refusal {
     }
 }
 
-/// Makes fields optional if the interface does not define them. This applies to reports, their
-/// statistics and diagnostics.
-pub(crate) fn require_what_the_interface_fixes(schema: &mut schemars::Schema) {
-    const REPORT: &str = "schema command program class verdict scope basis nodes outputs certain contested undecided \
-                          ultimate_models models_complete witness invariants diagnostics statistics";
-    const STATISTICS: &str =
-        "states transitions local_steps schedules duplicates solver_calls wall_seconds peak_bytes";
+/// Makes the schema of a report, of its statistics or of a diagnostic require only the fields that
+/// `docs/interface.md` promises.
+fn require_only_promised_fields(schema: &mut schemars::Schema) {
+    const REPORT: &str = "schema command program class verdict scope basis nodes outputs certain \
+        contested undecided ultimate_models models_complete witness invariants diagnostics \
+        statistics";
+    const STATISTICS: &str = "states transitions local_steps schedules duplicates solver_calls \
+        wall_seconds peak_bytes";
     const DIAGNOSTIC: &str = "code severity message file line column";
-    let fixed = [REPORT, STATISTICS, DIAGNOSTIC]
-        .map(str::split_whitespace)
-        .into_iter()
-        .flatten()
-        .collect::<Vec<_>>();
+
+    let promised: Vec<&str> =
+        [REPORT, STATISTICS, DIAGNOSTIC].into_iter().flat_map(str::split_whitespace).collect();
     if let Some(required) = schema.get_mut("required").and_then(serde_json::Value::as_array_mut) {
-        required.retain(|field| field.as_str().is_some_and(|field| fixed.contains(&field)));
+        required.retain(|field| field.as_str().is_some_and(|field| promised.contains(&field)));
     }
 }

@@ -1,12 +1,13 @@
 //! The closed sets of words in answers, such as the verdicts of each command.
 //!
 //! Each word is spelled once, so that the text, the JSON object and its schema cannot disagree. The
-//! fields in [`answer`](crate::json) say what the words mean.
+//! fields in [`json`](crate::json) say what the words mean.
 
 /// Converts an enum into one that has variants with the same names, and drops their data.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! convert {
+    // `keywords!` takes this arm for an enum without `from`.
     (=> $name:ident $variants:tt) => {};
     ($source:ty => $name:ident { $($variant:ident),+ }) => {
         impl<T: std::borrow::Borrow<$source>> From<T> for $name {
@@ -23,7 +24,10 @@ macro_rules! convert {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! keywords {
-    ($(#[$doc:meta] $name:ident $(from $source:ty)? { $($variant:ident = $word:literal),+ $(,)? })+) => {$(
+    ($(
+        #[$doc:meta]
+        $name:ident $(from $source:ty)? { $($variant:ident = $word:literal),+ $(,)? }
+    )+) => {$(
         #[$doc]
         #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
         #[schemars(inline)]
@@ -49,68 +53,127 @@ macro_rules! keywords {
 
 keywords! {
     /// The smallest sublanguage that contains a program.
-    ClassName from analysis::Class { DedalusPlus = "dedalus+", DedalusS = "dedalus-s", Dedalus = "dedalus" }
+    ClassName from analysis::Class {
+        DedalusPlus = "dedalus+",
+        DedalusS = "dedalus-s",
+        Dedalus = "dedalus",
+    }
+
     /// The order in which the network delivers messages.
     Network from dedalus::program::Order { Any = "any", Fifo = "fifo" }
+
     /// The severity of a diagnostic.
     Level from dedalus::diagnostic::Severity { Error = "error", Warning = "warning" }
+
     /// The verdict of a command that a limit ended before it had an answer.
     RefusalVerdict { Inconclusive = "inconclusive" }
+
     /// The scope of that verdict.
     RefusalScope { Bounded = "bounded" }
+
     /// The verdict of `run`.
-    RunVerdict { Violated = "violated", Ended = "ended", Left = "left", Inconclusive = "inconclusive" }
+    RunVerdict {
+        Violated = "violated",
+        Ended = "ended",
+        Left = "left",
+        Inconclusive = "inconclusive",
+    }
+
     /// How `run` evaluates a program.
     RunSemantics { Asynchronous = "asynchronous", Stratified = "stratified" }
+
     /// The verdict of `replay`.
-    ReplayVerdict { Reproduced = "reproduced", NotReproduced = "not-reproduced", Inconclusive = "inconclusive" }
+    ReplayVerdict {
+        Reproduced = "reproduced",
+        NotReproduced = "not-reproduced",
+        Inconclusive = "inconclusive",
+    }
+
     /// The verdict of `test`.
     TestVerdict { Met = "met", NotMet = "not-met" }
+
     /// Whether one program meets its expectations.
     TestResult { Met = "met", NotMet = "not-met", None = "none" }
+
     /// The verdict on a program that `test` has checked.
     ProgramVerdict {
-        Confluent = "confluent", Holds = "holds", Diffluent = "diffluent", Violated = "violated",
-        Inconclusive = "inconclusive", Error = "error",
+        Confluent = "confluent",
+        Holds = "holds",
+        Diffluent = "diffluent",
+        Violated = "violated",
+        Inconclusive = "inconclusive",
+        Error = "error",
     }
+
     /// The verdict of `prove --recheck`.
     RecheckVerdict { Accepted = "accepted", Refused = "refused", Inconclusive = "inconclusive" }
+
     /// The verdict of `equiv`.
     EquivVerdict from crate::equiv::question::Comparison {
-        Same = "same", Different = "different", Open = "inconclusive",
+        Same = "same",
+        Different = "different",
+        Open = "inconclusive",
     }
+
     /// One of two programs that are compared.
     EquivSide { First = "first", Second = "second" }
+
     /// Whether the facts of an input hold always or in one step.
     EdbKind { Static = "static", Event = "event" }
+
     /// Why a program is not in a smaller class.
     ClassReason from analysis::classify::ReasonKind {
-        EventFact = "event-fact", EventRelation = "event-relation", UnguardedAsync = "unguarded-async",
-        NegatedIdb = "negated-idb", AggregatedIdb = "aggregated-idb", NegatedCycle = "negated-cycle",
-        AggregatedCycle = "aggregated-cycle", ExactIdb = "exact-idb", ExactCycle = "exact-cycle", Merges = "merges",
+        EventFact = "event-fact",
+        EventRelation = "event-relation",
+        UnguardedAsync = "unguarded-async",
+        NegatedIdb = "negated-idb",
+        AggregatedIdb = "aggregated-idb",
+        NegatedCycle = "negated-cycle",
+        AggregatedCycle = "aggregated-cycle",
+        ExactIdb = "exact-idb",
+        ExactCycle = "exact-cycle",
+        Merges = "merges",
     }
+
     /// How a rule reads a relation.
     LiteralSign from analysis::dependency::Sign {
-        Positive = "positive", Negated = "negated", Aggregated = "aggregated", Exact = "exact",
+        Positive = "positive",
+        Negated = "negated",
+        Aggregated = "aggregated",
+        Exact = "exact",
     }
+
     /// Why the order of messages that meet in a rule can matter.
     MeetingCause from analysis::order::MeetingKind {
-        SameChannel = "same-channel", Scratches = "scratches", Growing = "growing",
+        SameChannel = "same-channel",
+        Scratches = "scratches",
+        Growing = "growing",
     }
+
     /// The kind of a point of order.
     PointKind {
-        Negated = "negated", Aggregated = "aggregated", Exact = "exact", SameChannel = "same-channel",
-        Scratches = "scratches", Growing = "growing",
+        Negated = "negated",
+        Aggregated = "aggregated",
+        Exact = "exact",
+        SameChannel = "same-channel",
+        Scratches = "scratches",
+        Growing = "growing",
     }
+
     /// What the rules say about the convergence of a relation.
     OutputStanding { Flagged = "flagged", Ends = "ends", Settles = "settles", Open = "open" }
+
     /// Why the rules do not show that a relation converges.
     SpoilerCause from analysis::polarity::Cause {
-        Latch = "latch", Unkept = "unkept", Cycle = "cycle", Counter = "counter",
+        Latch = "latch",
+        Unkept = "unkept",
+        Cycle = "cycle",
+        Counter = "counter",
     }
+
     /// The run that an explanation is about.
     ExplainedRun { Holds = "holds", Lacks = "lacks", Violation = "violation" }
 }
 
-// This has one word more than its source.
+// `from` cannot derive this conversion, because `Verdict` has no variant `Error`.
 convert!(verify::Verdict => ProgramVerdict { Confluent, Holds, Diffluent, Violated, Inconclusive });

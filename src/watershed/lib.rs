@@ -29,8 +29,34 @@
 //! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer
 //! example, under *In your Rust tests*.
 
-#[doc(hidden)]
-pub mod answer;
+// For maintainers: the API is what the `pub use` lines at the end export. The command line, the
+// language server and the papers are separate crates that need more than that, so most modules are
+// `#[doc(hidden)] pub`, and so are some members of `Checker`, `Error` and `Run`. Hidden items can
+// change at any time. Document them all the same, although `missing_docs` does not ask for it.
+//
+// From a program to an answer:
+//   checker    `Checker`: the settings, and a method for each question
+//   limits     turns the limits among these settings into a `Budget`
+//   load       reads the program, with its instance or the values of its unknown inputs
+//   decide     selects the goals, and passes them to the scheduler in `verify`
+//   answer     the results that users of the library get
+//   error      `Error`, which the commands return too
+//
+// The questions. A *view* turns a result into a `report::document::Document`, for people.
+//   check      what `check` and `explore` add to a verdict: races, vacuity, warnings, the view
+//   prove      proofs for all instances, their certificates, and the view
+//   equiv      compares the outcomes of two programs
+//   replay     runs one schedule with the reference evaluator
+//
+// Shared with the commands and the papers:
+//   view       the parts that several views have in common
+//   json       the objects of `--format json`
+//   keywords   the fixed words in these objects, such as verdicts
+//   sarif      `--format sarif`
+//   rewrite    writes a transformed program back as source text
+//   machine    measures memory
+
+mod answer;
 #[doc(hidden)]
 pub mod check;
 mod checker;

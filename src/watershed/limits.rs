@@ -17,21 +17,31 @@ const MAX_THREADS: NonZeroUsize = NonZeroUsize::new(1 << 10).expect("not zero");
 
 /// Limits on a search. `None` stands for the default.
 #[derive(Debug, Clone, Default)]
+// RENAME: CheckerLimits
 pub struct Limits {
+    /// The number of states that a search may explore.
     pub max_states: Option<usize>,
+    /// The number of transitions that a search may explore.
     pub max_transitions: Option<usize>,
+    /// The number of facts that one step of a node may have.
     pub max_facts: Option<usize>,
+    /// The number of bytes that may be allocated.
     pub max_memory: Option<usize>,
     /// Counts the bytes that `max_memory` limits.
     pub allocated: Option<fn() -> usize>,
+    /// The wall-clock time for one question.
     pub timeout: Option<Duration>,
+    /// The number of outcomes (ultimate models) that an answer may list.
     pub max_models: Option<usize>,
+    /// The state-space reductions that a search may use.
     pub reductions: Reductions,
+    /// The number of threads, by default one for each processor.
     pub threads: Option<NonZeroUsize>,
 }
 
 impl Limits {
     /// Returns a budget whose time starts at `start`.
+    // RENAME: budget_from
     pub fn starting_at(&self, start: Instant) -> Budget {
         let default = Budget::default();
         Budget {
@@ -48,6 +58,7 @@ impl Limits {
     }
 
     /// Returns the options for the search of an instance.
+    // RENAME: search_options
     pub fn instance(&self) -> instance::Options {
         let default = instance::Options::default();
         let max_models = self.max_models.unwrap_or(default.max_models);
@@ -58,8 +69,9 @@ impl Limits {
 /// Returns an error if nodes are named as faulty although no faults are allowed.
 pub fn faulty_without_faults(faults: &Faults) -> Option<Diagnostic> {
     let total = faults.omissions + faults.crashes + faults.restarts + faults.duplications;
+    if faults.nodes.is_none() || total > 0 {
+        return None;
+    }
     let message = "`--faulty` says which nodes can fail, but no option allows faults";
-    (faults.nodes.is_some() && total == 0).then(|| {
-        Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`")
-    })
+    Some(Diagnostic::new(codes::FAULT_PARAMETERS, message).help("add for example `--crashes 1`"))
 }

@@ -13,19 +13,18 @@ use verify::statistics::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit
 /// of a control group if that is smaller. Returns `None` if the system does not report it.
+// RENAME: memory_limit
 pub fn memory() -> Option<usize> {
-    let machine = fs::read_to_string("/proc/meminfo").ok().and_then(|text| total(&text));
-    machine
-        .into_iter()
-        .chain(groups())
-        .min()
-        .map(|bytes| usize::try_from(bytes).unwrap_or(usize::MAX))
+    let physical = fs::read_to_string("/proc/meminfo").ok().and_then(|text| parse_total(&text));
+    let bytes = cgroup_limits().into_iter().chain(physical).min()?;
+    Some(usize::try_from(bytes).unwrap_or(usize::MAX))
 }
 
 /// Returns how many bytes of this process are in physical memory. They include the allocations of
 /// Rust and of Z3, and the executable. Returns `None` if the system does not report it.
+// RENAME: resident_bytes
 pub fn resident() -> Option<usize> {
-    own_size("VmRSS:")
+    process_size("VmRSS:")
 }
 
 /// Returns the costs of an answer since `start`. `peak` measures the memory where the system does
@@ -39,23 +38,23 @@ pub fn statistics(searched: &SearchStatistics, start: Instant, peak: fn() -> usi
         duplicates: searched.duplicates,
         solver_calls: searched.solver_calls,
         wall_seconds: start.elapsed().as_secs_f64(),
-        peak_bytes: own_size("VmHWM:").unwrap_or_else(peak),
+        peak_bytes: process_size("VmHWM:").unwrap_or_else(peak),
     }
 }
 
 /// Returns a size from the status of this process, in bytes.
-fn own_size(name: &str) -> Option<usize> {
-    let bytes = size(&fs::read_to_string("/proc/self/status").ok()?, name)?;
+fn process_size(name: &str) -> Option<usize> {
+    let bytes = parse_size(&fs::read_to_string("/proc/self/status").ok()?, name)?;
     usize::try_from(bytes).ok()
 }
 
 /// Returns the value of `MemTotal` in `/proc/meminfo`, in bytes.
-fn total(meminfo: &str) -> Option<u64> {
-    size(meminfo, "MemTotal:")
+fn parse_total(meminfo: &str) -> Option<u64> {
+    parse_size(meminfo, "MemTotal:")
 }
 
-/// Returns the size after `name`, in bytes.
-fn size(text: &str, name: &str) -> Option<u64> {
+/// Finds a line such as `VmRSS:  1024 kB` by its `name`, and returns the size in bytes.
+fn parse_size(text: &str, name: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     let kibibytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
     kibibytes.checked_mul(1024)
@@ -63,10 +62,11 @@ fn size(text: &str, name: &str) -> Option<u64> {
 
 /// Returns the memory limits of the control groups of this process (version 1 and 2) and of all
 /// groups above them.
-fn groups() -> Vec<u64> {
+fn cgroup_limits() -> Vec<u64> {
     let mut limits = Vec::new();
-    let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    for line in own.lines() {
+    let memberships = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    for line in memberships.lines() {
+        // A line is `ID:CONTROLLERS:PATH`, and version 2 lists no controllers.
         let mut fields = line.splitn(3, ':').skip(1);
         let (Some(controllers), Some(path)) = (fields.next(), fields.next()) else { continue };
         let (root, file) = match controllers {
@@ -78,7 +78,7 @@ fn groups() -> Vec<u64> {
         for group in Path::new(path.trim_start_matches('/')).ancestors() {
             let text =
                 fs::read_to_string(Path::new(root).join(group).join(file)).unwrap_or_default();
-            limits.extend(limit(&text));
+            limits.extend(parse_limit(&text));
         }
     }
     limits
@@ -86,7 +86,7 @@ fn groups() -> Vec<u64> {
 
 /// Parses a limit. `max` means no limit. Version 1 has a number near 2⁶³ instead, which does not
 /// change a minimum.
-fn limit(text: &str) -> Option<u64> {
+fn parse_limit(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }
 
@@ -96,8 +96,14 @@ mod tests {
 
     #[test]
     fn files_are_read_as_linux_writes_them() {
-        assert_eq!(total("MemTotal:       24689764 kB\nMemFree: 1 kB\n"), Some(24_689_764 * 1024));
-        assert_eq!((total(""), total("MemTotal: many kB")), (None, None));
-        assert_eq!((limit("max\n"), limit("1048576\n"), limit("")), (None, Some(1_048_576), None));
+        assert_eq!(
+            parse_total("MemTotal:       24689764 kB\nMemFree: 1 kB\n"),
+            Some(24_689_764 * 1024)
+        );
+        assert_eq!((parse_total(""), parse_total("MemTotal: many kB")), (None, None));
+        assert_eq!(
+            (parse_limit("max\n"), parse_limit("1048576\n"), parse_limit("")),
+            (None, Some(1_048_576), None)
+        );
     }
 }

@@ -11,19 +11,23 @@ use semantics::simulate::Impossible;
 use semantics::violation::{check_violation, violating_part};
 
 /// A schedule and the result of its replay.
+// RENAME: ReplayedSchedule
 pub struct Replayed {
     /// What the schedule is supposed to prove, in words.
     pub claim: String,
+    /// The schedule that was replayed.
     pub schedule: Schedule,
+    /// What happened in each step.
     pub records: Vec<StepRecord>,
+    /// The contested fact, if the schedule is one of the two runs of a divergence.
     pub fact: Option<LocatedFact>,
-    /// The first property whose witness is the whole run, with the index of the step after which it
-    /// is.
+    /// The first property that it takes the whole run to violate (or to reach), with the index of
+    /// the step that does so.
     pub property: Option<(Property, usize)>,
     /// The run, if it is fair.
     pub lasso: Option<LassoRun>,
-    /// The facts that violate a property, or the property if it is violated because there is no
-    /// fact.
+    /// The facts that violate a property. The property itself is listed instead if a missing fact
+    /// or a generated one violates it.
     pub violations: Vec<String>,
     /// The facts that show `reachable` properties.
     pub reached: Vec<String>,
@@ -32,76 +36,105 @@ pub struct Replayed {
 }
 
 /// Why a replay has no result.
+// RENAME: ReplayStop
 pub enum Stop {
+    /// The schedule has an impossible step, or a rule fails with a runtime error.
     Wrong(Box<Diagnostic>),
+    /// A limit was reached.
     Bound(Bound),
 }
 
-/// Replays a schedule without a claim. It must be possible and, if it has a loop, a fair run.
+/// Replays a schedule that comes without a claim, and evaluates all properties on it. If it has a
+/// loop that is not a fair run, [`Replayed::failure`] says why.
+///
+/// # Errors
+/// Fails if a step is impossible, or if a limit is reached.
+// RENAME: replay_without_claim
 pub fn alone(program: &Program, schedule: &Schedule, budget: &Budget) -> Result<Replayed, Stop> {
-    let records = replay(program, schedule, budget).map_err(|step| stop(program, &step))?;
-    let mut violations = Vec::new();
-    let mut reached = Vec::new();
-    let mut shown = None;
-    for declared in &program.properties {
+    let has_loop = !schedule.cycle.is_empty();
+    let claim = if has_loop { "a fair run" } else { "a possible run" };
+    let mut replayed = Replayed {
+        claim: claim.to_string(),
+        schedule: schedule.clone(),
+        records: replay(program, schedule, budget).map_err(|step| stop(program, &step))?,
+        fact: None,
+        property: None,
+        lasso: None,
+        violations: Vec::new(),
+        reached: Vec::new(),
+        failure: None,
+    };
+
+    for property in &program.properties {
+        replayed.evaluate_property(program, property, budget)?;
+    }
+    // A limit must not look like the absence of a violation.
+    budget.check().map_err(Stop::Bound)?;
+
+    if has_loop {
+        match check_lasso(program, schedule, budget) {
+            Ok(lasso) => replayed.lasso = Some(lasso),
+            Err(LassoError::Impossible(step)) => return Err(stop(program, &step)),
+            Err(error) => replayed.failure = Some(error.diagnostic(program)),
+        }
+    }
+    Ok(replayed)
+}
+
+impl Replayed {
+    /// Records the facts with which the run violates a property, or reaches a `reachable` one.
+    fn evaluate_property(
+        &mut self,
+        program: &Program,
+        declared: &Property,
+        budget: &Budget,
+    ) -> Result<(), Stop> {
+        // An example of `reachable r` is a violation of `never r`.
         let property = &declared.as_searched();
-        let part = match violating_part(program, schedule, property, budget) {
+        let part = match violating_part(program, &self.schedule, property, budget) {
             Ok(Some(part)) => part,
             // A property that cannot be evaluated must not look as if it held.
             Err(step @ ImpossibleStep { why: Impossible::Observe(_), .. }) => {
                 return Err(stop(program, &step));
             }
             // If the loop cannot be repeated, `check_lasso` says why.
-            Ok(None) | Err(_) => continue,
+            Ok(None) | Err(_) => return Ok(()),
         };
-        let checked = check_violation(program, &part, property, budget);
-        let whole = checked.as_ref().ok().filter(|found| found.records.len() == records.len());
-        shown = shown.or(whole.map(|found| (*declared, found.at)));
-        match checked {
-            Ok(example) if declared.kind == PropertyKind::Reachable => {
-                reached.extend(example.facts)
-            }
-            Ok(violation)
-                if violation.facts.is_empty() || program.helpers.contains(&property.relation) =>
-            {
-                violations.push(program.show_property(property))
-            }
-            Ok(violation) => violations.extend(violation.facts),
-            Err(_) => {}
+        let Ok(violation) = check_violation(program, &part, property, budget) else {
+            return Ok(());
+        };
+
+        let needs_whole_run = violation.records.len() == self.records.len();
+        if needs_whole_run && self.property.is_none() {
+            self.property = Some((*declared, violation.at));
         }
+
+        if declared.kind == PropertyKind::Reachable {
+            self.reached.extend(violation.facts);
+        } else if violation.facts.is_empty() || program.helpers.contains(&property.relation) {
+            self.violations.push(program.show_property(property));
+        } else {
+            self.violations.extend(violation.facts);
+        }
+        Ok(())
     }
-    // A limit must not look like the absence of a violation.
-    budget.check().map_err(Stop::Bound)?;
-    let (claim, lasso, failure) = if schedule.cycle.is_empty() {
-        ("a possible run", None, None)
-    } else {
-        match check_lasso(program, schedule, budget) {
-            Ok(lasso) => ("a fair run", Some(lasso), None),
-            Err(LassoError::Impossible(step)) => return Err(stop(program, &step)),
-            Err(error) => ("a fair run", None, Some(error.diagnostic(program))),
-        }
-    };
-    let schedule = schedule.clone();
-    Ok(Replayed {
-        claim: claim.to_string(),
-        schedule,
-        records,
-        fact: None,
-        property: shown,
-        lasso,
-        violations,
-        reached,
-        failure,
-    })
 }
 
 /// Returns why a step is impossible: a limit was reached, or the schedule or the program has a
 /// mistake.
+// RENAME: stop_reason
 pub fn stop(program: &Program, step: &ImpossibleStep) -> Stop {
-    step.why.bound().map_or_else(|| Stop::Wrong(Box::new(step.diagnostic(program))), Stop::Bound)
+    match step.why.bound() {
+        Some(bound) => Stop::Bound(bound),
+        None => Stop::Wrong(Box::new(step.diagnostic(program))),
+    }
 }
 
-/// Parses a schedule. It may be empty only if the initial state violates a property.
+/// Parses a schedule. Diagnostics use `name` as the name of its file.
+///
+/// # Errors
+/// Fails if the text is invalid, or if it has no step although the initial state neither violates
+/// nor reaches a property.
 pub fn read_schedule(program: &Program, name: &str, text: &str) -> Result<Schedule, Error> {
     let fails_at_start = |property: &Property| {
         check_violation(program, &Schedule::default(), &property.as_searched(), &Budget::default())
@@ -109,13 +142,9 @@ pub fn read_schedule(program: &Program, name: &str, text: &str) -> Result<Schedu
     };
     let schedule = parse::parse(program, name, text)?;
     if schedule.steps().next().is_none() && !program.properties.iter().any(fails_at_start) {
-        let error = Diagnostic::new(
-            codes::EMPTY_SCHEDULE,
-            format!("expected a schedule in `{name}`, found no step"),
-        );
-        return Err(error
-            .help("a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`")
-            .into());
+        let message = format!("expected a schedule in `{name}`, found no step");
+        let help = "a step names a node and the messages that it receives: `n1 ; s{m(#s, a)}`";
+        return Err(Diagnostic::new(codes::EMPTY_SCHEDULE, message).help(help).into());
     }
     Ok(schedule)
 }

@@ -1,5 +1,8 @@
-//! Writes changed programs: the author's items with their comments, free names, and the layout of
-//! `watershed fmt`.
+//! Turns a transformed program back into source text, for commands such as `coordinate` and
+//! `reclaim`.
+//!
+//! A rewrite starts from the author's [`items`] with their comments, adds rules with [fresh
+//! names](names), and formats the result like `watershed fmt`.
 //!
 //! The text is parsed and checked again like any other program, so no answer relies on a rewrite
 //! being correct.
@@ -9,18 +12,20 @@ pub mod names;
 use dedalus::program::{Delivery, Program, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::ast::{
-    Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Spacing,
-    Term, TermKind, Time,
+    Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Rule,
+    Spacing, Term, TermKind, Time,
 };
 use dedalus::syntax::expand::locate_head;
 use dedalus::syntax::parser;
 use dedalus::syntax::print::print;
 use dedalus::syntax::singletons::singletons;
 use dedalus::syntax::visit::{change, read};
-use names::names_network;
+use itertools::Itertools;
+use names::is_node_fact;
 use std::collections::BTreeSet;
 
 /// Formats the text like `watershed fmt`, and without singleton variables.
+// RENAME: format_rewritten
 pub fn laid_out(text: String) -> String {
     let mut sources = SourceMap::new();
     let file = sources.add("<rewritten>", text.clone());
@@ -30,8 +35,8 @@ pub fn laid_out(text: String) -> String {
     if findings.is_empty() { print(&tree) } else { text }
 }
 
-/// Renames the variables that would get warning W0214. Generated rules have many, because they copy
-/// parts of other rules.
+/// Renames the variables that occur only once in their rule, which would get warning W0214.
+/// Generated rules have many, because they copy parts of other rules.
 pub fn anonymize_singletons(items: &mut [Item]) {
     if !items.iter().any(Item::marks_locations) {
         return;
@@ -40,9 +45,8 @@ pub fn anonymize_singletons(items: &mut [Item]) {
         let names: Vec<String> =
             singletons(item).into_iter().map(|(name, _)| name.to_string()).collect();
         let ItemKind::Rule(rule) = &mut item.kind else { continue };
-        for argument in
-            rule.body.iter_mut().flat_map(Literal::atoms_mut).flat_map(|atom| &mut atom.arguments)
-        {
+        let atoms = rule.body.iter_mut().flat_map(Literal::atoms_mut);
+        for argument in atoms.flat_map(|atom| &mut atom.arguments) {
             if let Argument::Expr(Expr { kind: ExprKind::Term(term), .. }) = argument
                 && matches!(term, TermKind::Variable(name) if names.contains(name))
             {
@@ -50,7 +54,7 @@ pub fn anonymize_singletons(items: &mut [Item]) {
             }
         }
 
-        // An equation needs a named variable, so the others get a prefix.
+        // Elsewhere, as in an equation, a variable needs a name, so `X` becomes `_X`.
         let mut taken = BTreeSet::new();
         read::parts([&*item], |part| taken.extend(part.variable().map(str::to_string)));
         change::parts([item], |part| {
@@ -65,114 +69,174 @@ pub fn anonymize_singletons(items: &mut [Item]) {
     }
 }
 
-/// Returns the options with which a text that [`items`] gives has the restrictions of `program`,
-/// which the command line may have set.
+/// Returns the options with which to read a rewrite of `program`, so that it keeps the restrictions
+/// on delivery that the command line may have set.
 pub fn options_like(program: &Program) -> resolve::Options {
     let Delivery { serial, drift, connections, .. } = &program.delivery;
-    resolve::Options {
-        // The text declares what is about single relations or nodes.
-        order: connections.is_empty().then_some(program.order),
-        serial: serial.iter().all(|&one| one == serial[0]).then(|| serial.contains(&true)),
-        drift: *drift,
-        ..resolve::Options::default()
+    let mut options = resolve::Options { drift: *drift, ..resolve::Options::default() };
+    // Options apply to the whole network. Restrictions on single relations or nodes come from
+    // declarations, which the rewrite keeps.
+    if connections.is_empty() {
+        options.order = Some(program.order);
     }
+    if serial.iter().all_equal() {
+        options.serial = Some(serial.contains(&true));
+    }
+    options
 }
 
 /// Returns the items of all files in order, without repeated rules. If the program does not declare
 /// its network or its outputs in one place, or the command line replaces them, new declarations
 /// come first.
+// RENAME: merged_items
 pub fn items(program: &Program, trees: &[Ast]) -> Vec<Item> {
-    let rules: BTreeSet<Span> = program.rules.iter().map(|rule| rule.head.span).collect();
-    let is_repeated = |name: &Name, head: Span| {
-        let relation = program.relation_named(&name.text).map(|id| program.relation(id));
-        !rules.contains(&head)
-            && relation.is_some_and(|relation| !relation.observer && !relation.normalised)
-    };
-    let span = Span::new(FileId(0), 0, 0);
-    let node = |&node| Term { kind: TermKind::Constant(program.constant(node)), span };
-    let network = Declaration::Nodes(program.nodes.iter().map(node).collect());
-    let output = |&id| Name { text: program.relation(id).name.clone(), span };
-    let outputs = Declaration::Output(program.outputs.iter().map(output).collect());
-    let all = || trees.iter().flat_map(|tree| &tree.items);
-    let is_network = |item: &&Item| match &item.kind {
-        ItemKind::Declaration(Declaration::Nodes(_)) => true,
-        ItemKind::Fact(fact) => names_network(program, &fact.atom),
+    let written: Vec<&Item> = trees.iter().flat_map(|tree| &tree.items).collect();
+    let network = network_declaration(program);
+    let outputs = output_declaration(program);
+    let replaces_network =
+        !is_declared_once(&network, &written, |item| declares_nodes(program, item));
+    let replaces_outputs = !is_declared_once(&outputs, &written, declares_outputs);
+
+    let resolved_heads: BTreeSet<Span> = program.rules.iter().map(|rule| rule.head.span).collect();
+    let mut kept = copy_except(&written, |item| match &item.kind {
+        ItemKind::Include(_) => true,
+        // A rewrite renames messages and adds columns to them, so the names of their columns would
+        // no longer fit.
+        ItemKind::Declaration(Declaration::Message(..)) => true,
+        ItemKind::Rule(rule) => is_duplicate(program, &resolved_heads, rule),
+        _ if declares_nodes(program, item) => replaces_network,
+        _ if declares_outputs(item) => replaces_outputs,
         _ => false,
-    };
-    let is_output =
-        |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Output(_)));
-    let is_only = |declaration: &Declaration, mut same: Vec<&Item>| {
-        let only = same.pop().filter(|_| same.is_empty());
-        only.is_some_and(|item| matches!(&item.kind, ItemKind::Declaration(one) if names(one) == names(declaration)))
-    };
-    let keeps_network = is_only(&network, all().filter(is_network).collect());
-    let keeps_outputs = is_only(&outputs, all().filter(is_output).collect());
-    let mut kept: Vec<Item> = Vec::new();
-    // The comments of an item that is left out move to the next item.
-    let mut comments = Vec::new();
-    for item in all() {
-        let is_left_out = match &item.kind {
-            // A rewrite renames messages and adds columns to them, so the names of their columns
-            // would no longer fit.
-            ItemKind::Include(_) | ItemKind::Declaration(Declaration::Message(..)) => true,
-            ItemKind::Rule(rule) => is_repeated(&rule.head.name, rule.head.span),
-            _ => is_network(&item) && !keeps_network || is_output(&item) && !keeps_outputs,
-        };
-        let mut item = item.clone();
-        comments.append(&mut item.leading);
-        if !is_left_out {
-            item.leading = std::mem::take(&mut comments);
-            kept.push(item);
-        }
+    });
+
+    let mut items = Vec::new();
+    if replaces_network {
+        items.push(generated_item(network));
     }
-    let declared = |declaration| Item {
-        kind: ItemKind::Declaration(declaration),
-        span,
-        leading: Vec::new(),
-        trailing: Vec::new(),
-        spaced: false,
-    };
-    let network = (!keeps_network).then(|| declared(network));
-    let outputs = (!keeps_outputs && !program.outputs.is_empty()).then(|| declared(outputs));
-    let mut items: Vec<Item> = network.into_iter().chain(outputs).collect();
-    if let (Some(first), Some(next)) = (items.first_mut(), kept.first_mut()) {
-        next.spaced = true;
+    if replaces_outputs && !program.outputs.is_empty() {
+        items.push(generated_item(outputs));
+    }
+    if let (Some(first_new), Some(first_kept)) = (items.first_mut(), kept.first_mut()) {
+        first_kept.spaced = true;
         // The comment at the top of the first file stays at the top.
-        first.leading = std::mem::take(&mut next.leading);
+        first_new.leading = std::mem::take(&mut first_kept.leading);
     }
     items.extend(kept);
+
     locate_heads(program, &mut items);
     for item in &mut items {
-        // These comments describe the original program.
-        item.leading.retain(|comment| {
-            !comment.text.trim_start_matches('/').trim_start().starts_with("expect:")
-        });
+        // The expectations for `watershed test` describe the original program.
+        item.leading.retain(|comment| !is_expectation(comment));
     }
     items
 }
 
-/// Writes the location of a body into its head, wherever a relation of each node could otherwise
-/// turn into a helper about the whole network, because the new text lacks the output, the key or
-/// the `@next` that keeps it local.
+/// Copies the items that are not left out. The comments above the others move to the next item.
+fn copy_except(items: &[&Item], is_left_out: impl Fn(&Item) -> bool) -> Vec<Item> {
+    let mut kept = Vec::new();
+    let mut comments = Vec::new();
+    for &item in items {
+        comments.extend_from_slice(&item.leading);
+        if !is_left_out(item) {
+            kept.push(Item { leading: std::mem::take(&mut comments), ..item.clone() });
+        }
+    }
+    kept
+}
+
+/// Returns whether a rule repeats another, which shows in its absence from the resolved rules.
+/// Observer rules, and persistence rules that became static facts, are absent for other reasons.
+fn is_duplicate(program: &Program, resolved_heads: &BTreeSet<Span>, rule: &Rule) -> bool {
+    let Some(id) = program.relation_named(&rule.head.name.text) else { return false };
+    let relation = program.relation(id);
+    !resolved_heads.contains(&rule.head.span) && !relation.observer && !relation.normalised
+}
+
+/// Returns whether exactly one of the items is of the same kind as `declaration`, and lists the
+/// same names.
+fn is_declared_once(
+    declaration: &Declaration,
+    items: &[&Item],
+    is_same_kind: impl Fn(&Item) -> bool,
+) -> bool {
+    let Ok(item) = items.iter().filter(|item| is_same_kind(item)).exactly_one() else {
+        return false;
+    };
+    match &item.kind {
+        ItemKind::Declaration(written) => declared_names(written) == declared_names(declaration),
+        _ => false,
+    }
+}
+
+fn declares_nodes(program: &Program, item: &Item) -> bool {
+    match &item.kind {
+        ItemKind::Declaration(Declaration::Nodes(_)) => true,
+        ItemKind::Fact(fact) => is_node_fact(program, &fact.atom),
+        _ => false,
+    }
+}
+
+fn declares_outputs(item: &Item) -> bool {
+    matches!(item.kind, ItemKind::Declaration(Declaration::Output(_)))
+}
+
+fn is_expectation(comment: &Comment) -> bool {
+    comment.text.trim_start_matches('/').trim_start().starts_with("expect:")
+}
+
+fn network_declaration(program: &Program) -> Declaration {
+    let term = |&node| Term { kind: TermKind::Constant(program.constant(node)), span: no_span() };
+    Declaration::Nodes(program.nodes.iter().map(term).collect())
+}
+
+fn output_declaration(program: &Program) -> Declaration {
+    let name = |&id| Name { text: program.relation(id).name.clone(), span: no_span() };
+    Declaration::Output(program.outputs.iter().map(name).collect())
+}
+
+fn generated_item(declaration: Declaration) -> Item {
+    Item {
+        kind: ItemKind::Declaration(declaration),
+        span: no_span(),
+        leading: Vec::new(),
+        trailing: Vec::new(),
+        spaced: false,
+    }
+}
+
+/// Returns a placeholder for the span of generated syntax.
+fn no_span() -> Span {
+    Span::new(FileId(0), 0, 0)
+}
+
+/// Makes the locations of heads explicit, so that `r(X) :- s(#N, X)` becomes
+/// `r(#N, X) :- s(#N, X)`.
+///
+/// Without a location, a relation that a property reads can count as a helper about the whole
+/// network, unless an output declaration, a key or `@next` keeps it local. A rewrite may remove
+/// these.
 pub fn locate_heads(program: &Program, items: &mut [Item]) {
-    let persisted = analysis::persistence::guarded(program);
-    for item in items.iter_mut().filter(|_| !program.properties.is_empty()) {
+    if program.properties.is_empty() {
+        return;
+    }
+
+    let is_persisted = analysis::persistence::guarded(program);
+    for item in items {
         let ItemKind::Rule(rule) = &mut item.kind else { continue };
         let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
         let is_plain =
             rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
-        if is_plain
-            && !program.relation(id).observer
-            && !persisted[id.0 as usize]
-            && !program.helpers.contains(&id)
-        {
+        let may_become_global = !program.relation(id).observer
+            && !is_persisted[id.0 as usize]
+            && !program.helpers.contains(&id);
+        if is_plain && may_become_global {
             locate_head(rule);
         }
     }
 }
 
-/// Returns what a declaration lists, in order of the names.
-fn names(declaration: &Declaration) -> BTreeSet<String> {
+/// Returns the names that a `nodes` or `output` declaration lists.
+fn declared_names(declaration: &Declaration) -> BTreeSet<String> {
     match declaration {
         Declaration::Nodes(nodes) => nodes.iter().map(|node| node.kind.to_string()).collect(),
         Declaration::Output(names) => names.iter().map(|name| name.text.clone()).collect(),
@@ -181,8 +245,9 @@ fn names(declaration: &Declaration) -> BTreeSet<String> {
 }
 
 /// Returns a text as comments of at most 100 columns.
+// RENAME: wrap_as_comments
 pub fn comments(text: &str) -> Vec<Comment> {
-    const WIDTH: usize = 97;
+    const WIDTH: usize = 100 - "// ".len();
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match lines.last_mut() {
@@ -193,7 +258,8 @@ pub fn comments(text: &str) -> Vec<Comment> {
             _ => lines.push(word.to_string()),
         }
     }
-    let span = Span::new(FileId(0), 0, 0);
+
+    let span = no_span();
     lines
         .into_iter()
         .map(|line| Comment { text: format!("// {line}"), spacing: Spacing::NewLine, span })

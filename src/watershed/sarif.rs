@@ -15,12 +15,12 @@ use crate::json::{DiagnosticObject, SpanObject, TestedProgram};
 use crate::view::advice;
 use dedalus::diagnostic::Code;
 use dedalus::escape::uri;
-use dedalus::program::Program;
-use dedalus::source::SourceMap;
+use dedalus::program::Property;
+use itertools::Itertools;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use verify::answer::ReplayedViolation;
+use verify::answer::{ReplayedViolation, Witness};
 use verify::{Basis, Verdict};
 
 const SCHEMA: &str =
@@ -28,11 +28,15 @@ const SCHEMA: &str =
 
 /// A result that has not been converted to JSON yet.
 #[derive(Debug, Clone)]
+// RENAME: SarifFinding
 pub struct Finding {
+    /// The SARIF rule that this result belongs to: a diagnostic code, or a word such as `violated`.
     rule: &'static str,
+    /// The description of that rule.
     title: String,
     level: &'static str,
     message: String,
+    /// The primary location, followed by the related ones.
     places: Vec<SpanObject>,
 }
 
@@ -49,18 +53,20 @@ impl Finding {
 
 /// Returns the log of a command: its diagnostics, and then the other findings.
 pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
-    let mut findings: Vec<Finding> = diagnostics.iter().map(of_diagnostic).collect();
+    let mut findings: Vec<Finding> = diagnostics.iter().map(diagnostic_finding).collect();
     findings.extend(others);
+
+    // The log lists each SARIF rule once, and results refer to it by its index.
     let titles: BTreeMap<&str, &str> =
-        findings.iter().map(|f| (f.rule, f.title.as_str())).collect();
-    let index: BTreeMap<&str, usize> =
-        titles.keys().enumerate().map(|(i, rule)| (*rule, i)).collect();
+        findings.iter().map(|finding| (finding.rule, finding.title.as_str())).collect();
+    let rule_index: BTreeMap<&str, usize> = titles.keys().copied().zip(0..).collect();
     let rules: Vec<Value> = titles
         .iter()
         .map(|(rule, title)| json!({ "id": rule, "shortDescription": { "text": title } }))
         .collect();
     let results: Vec<Value> =
-        findings.iter().map(|finding| result(finding, index[finding.rule])).collect();
+        findings.iter().map(|finding| result(finding, rule_index[finding.rule])).collect();
+
     json!({
         "$schema": SCHEMA,
         "version": "2.1.0",
@@ -76,7 +82,7 @@ pub fn log(diagnostics: &[DiagnosticObject], others: Vec<Finding>) -> Value {
     })
 }
 
-fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
+fn diagnostic_finding(diagnostic: &DiagnosticObject) -> Finding {
     let title = Code(diagnostic.code).explanation().map_or(diagnostic.code, |(title, _)| title);
     Finding {
         rule: diagnostic.code,
@@ -88,47 +94,18 @@ fn of_diagnostic(diagnostic: &DiagnosticObject) -> Finding {
 }
 
 /// Returns the findings of `check`.
+// RENAME: check_findings
 pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
-    let (program, answer) = (case.program, case.answer);
-    let place = |span| SpanObject::new(case.sources, span);
-    let mut findings = of_violations(program, case.sources, &answer.violations);
-    findings.extend(unreached(program, answer).into_iter().map(|property| {
-        let why: Vec<String> =
-            why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).collect();
-        let message =
-            format!("`{}` is violated. {}", program.show_property(property), why.join(" "));
-        let title = "no run shows a `reachable` property of the program".to_string();
-        Finding {
-            rule: "unreachable",
-            title,
-            level: "error",
-            message,
-            places: vec![place(property.span)],
-        }
-    }));
+    let answer = case.answer;
+    let mut findings = Vec::new();
+    for run in &answer.violations {
+        findings.push(violation_finding(case, run));
+    }
+    for property in unreached(case.program, answer) {
+        findings.push(unreachable_finding(case, property));
+    }
     if let Some(witness) = &answer.witness {
-        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-        let relation = witness.fact.fact.relation;
-        let feeding = case.analysis.dependencies.read_by([relation]);
-        let mut places: Vec<SpanObject> = (case.analysis.points_of_order.iter())
-            .filter(|point| feeding[program.rules[point.rule.0 as usize].head.relation.0 as usize])
-            .map(|point| place(point.span))
-            .collect();
-        if places.is_empty() {
-            places.push(place(program.relation(relation).span));
-        }
-        let [holds, lacks] = &witness.schedules;
-        findings.push(Finding {
-            rule: "diffluent",
-            title: "the outcome depends on when messages arrive".to_string(),
-            level: "error",
-            message: format!(
-                "{fact} becomes permanently true in the fair run {}, but not in the fair run {}",
-                holds.show(program),
-                lacks.show(program)
-            ),
-            places,
-        });
+        findings.push(divergence_finding(case, witness));
     }
     if let (Verdict::Inconclusive, Basis::Bound(bound)) = (answer.verdict, answer.basis) {
         findings.push(of_bound(bound));
@@ -136,27 +113,60 @@ pub fn of_verdict(case: &Case<'_>) -> Vec<Finding> {
     findings.into_iter().map(|finding| finding.at_size(case.sizes)).collect()
 }
 
-/// Returns a result for each violated property.
-fn of_violations(
-    program: &Program,
-    sources: &SourceMap,
-    violations: &[ReplayedViolation],
-) -> Vec<Finding> {
-    let finding = |ReplayedViolation { property, schedule, .. }: &ReplayedViolation| Finding {
+fn violation_finding(case: &Case<'_>, run: &ReplayedViolation) -> Finding {
+    let property = case.program.show_property(&run.property);
+    Finding {
         rule: "violated",
         title: "a run violates a property of the program".to_string(),
         level: "error",
+        message: format!("this run violates `{property}`: {}", run.schedule.show(case.program)),
+        places: vec![SpanObject::new(case.sources, run.property.span)],
+    }
+}
+
+fn unreachable_finding(case: &Case<'_>, property: &Property) -> Finding {
+    let why = why_unreached(case, property).iter().map(|sentence| sentence.plain(1)).join(" ");
+    Finding {
+        rule: "unreachable",
+        title: "no run shows a `reachable` property of the program".to_string(),
+        level: "error",
+        message: format!("`{}` is violated. {why}", case.program.show_property(property)),
+        places: vec![SpanObject::new(case.sources, property.span)],
+    }
+}
+
+fn divergence_finding(case: &Case<'_>, witness: &Witness) -> Finding {
+    let Case { program, analysis, sources, .. } = *case;
+    let contested = witness.fact.fact.relation;
+    let feeds_contested = analysis.dependencies.read_by([contested]);
+    let mut places = Vec::new();
+    for point in &analysis.points_of_order {
+        let head = program.rules[point.rule.0 as usize].head.relation;
+        if feeds_contested[head.0 as usize] {
+            places.push(SpanObject::new(sources, point.span));
+        }
+    }
+    if places.is_empty() {
+        places.push(SpanObject::new(sources, program.relation(contested).span));
+    }
+
+    let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
+    let [with, without] = &witness.schedules;
+    Finding {
+        rule: "diffluent",
+        title: "the outcome depends on when messages arrive".to_string(),
+        level: "error",
         message: format!(
-            "this run violates `{}`: {}",
-            program.show_property(property),
-            schedule.show(program)
+            "{fact} becomes permanently true in the fair run {}, but not in the fair run {}",
+            with.show(program),
+            without.show(program)
         ),
-        places: vec![SpanObject::new(sources, property.span)],
-    };
-    violations.iter().map(finding).collect()
+        places,
+    }
 }
 
 /// Returns the finding for a limit that ended a command.
+// RENAME: limit_finding
 pub fn of_bound(bound: Bound) -> Finding {
     Finding {
         rule: "inconclusive",
@@ -168,8 +178,10 @@ pub fn of_bound(bound: Bound) -> Finding {
 }
 
 /// Returns the expectations that `test` found not to be met.
+// RENAME: test_findings
 pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
-    (tested.iter())
+    tested
+        .iter()
         .flat_map(|program| &program.failures)
         .map(|failure| Finding {
             rule: "not-met",
@@ -181,24 +193,23 @@ pub fn of_tests(tested: &[TestedProgram]) -> Vec<Finding> {
         .collect()
 }
 
-fn result(finding: &Finding, index: usize) -> Value {
-    let locations: Vec<Value> = finding.places.iter().filter_map(location).collect();
-    let (first, others) = locations.split_at(locations.len().min(1));
-    let related: Vec<Value> = (others.iter().enumerate())
-        .map(|(id, location)| {
-            let mut location = location.clone();
-            location["id"] = json!(id + 1);
-            location
-        })
-        .collect();
+/// Converts a finding to a SARIF `result` object.
+fn result(finding: &Finding, rule_index: usize) -> Value {
     let mut result = json!({
         "ruleId": finding.rule,
-        "ruleIndex": index,
+        "ruleIndex": rule_index,
         "level": finding.level,
         "message": { "text": finding.message },
     });
-    if !first.is_empty() {
-        result["locations"] = json!(first);
+
+    let mut locations = finding.places.iter().filter_map(location);
+    if let Some(primary) = locations.next() {
+        result["locations"] = json!([primary]);
+    }
+    let mut related = Vec::new();
+    for (id, mut location) in (1..).zip(locations) {
+        location["id"] = json!(id);
+        related.push(location);
     }
     if !related.is_empty() {
         result["relatedLocations"] = json!(related);
@@ -207,7 +218,9 @@ fn result(finding: &Finding, index: usize) -> Value {
 }
 
 fn location(place: &SpanObject) -> Option<Value> {
-    let (file, line, column) = (place.file.as_ref()?, place.line?, place.column?);
+    let SpanObject { file: Some(file), line: Some(line), column: Some(column), .. } = place else {
+        return None;
+    };
     Some(json!({
         "physicalLocation": {
             "artifactLocation": { "uri": uri(file) },

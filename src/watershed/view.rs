@@ -1,21 +1,29 @@
-//! The parts that several answers share: limits, the network, the class, replay commands, and
+//! The parts that the answers of several commands share: the network, faults, replay commands and
 //! statistics.
+//!
+//! A *view* builds a [`Document`](report::document::Document), which `report` renders for a
+//! terminal or as a web page. A document consists of [`Part`]s, many of which are lists of labeled
+//! [`Row`]s, such as `faults  at most 1 crash`.
 
 pub mod advice;
 pub mod classification;
 pub mod runs;
 pub mod scope;
 
+use crate::check::Case;
 use crate::json::Statistics;
-use crate::prove::grounds::goal_name;
 use analysis::Theorem;
 use analysis::theorem::Known;
 use dedalus::escape;
-use dedalus::program::{FaultKind, FaultLimits, Order, Program, Property, RelationId};
+use dedalus::program::{
+    FaultKind, FaultLimits, Order, Program, Promise, Property, PropertyKind, RelationId,
+};
 use explorer::reduction::Savings;
+use itertools::Itertools;
 use report::document::{Block, Part, Row, Shown, Text};
 use report::terminal::NEXT;
 use report::words::{counted, listed, size};
+use verify::Goal;
 use verify::answer::JobSummary;
 use verify::instances::Searched;
 use verify::statistics::SearchStatistics;
@@ -24,47 +32,27 @@ use verify::statistics::SearchStatistics;
 /// file.
 pub const MAX_SCHEDULE: usize = 1500;
 
-/// Returns the row with the network, if the network is inferred. A declared network is in the
-/// program.
+/// The maximum number of nodes or relations that a row names.
+pub(crate) const MAX_NAMES: usize = 12;
+
+/// The maximum number of goals that a sentence about a proof names.
+pub(crate) const MAX_GOALS: usize = 4;
+
+/// Returns a row that lists the nodes, unless the user has declared them.
 pub fn network(program: &Program) -> Option<Row> {
+    if !program.nodes_inferred {
+        return None;
+    }
     let names: Vec<String> = program.node_ids().map(|node| program.show_node(node)).collect();
-    let value = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, 12));
-    program.nodes_inferred.then(|| Row::new("network", value))
+    let text = format!("{} (inferred; declare it with `nodes …;`)", listed(&names, MAX_NAMES));
+    Some(Row::new("network", text))
 }
 
 /// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is
 /// said about defaults.
 pub fn environment(program: &Program) -> Vec<Row> {
-    let mut rows = Vec::new();
-    let relations = |connection: &Vec<RelationId>| {
-        let names: Vec<&str> =
-            connection.iter().map(|&relation| program.relation(relation).name.as_str()).collect();
-        names.join(", ")
-    };
-    match (program.order, &program.delivery.connections[..]) {
-        (Order::Any, _) => {}
-        (Order::Fifo, []) => rows.push(Row::new(
-            "channels",
-            "fifo: messages from one node to another arrive in the order sent",
-        )),
-        (Order::Fifo, connections) => rows.extend(connections.iter().map(|connection| {
-            let what = "from one node to another arrive in the order sent";
-            Row::new("channels", format!("fifo: messages of {} {what}", relations(connection)))
-        })),
-    }
-    let serial: Vec<String> = program
-        .node_ids()
-        .filter(|&node| program.is_serial(node))
-        .map(|node| program.show_node(node))
-        .collect();
-    if !serial.is_empty() {
-        let nodes = if serial.len() == program.nodes.len() {
-            "each node".to_string()
-        } else {
-            listed(&serial, 12)
-        };
-        rows.push(Row::new("serial", format!("{nodes}: at most one message per step")));
-    }
+    let mut rows = channel_rows(program);
+    rows.extend(serial_row(program));
     if let Some(drift) = program.delivery.drift {
         let steps = counted(u64::from(drift), "step");
         rows.push(Row::new("drift", format!("no node gets more than {steps} ahead of another")));
@@ -75,34 +63,77 @@ pub fn environment(program: &Program) -> Vec<Row> {
             "eventually, timers fire only if the system is quiescent or could stay busy forever",
         ));
     }
-    let inputs = program.may_rules().map(|rule| {
-        let often = rule.limit.map_or("any number of times".to_string(), |limit| {
-            format!("at most {}", counted(u64::from(limit), "time"))
-        });
-        format!("{} {often}", program.relation(rule.relation).name)
-    });
-    rows.extend(
-        Some(inputs.collect::<Vec<_>>())
-            .filter(|all| !all.is_empty())
-            .map(|all| Row::new("may", listed(&all, 12))),
-    );
-    let fair = program.environment.inputs.iter().filter(|rule| rule.is_fair);
-    let fair: Vec<String> = fair.map(|rule| program.relation(rule.relation).name.clone()).collect();
-    if !fair.is_empty() {
-        rows.push(Row::new(
-            "must",
-            format!("{}: eventually taken if it stays enabled", listed(&fair, 12)),
-        ));
-    }
-    let limits = &program.faults;
-    if limits.allow_any() {
-        let at = limits.nodes.as_ref().map_or_else(String::new, |nodes| {
-            let nodes: Vec<String> = nodes.iter().map(|&node| program.show_node(node)).collect();
-            format!(", only in steps of {}", listed(&nodes, 12))
-        });
-        rows.push(Row::new("faults", format!("at most {}{at}", fault_limits(limits))));
-    }
+    rows.extend(may_row(program));
+    rows.extend(must_row(program));
+    rows.extend(faults_row(program));
     rows
+}
+
+fn channel_rows(program: &Program) -> Vec<Row> {
+    const IN_ORDER: &str = "from one node to another arrive in the order sent";
+    let connection_row = |relations: &Vec<RelationId>| {
+        let names = relations.iter().map(|&id| &program.relation(id).name).join(", ");
+        Row::new("channels", format!("fifo: messages of {names} {IN_ORDER}"))
+    };
+    match (program.order, &program.delivery.connections[..]) {
+        (Order::Any, _) => Vec::new(),
+        (Order::Fifo, []) => vec![Row::new("channels", format!("fifo: messages {IN_ORDER}"))],
+        (Order::Fifo, connections) => connections.iter().map(connection_row).collect(),
+    }
+}
+
+/// Returns the names of the nodes that receive at most one message per step.
+pub(crate) fn serial_nodes(program: &Program) -> Vec<String> {
+    let serial = program.node_ids().filter(|&node| program.is_serial(node));
+    serial.map(|node| program.show_node(node)).collect()
+}
+
+fn serial_row(program: &Program) -> Option<Row> {
+    let serial = serial_nodes(program);
+    if serial.is_empty() {
+        return None;
+    }
+    let nodes = if serial.len() == program.nodes.len() {
+        "each node".to_string()
+    } else {
+        listed(&serial, MAX_NAMES)
+    };
+    Some(Row::new("serial", format!("{nodes}: at most one message per step")))
+}
+
+fn may_row(program: &Program) -> Option<Row> {
+    let mut inputs = Vec::new();
+    for rule in program.may_rules() {
+        let often = match rule.limit {
+            Some(limit) => format!("at most {}", counted(u64::from(limit), "time")),
+            None => "any number of times".to_string(),
+        };
+        inputs.push(format!("{} {often}", program.relation(rule.relation).name));
+    }
+    if inputs.is_empty() { None } else { Some(Row::new("may", listed(&inputs, MAX_NAMES))) }
+}
+
+fn must_row(program: &Program) -> Option<Row> {
+    let rules = program.environment.inputs.iter().filter(|rule| rule.is_fair);
+    let names: Vec<String> =
+        rules.map(|rule| program.relation(rule.relation).name.clone()).collect();
+    if names.is_empty() {
+        return None;
+    }
+    let text = format!("{}: eventually taken if it stays enabled", listed(&names, MAX_NAMES));
+    Some(Row::new("must", text))
+}
+
+fn faults_row(program: &Program) -> Option<Row> {
+    if !program.faults.allow_any() {
+        return None;
+    }
+    let mut text = format!("at most {}", fault_limits(&program.faults));
+    if let Some(faulty) = &program.faults.nodes {
+        let names: Vec<String> = faulty.iter().map(|&node| program.show_node(node)).collect();
+        text += &format!(", only in steps of {}", listed(&names, MAX_NAMES));
+    }
+    Some(Row::new("faults", text))
 }
 
 /// Returns the maximum numbers of faults in words, such as `1 omission, 2 crashes`.
@@ -122,10 +153,11 @@ pub fn theorem(theorem: &Theorem) -> String {
     }
 }
 
-/// Returns the commands that replay schedules, each with its label.
+/// Returns `(label, command)` pairs that replay schedules. `shell_words` name the program.
 ///
-/// Long schedules do not fit into a command. Then `finder`, the command that found them, has to
-/// write them to a file.
+/// If a schedule is too long for a command line, they first rerun `finder`, the command that found
+/// it, to write it to a file.
+// RENAME: replay_commands
 pub fn replays(
     shell_words: &[String],
     finder: Option<&str>,
@@ -135,26 +167,23 @@ pub fn replays(
     if let Some(finder) = finder
         && schedules.iter().any(|schedule| schedule.len() > MAX_SCHEDULE)
     {
-        return vec![
-            (
-                "Save the runs".to_string(),
-                format!("watershed {finder} {program} --witness witness.json"),
-            ),
-            ("Replay".to_string(), format!("watershed replay {program} --schedule witness.json")),
-        ];
+        let save = format!("watershed {finder} {program} --witness witness.json");
+        let replay = format!("watershed replay {program} --schedule witness.json");
+        return vec![("Save the runs".to_string(), save), ("Replay".to_string(), replay)];
     }
-    let label = |number: usize| match schedules.len() {
-        1 => "Replay".to_string(),
-        2 => format!("Replay run {}", ["A", "B"][number]),
-        _ => format!("Replay run {}", number + 1),
-    };
-    let command =
-        |schedule| format!("watershed replay {program} --schedule {}", escape::shell(schedule));
-    schedules
-        .iter()
-        .enumerate()
-        .map(|(number, schedule)| (label(number), command(schedule)))
-        .collect()
+
+    let mut commands = Vec::new();
+    for (index, schedule) in schedules.iter().enumerate() {
+        let label = match schedules.len() {
+            1 => "Replay".to_string(),
+            2 if index == 0 => "Replay run A".to_string(),
+            2 => "Replay run B".to_string(),
+            _ => format!("Replay run {}", index + 1),
+        };
+        let command = format!("watershed replay {program} --schedule {}", escape::shell(schedule));
+        commands.push((label, command));
+    }
+    commands
 }
 
 /// Returns the options that allow the faults of a program, each after a space, such as
@@ -205,8 +234,7 @@ pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) ->
     parts.join(", ")
 }
 
-/// Returns the details of a search: its steps, what the reductions left out, and how this was
-/// verified.
+/// Returns the details of a search for `--verbose`: its steps, its loops and its reductions.
 pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
     if search.searches == 0 {
         return Vec::new();
@@ -214,37 +242,9 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
     let steps = counted(statistics.local_steps, "local step");
     let duplicates = counted(statistics.duplicates as u64, "transition");
     let mut rows = vec![Row::new("search", format!("{steps}; {duplicates} to known states"))];
-    let components = counted(statistics.schedules as u64, "fair component");
-    let loops = match (search.tables.map(|savings| savings.level), search.loop_states) {
-        (Some(0), _) => None,
-        (Some(level), 0) => {
-            Some(format!("level {level}: none found that could affect the verdict"))
-        }
-        (Some(level), states) => {
-            Some(format!("level {level}: {components} among {}", counted(states as u64, "state")))
-        }
-        (None, _) => Some(format!("level 3 (reference search): {components}"))
-            .filter(|_| statistics.schedules > 0),
-    };
-    rows.extend(loops.map(|loops| Row::new("loops", loops)));
-    let mut reductions = Vec::new();
-    if let Some(Savings { covered, dead, symmetric, early, lasting, eager, persistent, .. }) =
-        search.tables
-    {
-        let counts = [
-            (covered, "covered state", ""),
-            (dead, "dead message", ""),
-            (early, "message", " delivered at once"),
-            (lasting, "relation", " with uncounted copies"),
-            (persistent, "state", " with a persistent set"),
-            (eager, "state", " with an eager step"),
-        ];
-        let used = counts.into_iter().filter(|&(count, ..)| count > 0);
-        reductions.push("silent steps merged".to_string());
-        reductions.extend(used.map(|(count, noun, rest)| counted(count as u64, noun) + rest));
-        reductions
-            .extend((symmetric > 0).then(|| format!("{symmetric} symmetric nodes and values")));
-    }
+    rows.extend(loops_row(statistics, search));
+
+    let mut reductions = search.tables.map(describe_savings).unwrap_or_default();
     if search.cap > 0 {
         reductions.push(format!("message counts capped at {}", search.cap));
     }
@@ -254,56 +254,115 @@ pub fn search(statistics: &Statistics, search: &SearchStatistics) -> Vec<Row> {
     rows
 }
 
+/// Says how many fair components a search has found. Levels 1 and 2 belong to the liveness search
+/// on tables, and level 0 is a safety search, which ignores loops.
+fn loops_row(statistics: &Statistics, search: &SearchStatistics) -> Option<Row> {
+    let components = counted(statistics.schedules as u64, "fair component");
+    let text = match search.tables.map(|savings| savings.level) {
+        Some(0) => return None,
+        Some(level) if search.loop_states == 0 => {
+            format!("level {level}: none found that could affect the verdict")
+        }
+        Some(level) => {
+            let states = counted(search.loop_states as u64, "state");
+            format!("level {level}: {components} among {states}")
+        }
+        None if statistics.schedules > 0 => format!("level 3 (reference search): {components}"),
+        None => return None,
+    };
+    Some(Row::new("loops", text))
+}
+
+/// Returns a phrase for each reduction that a search on tables has used.
+fn describe_savings(savings: Savings) -> Vec<String> {
+    let mut phrases = vec!["silent steps merged".to_string()];
+    for (count, noun, suffix) in [
+        (savings.covered, "covered state", ""),
+        (savings.dead, "dead message", ""),
+        (savings.early, "message", " delivered at once"),
+        (savings.lasting, "relation", " with uncounted copies"),
+        (savings.persistent, "state", " with a persistent set"),
+        (savings.eager, "state", " with an eager step"),
+    ] {
+        if count > 0 {
+            phrases.push(counted(count as u64, noun) + suffix);
+        }
+    }
+    if savings.symmetric > 0 {
+        phrases.push(format!("{} symmetric nodes and values", savings.symmetric));
+    }
+    phrases
+}
+
 /// Returns what each job did and decided, for `-v`.
 pub fn jobs(program: &Program, jobs: &[JobSummary]) -> Option<Part<'static>> {
-    let item = |job: &JobSummary| {
-        let goals: Vec<String> =
-            job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).collect();
-        let mut text = if goals.is_empty() {
-            "no result".to_string()
-        } else {
-            format!("decided {}", goals.join(", "))
-        };
-        if job.work > 0 {
-            text += &format!(" after {} of work", counted(job.work as u64, "unit"));
-        }
-        if !job.stages.is_empty() {
-            text += &format!(" ({})", job.stages.join(", "));
-        }
-        format!("{}: {text}", job.name).into()
-    };
-    let list = Block::List(jobs.iter().map(item).collect());
-    (!jobs.is_empty()).then(|| Part::new("jobs", vec![list]).heading("Jobs").shown(Shown::Verbose))
+    if jobs.is_empty() {
+        return None;
+    }
+    let list = Block::List(jobs.iter().map(|job| describe_job(program, job)).collect());
+    Some(Part::new("jobs", vec![list]).heading("Jobs").shown(Shown::Verbose))
+}
+
+fn describe_job(program: &Program, job: &JobSummary) -> Text {
+    let goals =
+        job.decided.iter().map(|&goal| format!("`{}`", goal_name(program, goal))).join(", ");
+    let mut text =
+        if goals.is_empty() { "no result".to_string() } else { format!("decided {goals}") };
+    if job.work > 0 {
+        text += &format!(" after {} of work", counted(job.work as u64, "unit"));
+    }
+    if !job.stages.is_empty() {
+        text += &format!(" ({})", job.stages.join(", "));
+    }
+    format!("{}: {text}", job.name).into()
+}
+
+/// Returns a goal as the program declares it, or `confluence`.
+pub(crate) fn goal_name(program: &Program, goal: Goal) -> String {
+    match goal {
+        Goal::Outcome => "confluence".to_string(),
+        Goal::Property(index) => program.show_property(&program.properties[index]),
+    }
+}
+
+/// Returns the name of a goal for a sentence, in backticks if it is a declaration.
+pub(crate) fn quoted_goal(program: &Program, goal: Goal) -> String {
+    let name = goal_name(program, goal);
+    if goal == Goal::Outcome { name } else { format!("`{name}`") }
+}
+
+/// Returns whether a goal is a `reachable` property, which a single run can prove.
+pub(crate) fn is_reachability(program: &Program, goal: Goal) -> bool {
+    match goal {
+        Goal::Outcome => false,
+        Goal::Property(index) => program.properties[index].kind == PropertyKind::Reachable,
+    }
 }
 
 /// Returns the rows about a search of small instances. `instance` is the one that was found.
 pub fn instances(searched: Searched, instance: Option<&str>) -> Vec<Row> {
-    let failing = match searched.erring {
-        0 => String::new(),
-        failing => {
-            format!("; a rule fails with a runtime error in {failing} of them, which are left out")
-        }
-    };
-    let excluded = match searched.excluded {
-        0 => String::new(),
-        excluded => {
-            format!(
-                "; {} left out, because their facts break an assumption",
-                counted(excluded as u64, "instance")
-            )
-        }
-    };
     let count = counted(searched.instances as u64, "instance");
-    let searched = format!("{count} within {}, up to renaming{failing}{excluded}", searched.bounds);
-    let mut rows = vec![Row::new("searched", searched)];
+    let mut text = format!("{count} within {}, up to renaming", searched.bounds);
+    if searched.erring > 0 {
+        let failing = searched.erring;
+        text += &format!(
+            "; a rule fails with a runtime error in {failing} of them, which are left out"
+        );
+    }
+    if searched.excluded > 0 {
+        let excluded = counted(searched.excluded as u64, "instance");
+        text += &format!("; {excluded} left out, because their facts break an assumption");
+    }
+
+    let mut rows = vec![Row::new("searched", text)];
     rows.extend(instance.map(|instance| Row::new("instance", instance)));
     rows
 }
 
 /// Returns the row of a property, such as `never  two: holds`.
 pub fn property(program: &Program, property: &Property, state: &str) -> Row {
-    let shown = program.show_property(property);
-    let (label, rest) = shown.split_once(' ').unwrap_or((&shown, ""));
+    let declaration = program.show_property(property);
+    let (label, rest) = declaration.split_once(' ').unwrap_or((&declaration, ""));
     Row::new(label, format!("{rest}: {state}"))
 }
 
@@ -323,7 +382,7 @@ pub fn labeled(
         .map(|(label, text)| Row::new(label, text))
 }
 
-/// Returns facts with what is known about them.
+/// Returns `FACTS: WHAT`, or `no fact is WHAT`, where `what` is a phrase like "perhaps contested".
 pub fn facts(facts: Vec<String>, what: &str) -> Text {
     if facts.is_empty() {
         format!("no fact is {what}").into()
@@ -333,18 +392,20 @@ pub fn facts(facts: Vec<String>, what: &str) -> Text {
 }
 
 /// Returns a next step if a run violates a lemma.
-pub fn wrong_lemma(case: &crate::check::Case<'_>) -> Option<String> {
-    let is_lemma =
-        |property: &&Property| property.promise == Some(dedalus::program::Promise::Lemma);
-    let lemma = case.answer.violations.iter().map(|found| &found.property).find(is_lemma)?;
-    let (name, place) = (case.program.show_property(lemma), case.sources.place(lemma.span));
-    let advice =
+pub fn wrong_lemma(case: &Case<'_>) -> Option<String> {
+    let mut violated = case.answer.violations.iter().map(|run| &run.property);
+    let lemma = violated.find(|property| property.promise == Some(Promise::Lemma))?;
+    let name = case.program.show_property(lemma);
+    let place = case.sources.place(lemma.span);
+    let mut advice =
         format!("correct or remove {name} at {place}, which is only a hint for the prover");
+
     let mut rules = case.program.rules.iter().chain(&case.program.observers);
-    if rules.any(|rule| rule.head.relation == lemma.relation && rule.reads().count() > 1) {
-        return Some(format!(
-            "{advice} (its atoms can match at different times, unless you mark them `kept` or `flying`)"
-        ));
+    let has_several_atoms =
+        rules.any(|rule| rule.head.relation == lemma.relation && rule.reads().count() > 1);
+    if has_several_atoms {
+        advice +=
+            " (its atoms can match at different times, unless you mark them `kept` or `flying`)";
     }
     Some(advice)
 }

@@ -1,4 +1,5 @@
-//! What an answer must say about timers and inputs.
+//! Warnings and advice about the *environment* of a program: its timers, and the inputs that its
+//! `may` rules offer.
 
 use super::Case;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -12,14 +13,19 @@ use verify::probe::SMALL;
 use verify::{Goal, GoalStatus, Plan, Problem, Verdict, decide};
 use witness::run::{Rounds, interact};
 
-/// The maximum number of steps in which [`needs_timely`] ends a run.
-const MAX_END: usize = 256;
+/// The maximum number of steps that [`survives_timely`] appends to the stem of a run.
+const MAX_ENDING_STEPS: usize = 256;
 
 /// Returns the warnings about the environment that an answer makes relevant.
 pub fn warnings(case: &Case<'_>) -> Vec<Diagnostic> {
-    let is_confluent = matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_));
-    let inputs = case.program.may_rules().filter(|_| is_confluent);
-    inputs.filter_map(|input| racing_input(case.program, input)).chain(busy_rules(case)).collect()
+    let mut warnings = Vec::new();
+    if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
+        for input in case.program.may_rules() {
+            warnings.extend(racing_input(case.program, input));
+        }
+    }
+    warnings.extend(busy_rules(case));
+    warnings
 }
 
 /// Returns the warning that names the rules which keep the system busy, if `timely` leaves no fair
@@ -30,35 +36,44 @@ fn busy_rules(case: &Case<'_>) -> Option<Diagnostic> {
     };
     let mut rules = case.program.rules.iter().filter(is_busy);
     let first = rules.next()?;
+
     let label = "its messages pile up";
     let message = format!(
         "the rule for `{}` keeps the system busy, so no timer can be timely",
         case.program.relation(first.head.relation).name
     );
-    let finding = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label);
-    let finding = rules.fold(finding, |finding, rule| finding.with(rule.span, label));
-    Some(finding.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
+    let mut warning = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label);
+    for rule in rules {
+        warning = warning.with(rule.span, label);
+    }
+    Some(warning.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
 }
 
-/// Returns a warning if the body of a `may` rule depends on a message, a timer or a `must` step.
+/// Warns if the body of a `may` rule depends on a message, a timer or a `must` step. A race may
+/// then decide which inputs a run gets, and confluence compares only runs with the same inputs.
 fn racing_input(program: &Program, input: &InputRule) -> Option<Diagnostic> {
-    let (mut open, mut seen) = (vec![input.offer], BTreeSet::<RelationId>::new());
-    while let Some(relation) = open.pop() {
+    let name = &program.relation(async_dependency(program, input.offer)?).name;
+    let message = format!("whether this input is enabled depends on when `{name}` arrives");
+    let help = "runs with different inputs are not compared; test the condition in the rule that \
+        reads the input";
+    Some(Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race").help(help))
+}
+
+/// Returns a relation on which `start` depends, and that an async rule other than `may` derives.
+fn async_dependency(program: &Program, start: RelationId) -> Option<RelationId> {
+    let mut stack = vec![start];
+    let mut visited = BTreeSet::new();
+    while let Some(relation) = stack.pop() {
+        let is_input = program.may_rules().any(|input| input.offer == relation);
         for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
-            if rule.kind == RuleKind::Async
-                && program.may_rules().all(|rule| rule.offer != relation)
-            {
-                let message = format!(
-                    "whether this input is enabled depends on when `{}` arrives",
-                    program.relation(relation).name
-                );
-                let finding =
-                    Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race");
-                return Some(finding.help(
-                    "runs with different inputs are not compared; test the condition in the rule that reads the input",
-                ));
+            if rule.kind == RuleKind::Async && !is_input {
+                return Some(relation);
             }
-            open.extend(rule.reads().filter(|&relation| seen.insert(relation)));
+            for read in rule.reads() {
+                if visited.insert(read) {
+                    stack.push(read);
+                }
+            }
         }
     }
     None
@@ -71,31 +86,35 @@ pub fn needs_timely(case: &Case<'_>, budget: &Budget) -> bool {
     if case.program.environment.timers.is_empty() || case.program.environment.timely {
         return false;
     }
+
     let mut timely = case.program.clone();
     timely.environment.timely = true;
     let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL);
     let budget =
         Budget { max_transitions: transitions.min(budget.max_transitions), ..budget.half() };
-    // Often the damage is done before the loop, so that the same run with a timely end settles the
-    // question.
-    let survives = |found: &ReplayedViolation| {
-        let short =
-            Budget { max_transitions: found.schedule.stem.len() + MAX_END, ..budget.clone() };
-        let ended = interact(&timely, &mut Rounds(found.schedule.stem.clone().into_iter()), &short)
-            .schedule;
-        [&found.schedule, &ended]
-            .iter()
-            .any(|run| check_violation(&timely, run, &found.property, &budget).is_ok())
-    };
-    case.answer
-        .violations
-        .iter()
-        .filter(|found| found.property.kind.is_eventual() && !survives(found))
-        .any(|found| {
-            let problem = Problem::new(&timely, case.analysis)
-                .without_outcome()
-                .with_properties(|one| *one == found.property);
-            let answer = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ());
-            answer.is_ok_and(|answer| answer.verdict == Verdict::Holds)
-        })
+
+    for run in &case.answer.violations {
+        if !run.property.kind.is_eventual() || survives_timely(&timely, run, &budget) {
+            continue;
+        }
+        tracing::info!("searching again, to see whether `timely` would prevent a violation");
+        let problem = Problem::new(&timely, case.analysis)
+            .without_outcome()
+            .with_properties(|property| *property == run.property);
+        let answer = decide(&problem, Plan::CHECK.without_theorems(), &budget, &mut |_| ());
+        if answer.is_ok_and(|answer| answer.verdict == Verdict::Holds) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether a counterexample carries over to the program `timely`, either as it is or with a
+/// new ending after its stem. The damage is often done before the loop, so this saves a search.
+fn survives_timely(timely: &Program, run: &ReplayedViolation, budget: &Budget) -> bool {
+    let stem = &run.schedule.stem;
+    let short_budget = Budget { max_transitions: stem.len() + MAX_ENDING_STEPS, ..budget.clone() };
+    let with_new_ending = interact(timely, &mut Rounds(stem.clone().into_iter()), &short_budget);
+    let violates = |schedule| check_violation(timely, schedule, &run.property, budget).is_ok();
+    violates(&run.schedule) || violates(&with_new_ending.schedule)
 }

@@ -1,18 +1,31 @@
 //! Finds the rule at which the two runs of a divergence part, and the messages that race there.
 //!
-//! The analysis ([`analysis::order`]) lists literals that may read different facts if messages
-//! arrive in another order, and facts that may not meet in one step. This module tries each of
-//! these points for a *race*, which is two fair runs of the instance and an output fact that meet
-//! these conditions:
+//! For example, let `a` send both `ask()` and `ban()` to `b`, which has these rules:
+//!
+//! ```text
+//! banned() :- ban();
+//! banned()@next :- banned();
+//! granted() :- ask(), notin banned();
+//! granted()@next :- granted();
+//! ```
+//!
+//! If `ask` arrives first, `granted` becomes permanently true. Moving the delivery of `ban` before
+//! that step flips `notin banned()` and changes the outcome, so we report that `ban` races with
+//! `ask` at this literal.
+//!
+//! The analysis ([`analysis::order`]) lists the candidate *sites*: literals that may read different
+//! facts if messages arrive in another order, and *meetings*, which are joins of facts that may
+//! never be true in the same step. This module tries each site for a *race*, which is two fair runs
+//! of the instance and an output fact that meet these conditions:
 //!
 //! 1. The fact becomes permanently true in one run, but not in the other.
 //! 2. Call one of the runs R. The explanation of the fact in R ([`witness::why`]) contains a step s
 //!    of a node x. In s, the rule fires, or negated literals prevent it from firing.
 //! 3. The other run, R′, begins like R. But some deliveries to x are moved from one side of s to
-//!    the other. What the point reads in s depends on them.
+//!    the other. What the site reads in s depends on them.
 //! 4. In R′, the rule reads something else in the step that corresponds to s.
 //!
-//! Condition 4 depends on the kind of point:
+//! Condition 4 depends on the kind of site:
 //!
 //! - *Negated literal.* The rule's positive facts are true again, but the literal has the other
 //!   value. In each run, a fact that it negates is true at x in some step.
@@ -40,10 +53,11 @@ use analysis::{Analysis, Meeting, PointOfOrder};
 use dedalus::program::environment::Word;
 use dedalus::program::{LocatedFact, NodeId, Program, RuleId};
 use dedalus::source::Span;
+use itertools::iproduct;
 use semantics::budget::Budget;
 use semantics::{LassoRun, StepRecord};
 use std::collections::BTreeSet;
-use trial::{Seen, messages};
+use trial::{BaseRun, RaceTrial, messages};
 use verify::Answer;
 use verify::answer::Witness;
 use witness::reorder::{Causes, Ending, Following};
@@ -84,32 +98,35 @@ impl RaceSite {
 }
 
 /// A message with its sender.
-pub type Message = (LocatedFact, NodeId);
+pub type RacingMessage = (LocatedFact, NodeId);
 
 /// Messages whose order affects the outcome.
 #[derive(Debug, Clone)]
+// RENAME: MessageRace
 pub struct Race {
     /// The literal that reads different facts, depending on the order.
     pub span: Span,
     /// The node that receives the messages.
     pub node: NodeId,
     /// The messages that arrive earlier in one run than in the other.
-    pub moved: BTreeSet<Message>,
+    pub moved: BTreeSet<RacingMessage>,
     /// The messages with which they race. Empty if they race with the node's own steps.
-    pub against: BTreeSet<Message>,
+    pub against: BTreeSet<RacingMessage>,
 }
 
-/// Returns the places of a program. A meeting with a single positive literal depends on its negated
-/// literals, and these are points of order themselves. So it is left out.
-fn places(program: &Program, analysis: &Analysis) -> Vec<RaceSite> {
-    let positive = |meeting: &&Meeting| {
+/// Returns the sites of a program. A meeting with a single positive literal is left out, because it
+/// depends only on its negated literals, which are sites themselves.
+fn race_sites(program: &Program, analysis: &Analysis) -> Vec<RaceSite> {
+    let mut sites: Vec<RaceSite> =
+        analysis.points_of_order.iter().cloned().map(RaceSite::Literal).collect();
+    for meeting in &analysis.meetings {
         let atoms = &program.rules[meeting.rule.0 as usize].positive;
-        atoms.iter().filter(|atom| meeting.literals.contains(&atom.span)).count() > 1
-    };
-    let literals = analysis.points_of_order.iter().cloned().map(RaceSite::Literal);
-    literals
-        .chain(analysis.meetings.iter().filter(positive).cloned().map(RaceSite::Meeting))
-        .collect()
+        let positive_literals = atoms.iter().filter(|atom| meeting.literals.contains(&atom.span));
+        if positive_literals.count() > 1 {
+            sites.push(RaceSite::Meeting(meeting.clone()));
+        }
+    }
+    sites
 }
 
 /// Returns a race between messages that explains the two runs of a diffluent answer, if one takes
@@ -122,16 +139,12 @@ pub fn first_race(
 ) -> Option<Race> {
     let witness = answer.witness.as_ref()?;
     // Variations of a run move only messages, and not timers or inputs.
-    if program
-        .environment
-        .words
-        .iter()
-        .any(|(word, _)| matches!(word, Word::Timer | Word::May | Word::Must))
-    {
+    let mut keywords = program.environment.words.iter();
+    if keywords.any(|(word, _)| matches!(word, Word::Timer | Word::May | Word::Must)) {
         return None;
     }
 
-    let places = places(program, analysis);
+    let sites = race_sites(program, analysis);
     let budget = Budget {
         max_states: budget.max_states.min(MAX_STEPS),
         max_transitions: budget.max_transitions.min(MAX_STEPS),
@@ -140,112 +153,105 @@ pub fn first_race(
     let mut search = RaceSearch {
         program,
         fact: &witness.fact,
-        places: &places,
+        sites: &sites,
         budget: &budget,
         work_left: MAX_WORK,
-        races: vec![None; places.len()],
+        races: vec![None; sites.len()],
     };
     for run in &witness.runs {
         search.examine(run);
     }
-    search.races.into_iter().flatten().find(|race| is_seen(race, witness))
+    search.races.into_iter().flatten().find(|race| is_visible_in(race, witness))
 }
 
-/// Whether messages of a race arrive in another order in the second run of a witness than in the
-/// first.
-fn is_seen(race: &Race, witness: &Witness) -> bool {
-    let arrival = |run: usize, (message, _): &Message| {
-        let mut records = witness.runs[run].records.iter();
-        records.position(|record| {
-            record.node == message.node
-                && record.delivered.iter().any(|delivered| delivered.fact == message.fact)
-        })
+/// Returns whether some racing messages arrive in different orders in the two runs of a witness.
+/// Otherwise, the user could not find the race in the printed traces.
+fn is_visible_in(race: &Race, witness: &Witness) -> bool {
+    let [with, without] = &witness.runs;
+    iproduct!(&race.moved, &race.against).any(|((moved, _), (rival, _))| {
+        let order_in = |run| arrival_step(run, moved).cmp(&arrival_step(run, rival));
+        order_in(with) != order_in(without)
+    })
+}
+
+/// Returns the index of the first step that delivers a message, or `usize::MAX` if none does.
+fn arrival_step(run: &LassoRun, message: &LocatedFact) -> usize {
+    let delivers = |record: &StepRecord| {
+        record.node == message.node
+            && record.delivered.iter().any(|delivered| delivered.fact == message.fact)
     };
-    let order = |run, one, other| {
-        arrival(run, one).unwrap_or(usize::MAX).cmp(&arrival(run, other).unwrap_or(usize::MAX))
-    };
-    race.moved
-        .iter()
-        .any(|one| race.against.iter().any(|other| order(0, one, other) != order(1, one, other)))
+    run.records.iter().position(delivers).unwrap_or(usize::MAX)
 }
 
 /// A search for the races that decide whether `fact` becomes permanently true.
 struct RaceSearch<'p> {
     program: &'p Program,
     fact: &'p LocatedFact,
-    places: &'p [RaceSite],
+    sites: &'p [RaceSite],
     budget: &'p Budget,
     work_left: usize,
-    /// The first race that was found at each place.
+    /// The first race that was found at each site.
     races: Vec<Option<Race>>,
 }
 
 impl RaceSearch<'_> {
-    /// Tries each place that the explanation of the fact in this run contains.
+    /// Tries each site that the explanation of the fact in this run contains.
     fn examine(&mut self, run: &LassoRun) {
         let program = self.program;
-        let Some(step) = shows(run, self.fact) else { return };
+        let Some(step) = deciding_step(run, self.fact) else { return };
         let Some(work_left) = self.work_left.checked_sub(cost(program, &run.records)) else {
             return;
         };
         self.work_left = work_left;
 
-        let mut seen = Seen {
+        let mut base = BaseRun {
             program,
             records: &run.records,
             causes: Causes::of(&run.records),
             reader: Reader::new(program, &run.records, self.budget),
         };
-        for reading in BTreeSet::from_iter(seen.reader.readings(self.fact, step)) {
-            for (index, place) in self.places.iter().enumerate() {
-                if place.rule() == reading.rule && self.races[index].is_none() && self.work_left > 0
-                {
-                    self.races[index] = self.race_at(place, &mut seen, run, &reading);
+        for reading in BTreeSet::from_iter(base.reader.readings(self.fact, step)) {
+            for (index, site) in self.sites.iter().enumerate() {
+                let needs_race = site.rule() == reading.rule && self.races[index].is_none();
+                if needs_race && self.work_left > 0 {
+                    self.races[index] = self.race_at(site, &mut base, run, &reading);
                 }
             }
         }
     }
 
-    /// Looks for a variation of the run in which the place reads something else, and the outcome
+    /// Looks for a variation of the run in which the site reads something else, and the outcome
     /// differs in the fact.
     fn race_at(
         &mut self,
-        place: &RaceSite,
-        seen: &mut Seen<'_>,
+        site: &RaceSite,
+        base: &mut BaseRun<'_>,
         run: &LassoRun,
         reading: &Reading,
     ) -> Option<Race> {
         let program = self.program;
         let node = run.records[reading.step].node;
         let rule = &program.rules[reading.rule.0 as usize];
-        for trial in seen.trials(place, reading) {
+        for trial in base.trials(site, reading) {
             for ending in Ending::ALL {
                 if self.work_left == 0 {
                     return None;
                 }
-                let other =
+                let varied =
                     interact(program, &mut Following::new(&trial.variation, ending), self.budget);
                 self.work_left =
-                    self.work_left.saturating_sub(cost(program, &other.records).max(1));
+                    self.work_left.saturating_sub(cost(program, &varied.records).max(1));
 
-                let End::Closed(lasso) = other.end else { continue };
+                let End::Closed(lasso) = varied.end else { continue };
                 let reads_differently =
-                    trial.flip.is_in(program, rule, node, &lasso.records, trial.variation.at);
+                    trial.flip.occurs_in(program, rule, node, &lasso.records, trial.variation.at);
                 if !reads_differently || run.holds(self.fact) == lasso.holds(self.fact) {
                     continue;
                 }
 
-                // A message does not race with its causes or effects, but with the node's own
-                // steps.
-                let depends =
-                    |one: &Arrival, other: &Arrival| seen.causes.past(one.sent).contains(&other.at);
-                let is_free = |other: &&Arrival| {
-                    trial.moved.iter().all(|one| !depends(one, other) && !depends(other, one))
-                };
-                let against: BTreeSet<Arrival> =
-                    trial.against.iter().filter(is_free).cloned().collect();
+                let against = concurrent_rivals(&trial, &base.causes);
                 return Some(Race {
-                    span: place.spans()[0],
+                    span: site.spans()[0],
                     node,
                     moved: messages(&run.records, &trial.moved),
                     against: messages(&run.records, &against),
@@ -256,7 +262,19 @@ impl RaceSearch<'_> {
     }
 }
 
-/// Returns the work of a run: its facts, and one more for each rule in each step.
+/// Returns the deliveries in `trial.against` that are concurrent with all moved ones, since a
+/// message cannot race with its own causes or effects.
+fn concurrent_rivals(trial: &RaceTrial, causes: &Causes) -> BTreeSet<Arrival> {
+    let happens_before =
+        |first: &Arrival, second: &Arrival| causes.past(second.sent).contains(&first.at);
+    let mut rivals = trial.against.clone();
+    for moved in &trial.moved {
+        rivals.retain(|rival| !happens_before(rival, moved) && !happens_before(moved, rival));
+    }
+    rivals
+}
+
+/// Estimates the work of simulating a run: a unit for each fact, step, and evaluation of a rule.
 fn cost(program: &Program, records: &[StepRecord]) -> usize {
     let facts: usize = records.iter().map(|record| record.derived.len() + record.sent.len()).sum();
     facts + records.len() * (1 + program.rules.len())
@@ -264,7 +282,7 @@ fn cost(program: &Program, records: &[StepRecord]) -> usize {
 
 /// Returns a step of the loop that shows whether a fact becomes permanently true. If it does not,
 /// the fact is false in this step.
-fn shows(run: &LassoRun, fact: &LocatedFact) -> Option<usize> {
+fn deciding_step(run: &LassoRun, fact: &LocatedFact) -> Option<usize> {
     let holds = run.holds(fact);
     (run.stem..run.records.len()).find(|&step| {
         let record = &run.records[step];

@@ -4,6 +4,7 @@
 //! order, so each comes after all that are smaller in some constants and equal in the others. They
 //! are never listed, since a range may be huge.
 
+use itertools::Itertools;
 use std::fmt;
 
 /// The values of a constant from `first` to `last`, which are both included.
@@ -37,6 +38,7 @@ impl fmt::Display for ConstantRange {
 
 /// The size that is being checked. All sizes before it are verified.
 #[derive(Debug, Clone)]
+// RENAME: SizeSweep
 pub struct Sizes {
     ranges: Vec<ConstantRange>,
     /// The current value in each range.
@@ -52,6 +54,7 @@ impl Sizes {
 
     /// Moves to the next size. Returns `false`, and stays at the current one, if that is the last.
     pub fn advance(&mut self) -> bool {
+        // As in an odometer, the last value that can grow does so, and those after it start over.
         let Some(growing) =
             self.ranges.iter().zip(&self.values).rposition(|(range, &value)| value < range.last)
         else {
@@ -107,6 +110,5 @@ impl Sizes {
 
 /// Returns a product of ranges in words, such as `n=2..5 and k=1`.
 pub fn describe(ranges: &[ConstantRange]) -> String {
-    let texts: Vec<String> = ranges.iter().map(ToString::to_string).collect();
-    texts.join(" and ")
+    ranges.iter().join(" and ")
 }

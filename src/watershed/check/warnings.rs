@@ -9,13 +9,13 @@ use analysis::polarity::distributive;
 use analysis::recurrence::Recurrence;
 use analysis::safety::{self, Instability};
 use dedalus::diagnostic::{Code, Diagnostic, codes};
-use dedalus::program::RelationId;
+use dedalus::program::{Program, RelationId};
 use semantics::budget::Bound;
 use std::cmp::Reverse;
 use verify::{Basis, Verdict};
 
-/// Returns the warnings about an answer that no comment allows. Those about a vacuous answer are
-/// left out if one of the `reported` codes may already name the cause.
+/// Returns the warnings about an answer that no `// allow:` comment suppresses. Those about vacuity
+/// are left out if one of the `reported` codes may already name its cause.
 pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
         (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
@@ -28,29 +28,39 @@ pub fn warnings(case: &Case<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     warnings.extend(replicas::warning(case));
     warnings.extend(case.answer.withdrawal());
     warnings.extend(environment::warnings(case));
-    let unrelated =
-        [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
-    if !reported.iter().any(|code| code.questions_answer() && !unrelated.contains(code)) {
+
+    if !reported.iter().any(may_explain_vacuity) {
         warnings.extend(empty_outcomes(case));
         warnings.extend(vacuous::dead_rules(case));
-        let literals = case.vacuity.iter().flat_map(|found| &found.false_literals);
-        warnings.extend(literals.map(|literal| vacuous::false_literal(case, literal)));
-        let wrong_nodes = case.vacuity.iter().flat_map(|found| &found.wrong_nodes);
-        warnings.extend(wrong_nodes.map(|wrong| vacuous::wrong_node(case, wrong)));
+        if let Some(vacuity) = case.vacuity {
+            for literal in &vacuity.false_literals {
+                warnings.push(vacuous::false_literal(case, literal));
+            }
+            for wrong_node in &vacuity.wrong_nodes {
+                warnings.push(vacuous::wrong_node(case, wrong_node));
+            }
+        }
     }
     warnings.extend(vacuous::reached_limits(case));
+
     warnings.retain(|warning| !case.sources.silences(warning));
     warnings
 }
 
-/// Returns the one warning that best explains why a search reached a limit, if there is one that no
-/// comment allows.
+fn may_explain_vacuity(code: &Code) -> bool {
+    let unrelated =
+        [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
+    code.questions_answer() && !unrelated.contains(code)
+}
+
+/// Returns the unsuppressed warning that best explains why a search reached a limit.
 fn cause_of_limit(case: &Case<'_>, bound: Bound) -> Option<Diagnostic> {
     let counters = suspect_counters(case, bound)
         .into_iter()
         .map(|counter| infinite::warning(case.program, &counter));
-    let instabilities =
-        suspect_instabilities(case).into_iter().map(|found| safety::warning(case.program, &found));
+    let instabilities = suspect_instabilities(case)
+        .into_iter()
+        .map(|instability| safety::warning(case.program, &instability));
     let candidates: Vec<Diagnostic> = match bound {
         Bound::States | Bound::Transitions | Bound::Time | Bound::Memory | Bound::Models => {
             counters.chain(instabilities).collect()
@@ -74,11 +84,15 @@ fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
         let profile = answer.known.profile.as_ref()?;
         counter.columns().filter_map(|column| profile.unsettled.get(&column)).max()
     };
+
+    // If no counter clearly grows, fall back on those that had not settled when the search ended.
     let mut counters = advice::growing_counters(program, analysis, answer, bound);
     if counters.is_empty() {
         counters = infinite::unlimited(program, &analysis.dependencies, &analysis.counters);
         counters.retain(|counter| values_seen(counter).is_some());
     }
+
+    // A counter that grows within one step best explains a step with too many facts.
     counters.sort_by_key(|counter| {
         let fills_step = bound == Bound::Facts && counter.extent == Extent::OneStep;
         Reverse((fills_step, values_seen(counter)))
@@ -86,8 +100,9 @@ fn suspect_counters(case: &Case<'_>, bound: Bound) -> Vec<Counter> {
     counters
 }
 
-/// Returns the resent messages and the recursions that may have made a search large, the one with
-/// the most variants first. A small search rules out none of them.
+/// Returns the resent messages and the recursions that may have made a search large. They are
+/// ranked by their *variants*: how many different contents their relations have in a sample of the
+/// states. After a small search, the sample says too little, so it is not used.
 fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
     let program = case.program;
     let heads = |instability: &Instability| -> Vec<RelationId> {
@@ -115,41 +130,49 @@ fn suspect_instabilities(case: &Case<'_>) -> Vec<Instability> {
     instabilities
 }
 
-/// Warns if the program is confluent, but no output fact becomes permanently true, or none of a
-/// declared output can.
+/// Warns if confluence says little, because the outcome is empty, or because no rule keeps the
+/// facts of a declared output.
 fn empty_outcomes(case: &Case<'_>) -> Vec<Diagnostic> {
     let Case { program, answer, .. } = *case;
     if answer.verdict != Verdict::Confluent || program.facts.is_empty() {
         return Vec::new();
     }
-    let help = |output| {
-        let keep = persistence_rule(program, output);
-        format!(
-            "to keep an outcome, write a rule such as `{keep};`, and check that the rules before it can fire"
-        )
-    };
-    if answer.known.certain.as_ref().is_some_and(Vec::is_empty) && answer.known.chosen.is_empty() {
+
+    let is_outcome_empty =
+        answer.known.certain.as_ref().is_some_and(Vec::is_empty) && answer.known.chosen.is_empty();
+    if is_outcome_empty {
+        let Some(&output) = program.outputs.first() else { return Vec::new() };
         let message =
             "all runs agree, but on an empty outcome: no output fact becomes permanently true";
-        let warning = |&output| Diagnostic::new(codes::EMPTY_OUTCOME, message).help(help(output));
-        return program.outputs.first().map(warning).into_iter().collect();
+        let warning = Diagnostic::new(codes::EMPTY_OUTCOME, message);
+        return vec![warning.help(persistence_help(program, output))];
     }
+    if !program.outputs_declared {
+        return Vec::new();
+    }
+
     // An output that is merely empty in this instance, like `abort` if all vote yes, is no mistake.
     let recurrence = Recurrence::of(program, &case.analysis.dependencies);
-    let fleeting = program
-        .outputs
-        .iter()
-        .filter(|&&output| program.outputs_declared && !recurrence.relation(output));
-    let warning = |&output| {
-        let relation = program.relation(output);
-        let rule = program.rules.iter().find(|rule| rule.head.relation == output);
-        let message = format!(
-            "the output `{}` is empty in every outcome, because no rule keeps its facts",
-            relation.name
-        );
-        let span = rule.map_or(relation.span, |rule| rule.head.span);
-        Diagnostic::at(codes::EMPTY_OUTCOME, span, message, "only transiently true")
-            .help(help(output))
-    };
-    fleeting.map(warning).collect()
+    let transient = program.outputs.iter().filter(|&&output| !recurrence.relation(output));
+    transient.map(|&output| transient_output_warning(program, output)).collect()
+}
+
+fn transient_output_warning(program: &Program, output: RelationId) -> Diagnostic {
+    let relation = program.relation(output);
+    let rule = program.rules.iter().find(|rule| rule.head.relation == output);
+    let span = rule.map_or(relation.span, |rule| rule.head.span);
+    let message = format!(
+        "the output `{}` is empty in every outcome, because no rule keeps its facts",
+        relation.name
+    );
+    Diagnostic::at(codes::EMPTY_OUTCOME, span, message, "only transiently true")
+        .help(persistence_help(program, output))
+}
+
+fn persistence_help(program: &Program, output: RelationId) -> String {
+    let keep = persistence_rule(program, output);
+    format!(
+        "to keep an outcome, write a rule such as `{keep};`, and check that the rules before \
+         it can fire"
+    )
 }

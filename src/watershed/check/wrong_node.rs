@@ -1,5 +1,7 @@
 //! Finds properties that look in the wrong place: they read a relation at a named node that never
 //! has it, although another node does (semantics §3).
+//!
+//! For example, `bad() :- decided(#client, abort)` can never fire if only the server decides.
 
 use super::Case;
 use dedalus::diagnostic::codes;
@@ -15,22 +17,22 @@ use verify::probe::{Prober, Truth};
 /// An atom with which a property reads a relation at a named node.
 #[derive(Debug, Clone, Copy)]
 pub struct LocatedRead<'p> {
-    /// The property.
+    /// The property that depends on the atom.
     pub property: &'p Property,
     /// The rule that has the atom.
     pub rule: &'p Rule,
     /// The position of the atom.
     pub span: Span,
-    /// The relation.
+    /// The relation of the atom, or its original if the atom reads a hidden copy.
     pub relation: RelationId,
-    /// The node.
+    /// The node at which the atom reads.
     pub node: NodeId,
 }
 
 /// A read at a node that has no fact of the relation in any run.
 #[derive(Debug, Clone)]
 pub struct WrongNode<'p> {
-    /// The read.
+    /// The atom that never matches.
     pub read: LocatedRead<'p>,
     /// Nodes that have such a fact in some run. There is at least one.
     pub holders: Vec<NodeId>,
@@ -43,6 +45,8 @@ pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<Lo
     if program.spelling == Spelling::FirstColumn {
         return Vec::new();
     }
+
+    // A relation that feeds a message or the next state is part of the protocol, and not a helper.
     let is_goal =
         |relation| program.properties.iter().any(|property| property.relation == relation);
     let effects = program
@@ -52,25 +56,22 @@ pub fn located_reads<'p>(case: &Case<'p>, properties: &[&'p Property]) -> Vec<Lo
     let is_protocol = case.analysis.dependencies.read_by(effects.map(|rule| rule.head.relation));
 
     let mut reads = Vec::new();
-    let mut seen = BTreeSet::new();
+    let mut visited = BTreeSet::new();
     for &property in properties {
-        let mut open = vec![property.relation];
-        while let Some(head) = open.pop() {
-            if !seen.insert(head) {
+        let mut stack = vec![property.relation];
+        while let Some(head) = stack.pop() {
+            if !visited.insert(head) {
                 continue;
             }
-            for rule in program
-                .rules
-                .iter()
-                .chain(&program.observers)
-                .filter(|rule| rule.head.relation == head)
-            {
-                open.extend(rule.reads().filter(|read| !is_protocol[read.0 as usize]));
+            let rules = program.rules.iter().chain(&program.observers);
+            for rule in rules.filter(|rule| rule.head.relation == head) {
+                stack.extend(rule.reads().filter(|read| !is_protocol[read.0 as usize]));
                 reads.extend(reads_of_rule(program, property, rule));
             }
         }
     }
-    // Shorthands repeat atoms.
+
+    // A shorthand can expand to several rules with the same atom.
     reads.sort_by_key(|read| read.span);
     reads.dedup_by_key(|read| read.span);
     reads.retain(|read| !case.sources.allows(codes::VACUOUS_GOAL, read.span));
@@ -93,6 +94,7 @@ fn reads_of_rule<'p>(
 
     let mut reads = Vec::new();
     for (relation, span, first_term) in positive.chain(negative) {
+        // Each atom of an observer rule has its own location, as its first term.
         let location =
             if program.relation(rule.head.relation).observer { first_term } else { rule.location };
         let relation = program.original(relation);
@@ -117,45 +119,57 @@ pub fn find<'p>(
     variants: &[Prober<'_>],
 ) -> Vec<WrongNode<'p>> {
     let program = prober.program;
-    let bodies: Vec<Rule> = reads.iter().map(|read| has_fact(program, read, read.node)).collect();
+    let bodies: Vec<Rule> =
+        reads.iter().map(|read| any_fact_probe(program, read, read.node)).collect();
     let sampled = prober.sample(&bodies, false).truths;
-    let is_seen = |truth: Truth| matches!(truth, Truth::Sometimes(_));
 
-    let mut found = Vec::new();
+    let mut wrong_nodes = Vec::new();
     for ((&read, body), truth) in reads.iter().zip(bodies).zip(sampled) {
         if is_seen(truth) {
             continue;
         }
-        let possible = possible_locations(program, read.relation);
-        let is_ruled_out = !possible.contains(&read.node);
-        let everywhere: Vec<Rule> =
-            possible.iter().map(|&node| has_fact(program, &read, node)).collect();
-        let mut truths = prober.sample(&everywhere, false).truths;
-        // Forbidden relations are empty everywhere, so a search for a holder pays only if the node
-        // is known to be wrong.
-        if is_ruled_out && !truths.iter().copied().any(is_seen) {
-            truths = prober.probe(&everywhere);
+        let possible = Vec::from_iter(possible_locations(program, read.relation));
+        let holders = find_holders(&read, &possible, prober);
+        if holders.is_empty() {
+            continue;
         }
-        let holders: Vec<NodeId> = possible
-            .into_iter()
-            .zip(truths)
-            .filter(|&(_, truth)| is_seen(truth))
-            .map(|(node, _)| node)
-            .collect();
 
-        let body = [body];
-        if !holders.is_empty()
-            && (is_ruled_out || prober.probe(&body) == [Truth::Never])
-            && !variants.iter().any(|variant| is_seen(variant.sample(&body, false).truths[0]))
-        {
-            found.push(WrongNode { read, holders });
+        let probe = [body];
+        let never_has_fact =
+            !possible.contains(&read.node) || prober.probe(&probe) == [Truth::Never];
+        let has_fact_in = |variant: &Prober<'_>| is_seen(variant.sample(&probe, false).truths[0]);
+        if never_has_fact && !variants.iter().any(has_fact_in) {
+            wrong_nodes.push(WrongNode { read, holders });
         }
     }
-    found
+    wrong_nodes
+}
+
+/// Returns those `possible` nodes that are seen to have a fact of the relation that is read.
+fn find_holders(read: &LocatedRead<'_>, possible: &[NodeId], prober: &Prober<'_>) -> Vec<NodeId> {
+    let probes: Vec<Rule> =
+        possible.iter().map(|&node| any_fact_probe(prober.program, read, node)).collect();
+    let mut truths = prober.sample(&probes, false).truths;
+
+    // A relation that `never` forbids is empty everywhere, so an exhaustive search for a holder
+    // pays only if the rules alone show that the node is wrong.
+    if !possible.contains(&read.node) && !truths.iter().copied().any(is_seen) {
+        truths = prober.probe(&probes);
+    }
+    possible
+        .iter()
+        .zip(truths)
+        .filter(|&(_, truth)| is_seen(truth))
+        .map(|(&node, _)| node)
+        .collect()
+}
+
+fn is_seen(truth: Truth) -> bool {
+    matches!(truth, Truth::Sometimes(_))
 }
 
 /// Returns a rule whose body is true if `node` has any fact of the relation that is read.
-fn has_fact(program: &Program, read: &LocatedRead<'_>, node: NodeId) -> Rule {
+fn any_fact_probe(program: &Program, read: &LocatedRead<'_>, node: NodeId) -> Rule {
     let LocatedRead { relation, span, rule, .. } = *read;
     let terms = vec![Term::Anonymous; program.relation(relation).arity];
     Rule {

@@ -7,6 +7,7 @@
 //! evaluator. The exploration of the other program, or a theorem, shows that the other program has
 //! no run with this model.
 
+use crate::json;
 use crate::keywords::EquivVerdict;
 use analysis::analyse;
 use dedalus::program::{Constant, LocatedFact, Program};
@@ -16,13 +17,19 @@ use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
 use verify::instance::run_with_model;
+use verify::knowledge::Knowledge;
 use verify::plan::Until;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use verify::{Basis, Evidence, Plan, Problem, RuntimeFailure, decide, instance};
+use verify::{Basis, Plan, Problem, RuntimeFailure, decide, instance};
 
-/// A fact as names: its relation, its node and its columns.
-type NamedFact = (String, Constant, Vec<Constant>);
+/// A fact that is spelled out, because two programs number their relations and values differently.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct NamedFact {
+    relation: String,
+    node: Constant,
+    columns: Vec<Constant>,
+}
 
 /// Why two programs cannot be compared.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -40,6 +47,7 @@ pub enum NotComparable {
 
 /// A run of one program with an ultimate model that the other program does not have.
 #[derive(Debug, Clone)]
+// RENAME: DistinguishingRun
 pub struct Difference {
     /// The program of the run: 0 for the first program, 1 for the second.
     pub side: usize,
@@ -53,6 +61,7 @@ pub struct Difference {
 
 /// The result of a comparison, with evidence.
 #[derive(Debug)]
+// RENAME: OutcomeComparison
 pub enum Comparison {
     /// The programs have the same ultimate models.
     Same,
@@ -71,8 +80,9 @@ impl Comparison {
 
 /// The result of a comparison, with search statistics.
 #[derive(Debug)]
+// RENAME: EquivResult
 pub struct Compared {
-    /// The result.
+    /// Whether the programs have the same ultimate models.
     pub comparison: Comparison,
     /// The number of ultimate models of each program.
     pub models: [usize; 2],
@@ -83,54 +93,47 @@ pub struct Compared {
 /// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one
 /// program declares outputs, the other must have them. Otherwise, these are the outputs that both
 /// programs derive.
-fn shared_outputs(programs: [&Program; 2]) -> Result<Vec<String>, NotComparable> {
-    let names = |program: &Program| -> Vec<String> {
-        program.outputs.iter().map(|&output| program.relation(output).name.clone()).collect()
-    };
-    let [first, second] = programs.map(names);
-    let [declared_first, declared_second] = programs.map(|program| program.outputs_declared);
-    let (wanted, lenient) = match (declared_first, declared_second) {
-        (true, true) => {
-            let only = first.iter().find(|name| !second.contains(name));
-            let only = only.or(second.iter().find(|name| !first.contains(name)));
-            if let Some(only) = only {
-                return Err(NotComparable::Output(only.clone()));
-            }
-            (first, false)
+fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotComparable> {
+    let first_outputs = json::outputs(first);
+    let second_outputs = json::outputs(second);
+    if first.outputs_declared && second.outputs_declared {
+        let only_in_first = first_outputs.iter().find(|name| !second_outputs.contains(name));
+        let only_in_second = second_outputs.iter().find(|name| !first_outputs.contains(name));
+        if let Some(name) = only_in_first.or(only_in_second) {
+            return Err(NotComparable::Output(name.clone()));
         }
-        (true, false) => (first, false),
-        (false, true) => (second, false),
-        (false, false) => (first, true),
-    };
+    }
+
+    let are_declared = first.outputs_declared || second.outputs_declared;
+    let only_second_declares = second.outputs_declared && !first.outputs_declared;
+    let candidates = if only_second_declares { second_outputs } else { first_outputs };
     let mut outputs = Vec::new();
-    for name in wanted {
-        let [one, other] = programs.map(|program| {
-            program
-                .relation_named(&name)
-                .filter(|id| !program.helpers.contains(id) && !program.relation(*id).observer)
-        });
-        let (Some(one), Some(other)) = (one, other) else {
-            if lenient {
-                continue;
-            }
-            return Err(NotComparable::Output(name));
-        };
-        let arities = [programs[0].relation(one).arity, programs[1].relation(other).arity];
-        if arities[0] != arities[1] {
-            return Err(NotComparable::Columns(name, arities[0], arities[1]));
+    for name in candidates {
+        match (comparable_arity(first, &name), comparable_arity(second, &name)) {
+            (Some(left), Some(right)) if left == right => outputs.push(name),
+            (Some(left), Some(right)) => return Err(NotComparable::Columns(name, left, right)),
+            _ if are_declared => return Err(NotComparable::Output(name)),
+            _ => {}
         }
-        outputs.push(name);
     }
     if outputs.is_empty() { Err(NotComparable::Nothing) } else { Ok(outputs) }
+}
+
+/// Returns the arity of a relation, unless it is missing, generated, or only for observers.
+fn comparable_arity(program: &Program, name: &str) -> Option<usize> {
+    let id = program.relation_named(name)?;
+    let relation = program.relation(id);
+    if program.helpers.contains(&id) || relation.observer { None } else { Some(relation.arity) }
 }
 
 /// Sets the outputs of both programs to the relations that are compared, and analyzes the programs
 /// again.
 ///
 /// # Errors
-/// If there is nothing to compare.
+/// Fails if the outputs of the programs do not match, or if they have none in common.
+// RENAME: align_outputs
 pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
-    let outputs = shared_outputs([&sides[0].program, &sides[1].program])?;
+    let outputs = shared_outputs(&sides[0].program, &sides[1].program)?;
     for Model { program, analysis, .. } in sides {
         program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
         *analysis = analyse(program);
@@ -140,6 +143,7 @@ pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
 
 /// What two programs must have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: EquivRequirement
 pub enum Demand {
     /// They have the same ultimate models.
     Same,
@@ -180,108 +184,150 @@ pub fn compare_by(
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Compared, (usize, Box<RuntimeFailure>)> {
     let options = instance::Options { detail: instance::Detail::Models, ..options };
-    let plan = Plan::CHECK.without_proofs().until(Until::AllContested).searching(options);
-    let mut found = Vec::new();
-    let mut bound = None;
-    for (number, side) in sides.iter().enumerate() {
-        let problem = Problem::new(&side.program, &side.analysis)
-            .with_single_outcome()
-            .with_properties(|_| false);
-        let answer = decide(&problem, plan, budget, watch).map_err(|error| (number, error))?;
-        if let Basis::Bound(hit) = answer.basis {
-            bound = bound.or(Some(hit));
-        }
-        found.push(answer.known);
+    let first = Exploration::new(sides, 0, budget, options, watch)?;
+    let second = Exploration::new(sides, 1, budget, options, watch)?;
+
+    let mut difference = None;
+    if demand == Demand::Same {
+        difference = first.run_missing_from(&second, budget, options, watch);
     }
-    let [first, second] =
-        [0, 1].map(|side: usize| named_models(&sides[side].program, &found[side]));
-    let models = [found[0].models_found, found[1].models_found];
-    let search = [found[0].statistics, found[1].statistics];
-    let compared = |comparison| Compared { comparison, models, search };
-    for (side, (own, others)) in [(&first, &second), (&second, &first)].into_iter().enumerate() {
-        if side == 0 && demand == Demand::Included {
-            continue;
+    if difference.is_none() {
+        difference = second.run_missing_from(&first, budget, options, watch);
+    }
+
+    let bound = first.bound.or(second.bound);
+    let is_met = match demand {
+        Demand::Included => second.is_included_in(&first),
+        Demand::Same => {
+            bound.is_none() && second.is_included_in(&first) && first.is_included_in(&second)
         }
-        for (model, named) in found[side].models.iter().zip(own) {
-            if others.contains(named)
-                || !excludes(&sides[1 - side].program, &found[1 - side], named)
-            {
+    };
+    let comparison = match difference {
+        Some(difference) => Comparison::Different(Box::new(difference)),
+        None if is_met => Comparison::Same,
+        None => Comparison::Open(bound.unwrap_or(Bound::Models)),
+    };
+    Ok(Compared {
+        comparison,
+        models: [first.known.models_found, second.known.models_found],
+        search: [first.known.statistics, second.known.statistics],
+    })
+}
+
+/// What is known about the ultimate models of one of the two programs.
+struct Exploration<'p> {
+    /// 0 for the first program, 1 for the second.
+    side: usize,
+    program: &'p Program,
+    known: Knowledge,
+    /// The models of `known` by name, in the same order.
+    models: Vec<BTreeSet<NamedFact>>,
+    /// The limit that left the answer inconclusive.
+    bound: Option<Bound>,
+}
+
+impl<'p> Exploration<'p> {
+    /// Explores `sides[side]`, ignoring its properties.
+    fn new(
+        sides: &'p [Model; 2],
+        side: usize,
+        budget: &Budget,
+        options: instance::Options,
+        watch: &mut dyn FnMut(Progress),
+    ) -> Result<Self, (usize, Box<RuntimeFailure>)> {
+        let Model { program, analysis, .. } = &sides[side];
+        let problem =
+            Problem::new(program, analysis).with_single_outcome().with_properties(|_| false);
+        let plan = Plan::CHECK.without_proofs().until(Until::AllContested).searching(options);
+        let answer = decide(&problem, plan, budget, watch).map_err(|error| (side, error))?;
+
+        let bound = match answer.basis {
+            Basis::Bound(bound) => Some(bound),
+            _ => None,
+        };
+        let models = answer.known.models.iter().map(|model| named_facts(program, model)).collect();
+        Ok(Exploration { side, program, known: answer.known, models, bound })
+    }
+
+    /// Returns whether every model of this program is known to be a model of the other.
+    fn is_included_in(&self, other: &Self) -> bool {
+        self.known.models_complete && self.models.iter().all(|model| other.models.contains(model))
+    }
+
+    /// Returns whether this program is known to have no run with `model`.
+    fn excludes(&self, model: &BTreeSet<NamedFact>) -> bool {
+        if self.models.contains(model) {
+            return false;
+        }
+        if self.known.models_complete {
+            return true;
+        }
+
+        // Although models are missing, a single fact can show it: `model` may lack a fact that
+        // every run has, or have one that no run has.
+        let Some(certain) = &self.known.certain else { return false };
+        if !self.known.has_all_facts(self.program) {
+            return false;
+        }
+        let certain = named_facts(self.program, certain);
+        let contested = named_facts(self.program, &self.known.contested);
+        let is_impossible = |fact| !certain.contains(fact) && !contested.contains(fact);
+        !certain.is_subset(model) || model.iter().any(is_impossible)
+    }
+
+    /// Looks for a run of this program with a model that the other one excludes.
+    fn run_missing_from(
+        &self,
+        other: &Self,
+        budget: &Budget,
+        options: instance::Options,
+        watch: &mut dyn FnMut(Progress),
+    ) -> Option<Difference> {
+        for (model, named) in self.known.models.iter().zip(&self.models) {
+            if !other.excludes(named) {
                 continue;
             }
-            if let Some(difference) =
-                run_to(&sides[side].program, side, model, budget, options, watch)
-            {
-                return Ok(compared(Comparison::Different(Box::new(difference))));
+            if let Some(schedule) = run_with_model(self.program, model, budget, options, watch) {
+                let run = confirm_run(self.program, &schedule, model, budget);
+                return Some(Difference { side: self.side, model: model.clone(), schedule, run });
             }
         }
+        None
     }
-    let is_included = found[1].models_complete && second.iter().all(|model| first.contains(model));
-    if demand == Demand::Included && is_included {
-        return Ok(compared(Comparison::Same));
-    }
-    let complete = found.iter().all(|findings| findings.models_complete);
-    let equal = is_included && first.iter().all(|model| second.contains(model));
-    Ok(compared(match bound {
-        None if complete && equal => Comparison::Same,
-        Some(bound) => Comparison::Open(bound),
-        None => Comparison::Open(Bound::Models),
-    }))
 }
 
-/// Returns whether a program has no run with `model`, which is not among the models that were
-/// found. Either all models were found, or a single fact shows it: `model` lacks a fact of every
-/// run, or has a fact that no run has.
-fn excludes(program: &Program, findings: &Evidence, model: &BTreeSet<NamedFact>) -> bool {
-    if findings.models_complete {
-        return true;
-    }
-    let Some(certain) = findings.certain.as_ref().filter(|_| findings.has_all_facts(program))
-    else {
-        return false;
-    };
-    let certain: BTreeSet<NamedFact> = certain.iter().map(|fact| named(program, fact)).collect();
-    let contested: BTreeSet<NamedFact> =
-        findings.contested.iter().map(|fact| named(program, fact)).collect();
-    !certain.is_subset(model)
-        || model.iter().any(|fact| !certain.contains(fact) && !contested.contains(fact))
-}
-
-fn run_to(
+/// Replays a schedule with the reference evaluator, and panics unless it is a fair run with
+/// `model`.
+fn confirm_run(
     program: &Program,
-    side: usize,
+    schedule: &Schedule,
     model: &BTreeSet<LocatedFact>,
     budget: &Budget,
-    options: instance::Options,
-    watch: &mut dyn FnMut(Progress),
-) -> Option<Difference> {
-    let schedule = run_with_model(program, model, budget, options, watch)?;
-    let patient = Budget { max_facts: budget.max_facts, ..Budget::default() };
-    let run = check_lasso(program, &schedule, &patient).unwrap_or_else(|_| {
+) -> LassoRun {
+    // Running out of time must not look like a failed replay.
+    let untimed = Budget { max_facts: budget.max_facts, ..Budget::default() };
+    let Ok(run) = check_lasso(program, schedule, &untimed) else {
         panic!("internal error: a run does not replay: {}", schedule.show(program))
-    });
-    let outputs = |fact: &&LocatedFact| program.outputs.contains(&fact.fact.relation);
-    let reached: BTreeSet<LocatedFact> = run.ultimate.iter().filter(outputs).cloned().collect();
+    };
+
+    let is_output = |fact: &&LocatedFact| program.outputs.contains(&fact.fact.relation);
+    let reached: BTreeSet<LocatedFact> = run.ultimate.iter().filter(is_output).cloned().collect();
     assert!(
         reached == *model,
         "internal error: a run has another ultimate model: {}",
         schedule.show(program)
     );
-    Some(Difference { side, model: model.clone(), schedule, run })
+    run
 }
 
-fn named_models(program: &Program, findings: &Evidence) -> Vec<BTreeSet<NamedFact>> {
-    findings
-        .models
-        .iter()
-        .map(|model| model.iter().map(|fact| named(program, fact)).collect())
-        .collect()
-}
-
-fn named(program: &Program, fact: &LocatedFact) -> NamedFact {
-    let columns = fact.fact.values.iter().map(|&value| program.constant(value)).collect();
-    (
-        program.relation(fact.fact.relation).name.clone(),
-        program.constant(program.node_value(fact.node)),
-        columns,
-    )
+fn named_facts<'f>(
+    program: &Program,
+    facts: impl IntoIterator<Item = &'f LocatedFact>,
+) -> BTreeSet<NamedFact> {
+    let spell_out = |LocatedFact { node, fact }: &LocatedFact| NamedFact {
+        relation: program.relation(fact.relation).name.clone(),
+        node: program.constant(program.node_value(*node)),
+        columns: fact.values.iter().map(|&value| program.constant(value)).collect(),
+    };
+    facts.into_iter().map(spell_out).collect()
 }

@@ -2,6 +2,7 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{Comparison, Difference};
+use crate::json::{Statistics, outputs};
 use crate::keywords::EquivVerdict;
 use crate::view;
 use crate::view::advice;
@@ -27,45 +28,20 @@ pub fn headline(case: &EquivCase) -> Headline {
             advice::no_answer(*bound, advice::meaning(*bound)),
         ),
         Comparison::Different(difference) => {
-            let (own, other) = (files(case, difference.side), files(case, 1 - difference.side));
-            Headline::new(
-                EquivVerdict::Different,
-                Tone::Bad,
-                format!("{own} has an outcome that {other} does not have"),
-            )
+            let having = files(case, difference.side);
+            let lacking = files(case, 1 - difference.side);
+            let meaning = format!("{having} has an outcome that {lacking} does not have");
+            Headline::new(EquivVerdict::Different, Tone::Bad, meaning)
         }
     }
 }
 
 /// Returns the answer, with a run that only one program has.
-pub fn document<'a>(case: &'a EquivCase, statistics: &crate::json::Statistics) -> Document<'a> {
-    let difference = match &case.compared.comparison {
-        Comparison::Different(difference) => Some(difference),
-        _ => None,
+pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a> {
+    let parts = match &case.compared.comparison {
+        Comparison::Different(difference) => difference_parts(case, difference),
+        Comparison::Same | Comparison::Open(_) => vec![view::rows("answer", comparison_rows(case))],
     };
-    let mut parts: Vec<Part<'a>> =
-        difference.iter().map(|difference| run(case, difference)).collect();
-    let program = &case.sides[0].program;
-    let outputs: Vec<&str> =
-        program.outputs.iter().map(|&output| program.relation(output).name.as_str()).collect();
-    let mut rows = Vec::new();
-    if let Some(difference) = difference {
-        let model = shown(&case.sides[difference.side].program, &difference.model);
-        rows.push(Row::new(
-            "outcome",
-            view::facts(model, "permanently true at the end of this run"),
-        ));
-    }
-    let [first, second] =
-        case.compared.models.map(|models| counted(models as u64, "ultimate model"));
-    rows.push(Row::new("models", format!("{first} of the first program, {second} of the second")));
-    rows.push(Row::new("compared", format!("the facts of {}", outputs.join(", "))));
-    rows.extend(case.sides.iter().filter_map(|side| view::network(&side.program)).take(1));
-    parts.push(view::rows("answer", rows));
-    parts.extend(difference.map(|difference| {
-        let schedule = difference.schedule.show(&case.sides[difference.side].program);
-        view::next(view::replays(&case.shell_words[difference.side], None, &[schedule]), &[])
-    }));
     Document {
         headline: headline(case),
         parts,
@@ -74,11 +50,34 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &crate::json::Statistics) -
     }
 }
 
-fn run<'a>(case: &'a EquivCase, difference: &'a Difference) -> Part<'a> {
+/// Says what was compared.
+fn comparison_rows(case: &EquivCase) -> Vec<Row> {
+    let [first, second] =
+        case.compared.models.map(|models| counted(models as u64, "ultimate model"));
+    let outputs = outputs(&case.sides[0].program).join(", ");
+    let mut rows = vec![
+        Row::new("models", format!("{first} of the first program, {second} of the second")),
+        Row::new("compared", format!("the facts of {outputs}")),
+    ];
+    rows.extend(case.sides.iter().find_map(|side| view::network(&side.program)));
+    rows
+}
+
+/// Shows the run that tells the programs apart, its outcome, and how to replay it.
+fn difference_parts<'a>(case: &'a EquivCase, difference: &'a Difference) -> Vec<Part<'a>> {
     let side = &case.sides[difference.side];
     let title = format!("A run of {}", files(case, difference.side));
     let run = Recorded { title, ..Recorded::new(&difference.run.records, difference.run.stem) };
-    view::runs::part(Subject::new(&side.program, &side.sources, [run]))
+    let trace = view::runs::part(Subject::new(&side.program, &side.sources, [run]));
+
+    let model = shown(&side.program, &difference.model);
+    let outcome = view::facts(model, "permanently true at the end of this run");
+    let mut rows = vec![Row::new("outcome", outcome)];
+    rows.extend(comparison_rows(case));
+
+    let schedule = difference.schedule.show(&side.program);
+    let commands = view::replays(&case.shell_words[difference.side], None, &[schedule]);
+    vec![trace, view::rows("answer", rows), view::next(commands, &[])]
 }
 
 /// Returns the files of a program, for people.

@@ -69,10 +69,13 @@ pub struct RulesObject {
 
 impl RulesObject {
     fn new(program: &Program) -> Self {
-        let of = |kind: RuleKind| program.visible_rules().filter(|rule| rule.kind == kind).count();
-        let kept = program.relations.iter().filter(|relation| relation.normalised).count();
-        let (deductive, inductive) = (of(RuleKind::Deductive), of(RuleKind::Inductive) + kept);
-        let asynchronous = of(RuleKind::Async);
+        let count =
+            |kind: RuleKind| program.visible_rules().filter(|rule| rule.kind == kind).count();
+        // Normalization has removed the persistence rule of each of these relations.
+        let normalized = program.relations.iter().filter(|relation| relation.normalised).count();
+        let deductive = count(RuleKind::Deductive);
+        let inductive = count(RuleKind::Inductive) + normalized;
+        let asynchronous = count(RuleKind::Async);
         let total = deductive + inductive + asynchronous;
         RulesObject {
             total,
@@ -166,10 +169,9 @@ impl ClassificationObject {
         statistics: Statistics,
     ) -> Self {
         let class = analysis.classification.class.into();
-        let name = |relation: &RelationId| program.relation(*relation).name.clone();
-        let names = |rows: Vec<Vec<RelationId>>| {
-            rows.iter().map(|row| row.iter().map(name).collect()).collect()
-        };
+        let strata_of_all_rules = strata::of_all_rules(&analysis.dependencies)
+            .map(|stratum_of| stratum_names(program, &group_by_stratum(program, &stratum_of)));
+
         ClassificationObject {
             program: files,
             class,
@@ -179,15 +181,10 @@ impl ClassificationObject {
             diagnostics,
             statistics,
             reasons: reasons(program, sources, analysis),
-            theorem: analysis.theorem.map(|theorem| TheoremObject {
-                name: theorem.name,
-                source: theorem.source,
-                argument: theorem.argument,
-            }),
+            theorem: analysis.theorem.map(TheoremObject::new),
             edb: edb(program),
-            strata: names(strata::by_stratum(program)),
-            strata_of_all_rules: strata::of_all_rules(&analysis.dependencies)
-                .map(|of| names(rows(program, &of))),
+            strata: stratum_names(program, &strata::by_stratum(program)),
+            strata_of_all_rules,
             points_of_order: points(program, sources, analysis),
             meetings: meetings(program, sources, analysis),
             falls_quiet: analysis.falls_quiet(),
@@ -200,7 +197,9 @@ impl ClassificationObject {
 /// Returns the EDB relations with their kinds, in the order of the program. Built-in relations are
 /// left out.
 pub fn edb(program: &Program) -> Vec<EdbObject> {
-    (program.relations.iter())
+    program
+        .relations
+        .iter()
         .filter(|relation| relation.is_edb() && !relation.builtin)
         .map(|relation| EdbObject {
             relation: relation.name.clone(),
@@ -209,16 +208,25 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
         .collect()
 }
 
-/// Returns the relations of each stratum, without those that only observers read or derive.
-fn rows(program: &Program, strata: &[usize]) -> Vec<Vec<RelationId>> {
-    let mut rows = vec![Vec::new(); strata.iter().max().map_or(0, |most| most + 1)];
-    for (index, &stratum) in strata.iter().enumerate() {
-        if !program.relations[index].observer && !program.is_hidden(RelationId(index as u32)) {
-            rows[stratum].push(RelationId(index as u32));
+/// Returns the relations of each stratum, without hidden ones and those of observers. `stratum_of`
+/// is indexed by relation.
+fn group_by_stratum(program: &Program, stratum_of: &[usize]) -> Vec<Vec<RelationId>> {
+    let mut strata = Vec::new();
+    for (id, &stratum) in (0..).map(RelationId).zip(stratum_of) {
+        if program.relation(id).observer || program.is_hidden(id) {
+            continue;
         }
+        if strata.len() <= stratum {
+            strata.resize(stratum + 1, Vec::new());
+        }
+        strata[stratum].push(id);
     }
-    rows.truncate(rows.iter().rposition(|row| !row.is_empty()).map_or(0, |last| last + 1));
-    rows
+    strata
+}
+
+fn stratum_names(program: &Program, strata: &[Vec<RelationId>]) -> Vec<Vec<String>> {
+    let name = |&relation: &RelationId| program.relation(relation).name.clone();
+    strata.iter().map(|stratum| stratum.iter().map(name).collect()).collect()
 }
 
 /// Returns the reasons why a program is not in a smaller class.
@@ -227,7 +235,10 @@ pub(super) fn reasons(
     sources: &SourceMap,
     analysis: &Analysis,
 ) -> Vec<ReasonObject> {
-    (analysis.classification.reasons.iter())
+    analysis
+        .classification
+        .reasons
+        .iter()
         .map(|reason| ReasonObject {
             keeps_out_of: reason.keeps_out_of.into(),
             kind: reason.kind.into(),
@@ -241,7 +252,9 @@ pub(super) fn reasons(
 
 /// Returns the points of order of a program.
 pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<PointObject> {
-    (analysis.points_of_order.iter())
+    analysis
+        .points_of_order
+        .iter()
         .map(|point| PointObject {
             relation: program.relation(point.relation).name.clone(),
             sign: point.sign.into(),
@@ -253,7 +266,9 @@ pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Ve
 }
 
 fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<MeetingObject> {
-    (analysis.meetings.iter())
+    analysis
+        .meetings
+        .iter()
         .map(|meeting| MeetingObject {
             kind: meeting.kind.into(),
             remembered: meeting.remembered,
@@ -267,7 +282,9 @@ fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<
 
 /// Returns the heads of async rules.
 pub fn channels(program: &Program, sources: &SourceMap, channels: &Channels) -> Vec<ChannelObject> {
-    (channels.rules.iter())
+    channels
+        .rules
+        .iter()
         .map(|rule| {
             let head = &program.rules[rule.0 as usize].head;
             ChannelObject {

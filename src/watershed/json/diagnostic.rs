@@ -46,7 +46,7 @@ impl SpanObject {
 
 /// An error or a warning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-#[schemars(transform = super::require_what_the_interface_fixes)]
+#[schemars(transform = super::require_only_promised_fields)]
 pub struct DiagnosticObject {
     /// The code, such as `W0301`.
     #[schemars(regex(pattern = "^[EW][0-9]{4}$"))]
@@ -72,7 +72,7 @@ impl DiagnosticObject {
             place: diagnostic
                 .primary
                 .as_ref()
-                .map(|l| SpanObject::new(sources, l.span))
+                .map(|label| SpanObject::new(sources, label.span))
                 .unwrap_or_default(),
             help: diagnostic.help.clone(),
         }

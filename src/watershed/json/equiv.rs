@@ -1,7 +1,7 @@
 //! The JSON object of `equiv`.
 
 use crate::equiv::EquivCase;
-use crate::equiv::question::Comparison;
+use crate::equiv::question::{Comparison, Difference};
 use crate::json::{DiagnosticObject, Statistics, nodes, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
 use report::words::shown;
@@ -55,6 +55,20 @@ pub struct DifferenceObject {
     pub cycle: Vec<StepObject>,
 }
 
+impl DifferenceObject {
+    fn new(case: &EquivCase, difference: &Difference) -> Self {
+        let program = &case.sides[difference.side].program;
+        let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
+        DifferenceObject {
+            of: if difference.side == 0 { EquivSide::First } else { EquivSide::Second },
+            model: shown(program, &difference.model),
+            schedule: difference.schedule.show(program),
+            stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
+            cycle: cycle.iter().map(|record| StepObject::new(program, record)).collect(),
+        }
+    }
+}
+
 impl EquivObject {
     /// Creates the object for the answer of `equiv`.
     pub fn new(
@@ -73,22 +87,10 @@ impl EquivObject {
             Comparison::Open(_) => Scope::Bounded,
         };
         let difference = match comparison {
-            Comparison::Different(difference) => {
-                let of = &case.sides[difference.side].program;
-                let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
-                let steps = |records: &[_]| {
-                    records.iter().map(|record| StepObject::new(of, record)).collect()
-                };
-                Some(DifferenceObject {
-                    of: [EquivSide::First, EquivSide::Second][difference.side],
-                    model: shown(of, &difference.model),
-                    schedule: difference.schedule.show(of),
-                    stem: steps(stem),
-                    cycle: steps(cycle),
-                })
-            }
-            _ => None,
+            Comparison::Different(difference) => Some(DifferenceObject::new(case, difference)),
+            Comparison::Same | Comparison::Open(_) => None,
         };
+
         EquivObject {
             program,
             other,

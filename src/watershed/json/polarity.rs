@@ -63,8 +63,7 @@ impl PolarityObject {
         analysis: &Analysis,
         id: RelationId,
     ) -> Option<Self> {
-        let standing = analysis.polarity.standing(id);
-        let (name, spoiler) = match standing {
+        let (standing, spoiler) = match analysis.polarity.standing(id) {
             Standing::Observed => return None,
             Standing::Flagged => (OutputStanding::Flagged, None),
             Standing::Ends => (OutputStanding::Ends, None),
@@ -74,21 +73,20 @@ impl PolarityObject {
         if program.relation(id).builtin {
             return None;
         }
+
+        let place = |span| SpanObject::new(sources, span);
+        let spoiler = spoiler.map(|spoiler| SpoilerObject {
+            cause: spoiler.cause.into(),
+            relation: program.relation(spoiler.relation).name.clone(),
+            message: spoiler.message(program),
+            place: place(program.rules[spoiler.rule.0 as usize].head.span),
+            literals: spoiler.literals.iter().copied().map(place).collect(),
+        });
         Some(PolarityObject {
             relation: program.relation(id).name.clone(),
             flags: analysis.polarity.flags(id).names(),
-            standing: name,
-            spoiler: spoiler.map(|spoiler| SpoilerObject {
-                cause: spoiler.cause.into(),
-                relation: program.relation(spoiler.relation).name.clone(),
-                message: spoiler.message(program),
-                place: SpanObject::new(sources, program.rules[spoiler.rule.0 as usize].head.span),
-                literals: spoiler
-                    .literals
-                    .iter()
-                    .map(|&span| SpanObject::new(sources, span))
-                    .collect(),
-            }),
+            standing,
+            spoiler,
         })
     }
 }

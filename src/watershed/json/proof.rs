@@ -5,10 +5,8 @@ use crate::json::{
     classification, invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
-use crate::prove::grounds;
-use crate::prove::proof::Proof;
+use crate::prove::proof::{Proof, covered_faults};
 use crate::view::scope;
-use analysis::Theorem;
 use prover::Finding;
 use report::words::shown;
 use schemars::JsonSchema;
@@ -111,27 +109,27 @@ pub struct GoalObject {
 
 impl GoalObject {
     fn new(proof: &Proof<'_>, goal: Goal) -> Option<Self> {
-        let named = GoalObject { goal: proof.name(goal), ..GoalObject::default() };
+        let unproved = GoalObject { goal: proof.goal_name(goal), ..GoalObject::default() };
         Some(match proof.finding(goal)? {
-            Finding::Proved(one) => GoalObject {
+            Finding::Proved(goal_proof) => GoalObject {
                 proved: true,
-                uses: one
+                uses: goal_proof
                     .properties
                     .iter()
-                    .map(|&index| proof.name(Goal::Property(index)))
+                    .map(|&index| proof.goal_name(Goal::Property(index)))
                     .collect(),
-                lemmas: one.lemmas.clone(),
-                invariant: one.invariants.clone(),
-                reasons: one.reasons.clone(),
-                covers: grounds::faults(one.coverage),
-                ..named
+                lemmas: goal_proof.lemmas.clone(),
+                invariant: goal_proof.invariants.clone(),
+                reasons: goal_proof.reasons.clone(),
+                covers: covered_faults(goal_proof.coverage),
+                ..unproved
             },
-            Finding::Open(None) => named,
+            Finding::Open(None) => unproved,
             Finding::Open(Some(story)) => GoalObject {
                 obligation: story.obligation.clone(),
                 candidate: story.candidate.clone(),
                 story: story.texts().collect(),
-                ..named
+                ..unproved
             },
         })
     }
@@ -146,10 +144,21 @@ impl ProofObject {
     ) -> Self {
         let Proof { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let for_all = |(index, object)| InvariantObject {
-            holds: proof.goal_status(Goal::Property(index)).holds(),
-            ..object
+        let small_instances = found.others.small.as_ref();
+        let instances_bound = small_instances.and_then(|small| small.bound);
+        let random_counterexample = found.others.counterexample.as_ref();
+        let contested = if case.answer.witness.is_some() {
+            Some(shown(case.program, &case.answer.known.contested))
+        } else {
+            None
         };
+
+        // The runs belong to one instance, but `holds` is about all of them.
+        let mut invariants = invariants(&case);
+        for (index, invariant) in invariants.iter_mut().enumerate() {
+            invariant.holds = proof.goal_status(Goal::Property(index)).holds();
+        }
+
         ProofObject {
             program: proof.files.to_vec(),
             class: analysis.classification.class.into(),
@@ -159,36 +168,19 @@ impl ProofObject {
             nodes: nodes(case.program),
             valuation: proof.valuation.map(str::to_string),
             outputs: outputs(program),
-            contested: case
-                .answer
-                .witness
-                .as_ref()
-                .map(|_| shown(case.program, &case.answer.known.contested)),
+            contested,
             witness: witness(&case),
-            invariants: invariants(&case).into_iter().enumerate().map(for_all).collect(),
+            invariants,
             confluent: proof.goal_status(Goal::Outcome).holds(),
             diagnostics,
             statistics,
-            theorem: found.theorem().map(|Theorem { name, source, argument, .. }| TheoremObject {
-                name,
-                source,
-                argument,
-            }),
+            theorem: found.theorem().map(TheoremObject::new),
             goals: found.own.goals.iter().filter_map(|goal| GoalObject::new(proof, goal)).collect(),
-            instance_confluent: proof.confluence(),
+            instance_confluent: proof.instance_confluence(),
             instances: case.instances.map(InstancesObject::new),
-            instances_bound: found
-                .others
-                .small
-                .as_ref()
-                .and_then(|small| small.bound)
-                .map(|bound| bound.to_string()),
+            instances_bound: instances_bound.map(|bound| bound.to_string()),
             instance: case.instance.map(str::to_string),
-            exclusion: found
-                .others
-                .counterexample
-                .as_ref()
-                .and_then(|random| random.assumption.clone()),
+            exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
             random_instances: found.others.random,
             edb: classification::edb(program),
             assumptions: proof.assumptions(),

@@ -6,7 +6,7 @@ use crate::prove::recheck::{Accepted, Objection};
 use crate::view::{self, scope};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use report::document::{Document, Headline, Row};
+use report::document::{Document, Headline, Row, Text};
 use report::style::Tone;
 use report::words::conjoined;
 use schemars::JsonSchema;
@@ -67,13 +67,11 @@ impl RecheckObject {
             diagnostics: Vec::new(),
             statistics: Statistics::default(),
         };
+
         match result {
             Ok(Accepted { contents, solvers, audit, skipped }) => {
-                let assumptions = scope::sentences(
-                    program,
-                    sources,
-                    &restriction::of_proof(program, contents.assumptions),
-                );
+                let restrictions = restriction::of_proof(program, contents.assumptions);
+                let assumptions = scope::sentences(program, sources, &restrictions);
                 let queries = contents.queries.len();
                 RecheckObject {
                     verdict: RecheckVerdict::Accepted,
@@ -100,64 +98,69 @@ impl RecheckObject {
 
     /// Returns the answer for people.
     pub fn document(&self, statistics: &Statistics) -> Document<'static> {
-        let reason = self.reason.clone().unwrap_or_default();
-        let (tone, meaning) = match (self.verdict, self.line) {
-            (RecheckVerdict::Accepted, _) if !self.skipped.is_empty() => {
-                let skipped: Vec<String> =
-                    self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
-                (
-                    Tone::Good,
-                    format!(
-                        "the certificate proves the selected goals, which do not include {}",
-                        conjoined(&skipped, 4)
-                    ),
-                )
-            }
-            (RecheckVerdict::Accepted, _) => {
-                (Tone::Good, "the certificate proves every goal of this program".to_string())
-            }
-            (RecheckVerdict::Refused, Some(line)) => {
-                (Tone::Bad, format!("in line {line} of the certificate, {reason}"))
-            }
-            (RecheckVerdict::Refused, None) => {
-                (Tone::Bad, format!("the certificate does not prove this program: {reason}"))
-            }
-            _ => (Tone::Open, format!("the certificate was not checked completely ({reason})")),
+        let next = view::next(Vec::new(), &self.next_steps());
+        Document {
+            headline: self.headline(),
+            summary: Vec::new(),
+            parts: vec![view::rows("answer", self.rows()), next],
+            statistics: view::statistics(statistics, None),
+        }
+    }
+
+    fn headline(&self) -> Headline {
+        let tone = match self.verdict {
+            RecheckVerdict::Accepted => Tone::Good,
+            RecheckVerdict::Refused => Tone::Bad,
+            RecheckVerdict::Inconclusive => Tone::Open,
         };
+
+        let reason = self.reason.as_deref().unwrap_or_default();
+        let meaning = match self.verdict {
+            RecheckVerdict::Accepted if self.skipped.is_empty() => {
+                "the certificate proves every goal of this program".to_string()
+            }
+            RecheckVerdict::Accepted => {
+                let names: Vec<String> =
+                    self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
+                let skipped = conjoined(&names, view::MAX_GOALS);
+                format!("the certificate proves the selected goals, which do not include {skipped}")
+            }
+            RecheckVerdict::Refused => match self.line {
+                Some(line) => format!("in line {line} of the certificate, {reason}"),
+                None => format!("the certificate does not prove this program: {reason}"),
+            },
+            RecheckVerdict::Inconclusive => {
+                format!("the certificate was not checked completely ({reason})")
+            }
+        };
+        Headline::new(self.verdict, tone, meaning)
+    }
+
+    fn rows(&self) -> Vec<Row> {
         let mut rows = Vec::new();
         if self.queries > 0 {
             let solvers = self.solvers.join(" and ");
-            rows.push(Row::new(
-                "queries",
-                format!("{}, all unsatisfiable according to {solvers}", self.queries),
-            ));
+            let text = format!("{}, all unsatisfiable according to {solvers}", self.queries);
+            rows.push(Row::new("queries", text));
         }
-        rows.extend(view::labeled(
-            "unchecked",
-            self.unchecked.iter().map(|step| step.as_str().into()),
-        ));
-        rows.extend(view::labeled(
-            "assumes",
-            self.assumptions.iter().map(|text| text.as_str().into()),
-        ));
+        rows.extend(view::labeled("unchecked", self.unchecked.iter().cloned().map(Text::from)));
+        rows.extend(view::labeled("assumes", self.assumptions.iter().cloned().map(Text::from)));
         rows.extend(scope::audit_row(&self.unexamined));
-        let steps = [
-            (
-                self.solvers.len() == 1,
-                "install cvc5 (`pip install cvc5`), so that a second solver checks the queries",
-            ),
-            (
-                self.verdict == RecheckVerdict::Refused,
-                "use the options of the proof, or write a new certificate with `--certificate`",
-            ),
-        ];
-        let steps: Vec<String> =
-            steps.iter().filter(|step| step.0).map(|step| step.1.to_string()).collect();
-        Document {
-            headline: Headline::new(self.verdict, tone, meaning),
-            summary: Vec::new(),
-            parts: vec![view::rows("answer", rows), view::next(Vec::new(), &steps)],
-            statistics: view::statistics(statistics, None),
+        rows
+    }
+
+    fn next_steps(&self) -> Vec<String> {
+        let mut steps = Vec::new();
+        if self.solvers.len() == 1 {
+            let step =
+                "install cvc5 (`pip install cvc5`), so that a second solver checks the queries";
+            steps.push(step.to_string());
         }
+        if self.verdict == RecheckVerdict::Refused {
+            let step =
+                "use the options of the proof, or write a new certificate with `--certificate`";
+            steps.push(step.to_string());
+        }
+        steps
     }
 }

@@ -2,9 +2,10 @@
 
 use crate::json::SpanObject;
 use crate::keywords::ExplainedRun;
+use dedalus::source::SourceMap;
 use schemars::JsonSchema;
 use serde::Serialize;
-use witness::trace::{Reason, Subject, Topic};
+use witness::trace::{Reason, Subject};
 
 /// Why one condition of a property or a divergence is true in a run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -40,25 +41,32 @@ impl RunWhyObject {
     pub fn all(subject: &Subject<'_>) -> Vec<Self> {
         let property =
             subject.runs[0].property.map(|(property, _)| subject.program.show_property(&property));
-        let reason = |Reason { text, step, quoted, mentioned, .. }| {
-            let rules = quoted
-                .iter()
-                .chain(&mentioned)
-                .map(|rule| SpanObject::new(subject.sources, rule.span))
-                .collect();
-            CitationObject { text, step, rules }
-        };
-        let object = |topic: Topic| RunWhyObject {
-            fact: topic.condition,
-            run: if property.is_some() {
-                ExplainedRun::Violation
-            } else {
-                [ExplainedRun::Holds, ExplainedRun::Lacks][topic.run]
-            },
-            property: property.clone(),
-            holds: topic.holds,
-            reasons: topic.reasons.into_iter().map(reason).collect(),
-        };
-        subject.trace(false).topics.into_iter().map(object).collect()
+
+        let mut objects = Vec::new();
+        for topic in subject.trace(false).topics {
+            // Without a property, these are the runs of a divergence, and the first has the fact.
+            let run = match property {
+                Some(_) => ExplainedRun::Violation,
+                None if topic.run == 0 => ExplainedRun::Holds,
+                None => ExplainedRun::Lacks,
+            };
+            let cite = |reason| CitationObject::new(subject.sources, reason);
+            objects.push(RunWhyObject {
+                fact: topic.condition,
+                run,
+                property: property.clone(),
+                holds: topic.holds,
+                reasons: topic.reasons.into_iter().map(cite).collect(),
+            });
+        }
+        objects
+    }
+}
+
+impl CitationObject {
+    fn new(sources: &SourceMap, reason: Reason) -> Self {
+        let rules = reason.quoted.iter().chain(&reason.mentioned);
+        let rules = rules.map(|rule| SpanObject::new(sources, rule.span)).collect();
+        CitationObject { text: reason.text, step: reason.step, rules }
     }
 }

@@ -1,4 +1,4 @@
-//! The cases of unknown inputs.
+//! The part of the JSON object of `check` that lists the cases of unknown inputs.
 
 use schemars::JsonSchema;
 use serde::Serialize;

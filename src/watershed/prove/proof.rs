@@ -1,14 +1,16 @@
-//! The result of `prove`, as the text and the JSON output need it.
+//! Interprets the result of `prove` for the text, the JSON object and the library.
 
 use crate::check::Case;
 use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
 use crate::prove::question::Found;
+use crate::view;
 use analysis::Analysis;
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Program, PropertyKind};
-use dedalus::source::SourceMap;
+use dedalus::program::Program;
+use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
+use prover::{Coverage, Finding, Story};
 use semantics::budget::{Bound, Budget};
 use verify::family::{self, readable};
 use verify::knowledge::Reason;
@@ -17,6 +19,7 @@ use verify::{Basis, Goal, GoalStatus, Verdict};
 
 /// A program with the result of `prove`.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ProveCase
 pub struct Proof<'a> {
     /// The names of the files, as the user wrote them.
     pub files: &'a [String],
@@ -27,25 +30,26 @@ pub struct Proof<'a> {
     pub valuation: Option<&'a str>,
     /// The source texts of the program.
     pub sources: &'a SourceMap,
-    /// The program.
+    /// The program, with its own instance.
     pub program: &'a Program,
     /// The analysis of its rules.
     pub analysis: &'a Analysis,
-    /// The result.
+    /// The proofs and counterexamples that were found.
     pub found: &'a Found,
 }
 
 impl<'a> Proof<'a> {
-    /// Returns the other instance that refutes a goal.
-    pub fn refuting(&self) -> Option<&'a family::Found> {
-        self.found.refuting().map(|(found, _)| found)
+    /// Returns the generated instance that refutes a goal, if one was found.
+    pub fn refuting_instance(&self) -> Option<&'a family::Found> {
+        self.found.refuting().map(|(instance, _)| instance)
     }
 
     /// Returns the instance that the answer is about: a small one if it refutes a goal, and
     /// otherwise the program's own instance.
     pub fn case(&self) -> Case<'a> {
-        let (names, answer) = ([self.files, self.shell_words], self.found.answer());
-        let case = match self.refuting() {
+        let names = [self.files, self.shell_words];
+        let answer = self.found.answer();
+        let case = match self.refuting_instance() {
             Some(family::Found { text, read, .. }) => {
                 let (program, analysis) = readable(read, text);
                 Case {
@@ -61,22 +65,60 @@ impl<'a> Proof<'a> {
         }
     }
 
-    /// Returns the answer to a question about all instances. What only a search has shown is open,
-    /// except for `reachable`.
+    /// Returns the status of a goal for all instances. A goal that holds only by a search of one
+    /// instance is open, except for `reachable`, which asks for no more than that.
     pub fn goal_status(&self, goal: Goal) -> GoalStatus<'a> {
-        let is_example = matches!(goal, Goal::Property(at) if self.program.properties[at].kind == PropertyKind::Reachable);
-        match (self.found.own.goal_status(goal), self.found.answer().goal_status(goal)) {
-            (own @ (GoalStatus::NotAsked | GoalStatus::Holds(Reason::Theorem(_))), _) => own,
-            (own @ GoalStatus::Holds(_), _) if is_example => own,
-            (_, GoalStatus::Fails) => GoalStatus::Fails,
+        let status = self.found.own.goal_status(goal);
+        match status {
+            GoalStatus::NotAsked | GoalStatus::Holds(Reason::Theorem(_)) => status,
+            GoalStatus::Holds(_) if view::is_reachability(self.program, goal) => status,
+            _ if self.found.answer().goal_status(goal) == GoalStatus::Fails => GoalStatus::Fails,
             _ => GoalStatus::Open,
         }
+    }
+
+    /// Iterates over the goals that are neither proved nor refuted.
+    pub fn open_goals(&self) -> impl Iterator<Item = Goal> {
+        self.found.own.goals.iter().filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
+    }
+
+    /// Returns a goal as the program declares it, or `confluence`.
+    pub fn goal_name(&self, goal: Goal) -> String {
+        view::goal_name(self.program, goal)
+    }
+
+    /// Returns the result of the prover's latest attempt at a goal.
+    pub fn finding(&self, goal: Goal) -> Option<&'a Finding> {
+        self.found.own.known.finding(goal)
+    }
+
+    /// Iterates over the goals that the prover has proved, as opposed to a theorem of `analysis`.
+    pub fn proofs(&self) -> impl Iterator<Item = (Goal, &'a prover::Proof)> {
+        self.found.own.goals.iter().filter_map(|goal| Some((goal, self.finding(goal)?.proof()?)))
+    }
+
+    /// Iterates over the open goals for which the prover can say why its proof failed.
+    pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a Story)> {
+        self.open_goals().filter_map(|goal| match self.finding(goal)? {
+            Finding::Open(Some(story)) => Some((goal, story)),
+            _ => None,
+        })
+    }
+
+    /// Iterates over the lemmas that only the prover reads, each with the result of the latest
+    /// attempt at it.
+    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a Finding>)> {
+        let latest = self.found.own.known.findings.last();
+        let hints = self.program.premises.hints.iter().enumerate();
+        hints.map(move |(index, (_, span))| {
+            (*span, latest.and_then(|attempt| attempt.hints.get(index)))
+        })
     }
 
     /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of
     /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
-        if !matches!(self.verdict(), Verdict::Confluent | Verdict::Holds) {
+        if !self.is_proved() {
             return self.found.own.withdrawal().into_iter().collect();
         }
         let case = self.case();
@@ -86,8 +128,16 @@ impl<'a> Proof<'a> {
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not
     /// decide that.
-    pub fn confluence(&self) -> Option<bool> {
-        self.found.own.goal_status(Goal::Outcome).holds().filter(|_| self.found.theorem().is_none())
+    pub fn instance_confluence(&self) -> Option<bool> {
+        if self.found.theorem().is_some() {
+            return None;
+        }
+        self.found.own.goal_status(Goal::Outcome).holds()
+    }
+
+    /// Returns whether all goals are proved.
+    pub fn is_proved(&self) -> bool {
+        matches!(self.verdict(), Verdict::Confluent | Verdict::Holds)
     }
 
     /// Returns the verdict. It is `confluent` only if all goals were proved for all instances.
@@ -114,6 +164,18 @@ impl<'a> Proof<'a> {
 
     /// Returns what the proof assumes about an instance, except for the kinds of its EDB relations.
     pub fn assumptions(&self) -> Vec<String> {
-        crate::view::scope::sentences(self.program, self.sources, &self.found.own.restrictions)
+        view::scope::sentences(self.program, self.sources, &self.found.own.restrictions)
     }
+}
+
+/// Returns the names of the faults that a proof covers.
+pub(crate) fn covered_faults(coverage: Coverage) -> Vec<&'static str> {
+    let Coverage { omissions, crashes, duplications, restarts } = coverage;
+    let faults = [
+        (omissions, "omissions"),
+        (crashes, "crashes"),
+        (duplications, "duplications"),
+        (restarts, "restarts"),
+    ];
+    faults.into_iter().filter(|&(is_covered, _)| is_covered).map(|(_, name)| name).collect()
 }

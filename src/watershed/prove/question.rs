@@ -19,19 +19,22 @@ use verify::{Answer, Goal, GoalStatus, Plan, Problem, RuntimeFailure, Verdict, f
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a
 /// lower one.
-pub const STATES: usize = 200_000;
+pub const MAX_STATES: usize = 200_000;
 
 /// The maximum number of transitions for each case of unknown inputs.
-const BRIEF: usize = 1 << 17;
+const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
 
 /// The result of `prove`.
 #[derive(Debug)]
+// RENAME: ProveResult
 pub struct Found {
     /// The answer from theorems, proofs and the program's own instance.
+    // RENAME: own_answer
     pub own: Answer,
     /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
     pub cause: Option<Story>,
     /// What was found in other instances.
+    // RENAME: other_instances
     pub others: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
@@ -79,34 +82,39 @@ pub fn prove(
     watch: &mut dyn FnMut(Progress),
     on_interim: &mut dyn FnMut(&Found),
 ) -> Result<Found, Box<RuntimeFailure>> {
-    let pass_on = &mut |own: &Answer| {
-        let mut found =
-            Found { own: own.clone(), others: OtherInstances::default(), cause: None, cut: None };
-        if own.verdict != Verdict::Inconclusive {
-            return on_interim(&found);
-        }
-        for bound in SUDDEN_LIMITS {
-            found.cut = Some(bound);
-            on_interim(&found);
-        }
-    };
-    let limited = Budget { max_states: budget.max_states.min(STATES), ..budget.clone() };
+    let pass_on = &mut |answer: &Answer| report_interim(answer, on_interim);
+    let limited = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
     let context = Context { on_interim: Some(pass_on), ..Context::new(&limited, watch) };
     let (own, others) = decide_in(problem, Plan::PROVE.searching(options), context)?;
 
-    let mut found = Found { own, others, cause: None, cut: None };
-    if found.answer().verdict == Verdict::Inconclusive {
-        found.cut = budget.check().err();
-        return Ok(found);
+    let mut result = Found { own, others, cause: None, cut: None };
+    if result.answer().verdict == Verdict::Inconclusive {
+        result.cut = budget.check().err();
+        return Ok(result);
     }
-    on_interim(&found);
+    on_interim(&result);
 
-    let fails = |goal| found.answer().goal_status(goal) == GoalStatus::Fails;
+    // Looking for a cause takes time, which is why the verdict was reported first.
+    let fails = |goal| result.answer().goal_status(goal) == GoalStatus::Fails;
     let properties =
         problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
     let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
-    found.cause = prover::explain(problem.proof_task(&refuted), budget);
-    Ok(found)
+    result.cause = prover::explain(problem.proof_task(&refuted), budget);
+    Ok(result)
+}
+
+/// Passes on an interim answer of the scheduler, as [`prove`] describes.
+fn report_interim(answer: &Answer, on_interim: &mut dyn FnMut(&Found)) {
+    let mut result =
+        Found { own: answer.clone(), others: OtherInstances::default(), cause: None, cut: None };
+    if answer.verdict == Verdict::Inconclusive {
+        for bound in SUDDEN_LIMITS {
+            result.cut = Some(bound);
+            on_interim(&result);
+        }
+    } else {
+        on_interim(&result);
+    }
 }
 
 /// Gives unknown inputs values that satisfy the assumptions: if possible, values that refute a
@@ -127,32 +135,45 @@ pub fn choose_values(
         let message = format!(
             "`prove` needs values for the facts of `{relation}`, because rules derive it too"
         );
-        return Err(Box::new(
-            refusal(&message)
-                .help("or give the unknown facts to an input, and derive them from it"),
-        ));
+        let help = "or give the unknown facts to an input, and derive them from it";
+        return Err(Box::new(refusal(&message).help(help)));
     }
-    let brief = Budget { max_transitions: budget.max_transitions.min(BRIEF), ..budget.half() };
+
+    if let Some(text) = search_valuation(open, goals, budget)?
+        && let Ok(valuation) = open.valuation(&text)
+    {
+        return Ok((text, open.with(&valuation)));
+    }
+    let message = "no values for the unknown inputs were found that satisfy the assumptions";
+    Err(Box::new(refusal(message)))
+}
+
+/// Searches briefly for values that refute a goal or make a rule fail, and otherwise takes any that
+/// satisfy the assumptions.
+///
+/// Only the values are used, never the verdict of this search, so skipping a case cannot lead to a
+/// false proof.
+fn search_valuation(
+    open: &Open,
+    goals: Goals,
+    budget: &Budget,
+) -> Result<Option<String>, Box<Diagnostic>> {
+    let brief = Budget {
+        max_transitions: budget.max_transitions.min(MAX_TRANSITIONS_PER_CASE),
+        ..budget.half()
+    };
     let plan = Plan::PROVE.without_theorems();
     let admits = |program: &_| !is_excluded(program);
-    // Only the values are used, never the verdict of this search, so skipping a case cannot lead to
-    // a false proof.
-    let text = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
-        Ok(FamilyAnswer { searched, .. }) => {
-            let searched =
-                searched.answered().or(searched.cases.first()).map(|case| case.valuation.clone());
-            // A limit may have ended the search before its first case.
-            searched.or_else(|| valuations::sample(open, admits, &budget.with_grace_period()))
-        }
-        Err(NoAnswer::RuntimeError(_, _, text)) => Some(text),
-        Err(NoAnswer::Contradictory) => None,
-        Err(NoAnswer::Assumption(finding)) => return Err(finding),
+    let searched = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
+        Ok(FamilyAnswer { searched, .. }) => searched,
+        Err(NoAnswer::RuntimeError(_, _, valuation)) => return Ok(Some(valuation)),
+        Err(NoAnswer::Contradictory) => return Ok(None),
+        Err(NoAnswer::Assumption(error)) => return Err(error),
     };
-    let read =
-        text.as_ref().and_then(|text| open.valuation(text).ok()).map(|values| open.with(&values));
-    text.zip(read).ok_or_else(|| {
-        Box::new(refusal(
-            "no values for the unknown inputs were found that satisfy the assumptions",
-        ))
-    })
+
+    if let Some(case) = searched.answered().or(searched.cases.first()) {
+        return Ok(Some(case.valuation.clone()));
+    }
+    tracing::info!("sampling the unknown inputs, because their search ended without a case");
+    Ok(valuations::sample(open, admits, &budget.with_grace_period()))
 }

@@ -5,7 +5,9 @@
 //! theorem or a run has shown has no queries, so it is decided again by Watershed itself, and the
 //! answer lists it as unchecked.
 
-use crate::prove::grounds::{RULE, WITHOUT_QUERY, goal_name, rule_texts};
+use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
+use crate::prove::question::MAX_STATES;
+use crate::view::goal_name;
 use dedalus::source::SourceMap;
 use prover::certificate::{Contents, Flaw};
 use prover::smt::{cvc5, script};
@@ -17,6 +19,7 @@ use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: CertificateObjection
 pub enum Objection {
     /// It does not prove the goals of the program.
     Refused(Flaw),
@@ -26,6 +29,7 @@ pub enum Objection {
 
 /// A certificate that proves all goals of a program.
 #[derive(Debug, Clone, Default)]
+// RENAME: AcceptedCertificate
 pub struct Accepted {
     /// Its queries and assumptions. `unchecked` includes the goals that have no queries.
     pub contents: Contents,
@@ -48,33 +52,40 @@ pub fn recheck(
     budget: &Budget,
 ) -> Result<Accepted, Objection> {
     // Whatever fails after the budget has ended says nothing about the certificate.
-    let object =
-        |flaw| budget.check().map_or_else(Objection::Inconclusive, |()| Objection::Refused(flaw));
+    let refuse = |flaw| match budget.check() {
+        Ok(()) => Objection::Refused(flaw),
+        Err(bound) => Objection::Inconclusive(bound),
+    };
     let Problem { program, analysis, .. } = problem;
     if problem.goals.are_only_reachable(program) {
         let message = "there is nothing to prove, since the only goals are `reachable`".to_string();
         return Err(Objection::Refused(Flaw { line: None, message }));
     }
-    same_rules(&rule_texts(program, sources), text).map_err(object)?;
+
+    // The certificate must be about this program, and account for every goal.
+    check_same_rules(&rule_texts(program, sources), text).map_err(refuse)?;
     let task =
         Task { program, analysis, properties: &[], outcome: false, theory: prover::theory::RUNS };
-    let mut contents = certificate::read(task, text, budget).map_err(object)?;
+    let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
     for goal in problem.goals.iter() {
         let has_claim = match goal {
             Goal::Outcome => contents.outcome,
             Goal::Property(index) => contents.properties.contains(&index),
         };
         if !has_claim {
-            contents.unchecked.push(decide_again(problem, goal, text, budget).map_err(object)?);
+            contents.unchecked.push(decide_again(problem, goal, text, budget).map_err(refuse)?);
         }
     }
+
     let solvers = solve(&contents, budget)?;
+
+    // The solvers cannot notice a rule that was translated wrongly, so the proofs are audited too.
     let properties: Vec<usize> = contents.properties.iter().copied().collect();
     let task = Task { properties: &properties, outcome: contents.outcome, ..task };
     let mut audit = audit::Audit::default();
     if contents.outcome || !properties.is_empty() {
         let contradicted =
-            |why| object(Flaw { line: None, message: format!("internal error: {why}") });
+            |why| refuse(Flaw { line: None, message: format!("internal error: {why}") });
         audit = audit::cross_examine(task, true, budget).map_err(contradicted)?;
     }
     budget.check().map_err(Objection::Inconclusive)?;
@@ -91,23 +102,24 @@ pub fn recheck(
 
 /// Compares the rules that a certificate lists with those of the program. The axioms are compared
 /// anyway, but this also notices a change that no query sees, and names the rule.
-fn same_rules(rules: &[String], text: &str) -> Result<(), Flaw> {
-    let listed =
-        (1..).zip(text.lines()).filter_map(|(line, text)| Some((line, text.strip_prefix(RULE)?)));
-    let listed: Vec<(usize, &str)> = listed.collect();
-    let is_same = |one: &str, other: &str| one.replace(' ', "") == other.replace(' ', "");
-    if let Some((line, rule)) =
-        listed.iter().find(|(_, listed)| !rules.iter().any(|rule| is_same(rule, listed)))
-    {
-        return Err(Flaw::at(*line, format!("the program has no rule `{rule}`")));
+fn check_same_rules(rules: &[String], text: &str) -> Result<(), Flaw> {
+    let is_same = |first: &str, second: &str| first.replace(' ', "") == second.replace(' ', "");
+    let mut listed_rules = Vec::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        let Some(listed) = line.strip_prefix(RULE) else { continue };
+        if !rules.iter().any(|rule| is_same(rule, listed)) {
+            return Err(Flaw::at(number, format!("the program has no rule `{listed}`")));
+        }
+        listed_rules.push(listed);
     }
-    match rules.iter().find(|rule| !listed.iter().any(|(_, listed)| is_same(rule, listed))) {
-        Some(rule) => Err(Flaw {
-            line: None,
-            message: format!("it was written for a program without `{rule}`"),
-        }),
-        None => Ok(()),
+
+    for rule in rules {
+        if !listed_rules.iter().any(|listed| is_same(rule, listed)) {
+            let message = format!("it was written for a program without `{rule}`");
+            return Err(Flaw { line: None, message });
+        }
     }
+    Ok(())
 }
 
 /// Decides a goal for which the certificate says that it needs no queries. Returns the goal with
@@ -123,13 +135,16 @@ fn decide_again(
     if !text.lines().any(|line| line.starts_with(&format!("; {name}: {WITHOUT_QUERY}"))) {
         return Err(flaw("has no claim"));
     }
-    let properties = if let Goal::Property(index) = goal { vec![index] } else { Vec::new() };
-    let alone =
-        Problem { goals: Goals { outcome: goal == Goal::Outcome, properties }, ..problem.clone() };
-    let budget =
-        Budget { max_states: budget.max_states.min(super::question::STATES), ..budget.clone() };
-    let answer = decide(&alone, Plan::RECHECK, &budget, &mut |_| ())
+
+    let goals = match goal {
+        Goal::Outcome => Goals { outcome: true, properties: Vec::new() },
+        Goal::Property(index) => Goals { outcome: false, properties: vec![index] },
+    };
+    let single_goal = Problem { goals, ..problem.clone() };
+    let budget = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
+    let answer = decide(&single_goal, Plan::RECHECK, &budget, &mut |_| ())
         .map_err(|_| flaw("leads to a runtime error"))?;
+
     match answer.goal_status(goal) {
         GoalStatus::Holds(Reason::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
         GoalStatus::Holds(Reason::Explored) if !answer.examples.is_empty() => {
@@ -141,30 +156,39 @@ fn decide_again(
 
 /// Gives each query to Z3, and to cvc5 if it is installed. Returns the names of the solvers.
 fn solve(contents: &Contents, budget: &Budget) -> Result<Vec<&'static str>, Objection> {
-    let gave_up = || Objection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver));
-    let require = |solver: &str, line: usize, answer: Option<script::Answer>| match answer {
-        Some(script::Answer::Unsatisfiable) => Ok(()),
-        Some(script::Answer::Satisfiable(_)) => {
-            Err(Objection::Refused(Flaw::at(line, format!("{solver} finds a model of this query"))))
-        }
-        Some(script::Answer::Unknown(_)) => Err(gave_up()),
-        None => Err(Objection::Refused(Flaw::at(line, format!("{solver} cannot read this query")))),
-    };
     let queries = &contents.queries;
     if queries.is_empty() {
         return Ok(Vec::new());
     }
     for query in queries {
-        require(
-            "Z3",
-            query.line,
-            script::try_satisfiable(&query.script, query.assertions, script::WORK, budget),
-        )?;
+        let answer = script::try_satisfiable(&query.script, query.assertions, script::WORK, budget);
+        require_unsat("Z3", query.line, answer, budget)?;
     }
+
     let scripts: Vec<&str> = queries.iter().map(|query| query.script.as_str()).collect();
     let Some(answers) = cvc5::satisfiable(&scripts, budget) else { return Ok(vec!["Z3"]) };
     for (query, answer) in queries.iter().zip(answers) {
-        require("cvc5", query.line, Some(answer))?;
+        require_unsat("cvc5", query.line, Some(answer), budget)?;
     }
     Ok(vec!["Z3", "cvc5"])
+}
+
+/// Fails unless `solver` has answered `unsat` to the query in this line of the certificate.
+fn require_unsat(
+    solver: &str,
+    line: usize,
+    answer: Option<script::Answer>,
+    budget: &Budget,
+) -> Result<(), Objection> {
+    let refuse = |message: String| Err(Objection::Refused(Flaw::at(line, message)));
+    match answer {
+        Some(script::Answer::Unsatisfiable) => Ok(()),
+        Some(script::Answer::Satisfiable(_)) => {
+            refuse(format!("{solver} finds a model of this query"))
+        }
+        Some(script::Answer::Unknown(_)) => {
+            Err(Objection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver)))
+        }
+        None => refuse(format!("{solver} cannot read this query")),
+    }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 /// The names that a program uses.
 #[derive(Debug, Clone)]
+// RENAME: UsedNames
 pub struct Names {
     used: BTreeSet<String>,
 }
@@ -37,8 +38,9 @@ impl Names {
     }
 }
 
-/// Returns whether a fact declares a node of the network: `node(n)` in the hash spelling.
-pub fn names_network(program: &Program, atom: &Atom) -> bool {
+/// Returns whether a fact declares a node of the network: `node(n)` in a program that marks
+/// locations with `#`.
+pub fn is_node_fact(program: &Program, atom: &Atom) -> bool {
     program.spelling == Spelling::Hash
         && atom.name.text == "node"
         && atom.location.is_none()

@@ -33,17 +33,18 @@ pub fn meaning(bound: Bound) -> &'static str {
     }
 }
 
-/// Returns the same clause, with more details if the search knows them.
-pub fn meaning_of(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
+/// Like [`meaning`], but with numbers from the search where they help.
+pub fn detailed_meaning(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
     match (bound, search.fullest_buffer) {
         (Bound::Transitions, Some((node, messages))) => {
             let node = program.show_node(node);
             format!(
-                "{messages} messages are in flight to `{node}` at once, giving too many deliveries to enumerate"
+                "{messages} messages are in flight to `{node}` at once, giving too many \
+                 deliveries to enumerate"
             )
         }
-        // Sums over several searches have no frontier. The limit also applies to the places in
-        // tables.
+        // The number of states is the limit only for a single reference search. A sum over several
+        // searches has no frontier, and a search on tables also limits the size of its tables.
         (Bound::States, _) if search.frontier > 0 && search.tables.is_none() => {
             format!("the search reached its limit of {} states", search.states)
         }
@@ -62,13 +63,15 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
     }
 }
 
-/// A search with fewer states is not large, whatever limit has cut it.
-const LARGE: usize = 1_000;
+/// The number of sampled states from which it is worth explaining the size of a search.
+const LARGE_SAMPLE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
 pub fn large_search(answer: &Answer) -> Option<&StateProfile> {
-    let is_cut = matches!(answer.basis, Basis::Bound(_)) && answer.known.is_too_large();
-    answer.known.profile.as_deref().filter(|profile| is_cut && profile.states >= LARGE)
+    if !matches!(answer.basis, Basis::Bound(_)) || !answer.known.is_too_large() {
+        return None;
+    }
+    answer.known.profile.as_deref().filter(|profile| profile.states >= LARGE_SAMPLE)
 }
 
 /// Returns the counters that may be the reason for a limit. The rules alone suggest many that do
@@ -79,32 +82,31 @@ pub fn growing_counters(
     answer: &Answer,
     bound: Bound,
 ) -> Vec<Counter> {
-    let is_blamed = |counter: &&Counter| match (bound, counter.extent) {
+    let was_seen_growing = |counter: &Counter| {
+        let Some(profile) = &answer.known.profile else { return false };
+        counter.columns().any(|column| profile.growing.contains(&column))
+    };
+    let mut counters = unlimited(program, &analysis.dependencies, &analysis.counters);
+    counters.retain(|counter| match (bound, counter.extent) {
+        // These limits can be reached within one step, so the stored states need not show growth.
         (Bound::Facts | Bound::Integer | Bound::Value, _)
         | (Bound::Time | Bound::Memory, Extent::OneStep) => true,
-        _ => answer.known.profile.as_ref().is_some_and(|profile| {
-            counter.columns().any(|column| profile.growing.contains(&column))
-        }),
-    };
-    unlimited(program, &analysis.dependencies, &analysis.counters)
-        .iter()
-        .filter(is_blamed)
-        .cloned()
-        .collect()
+        _ => was_seen_growing(counter),
+    });
+    counters
 }
 
-/// Returns how to shrink what has the most variants.
+/// Suggests how to shrink what varies most: the messages in flight, or else the state of the nodes.
 fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
-    let most_states = profile.nodes.first().map_or(0, |&(_, count)| count);
-    Some(match (profile.messages.first(), profile.relations.first()) {
-        (Some(&(message, count)), _) if count >= most_states => {
-            format!(
-                "keep fewer `{}` messages in flight at the same time",
-                program.relation(message).name
-            )
-        }
-        (_, relation) => format!("allow fewer values in `{}`", program.relation(relation?.0).name),
-    })
+    let most_local_states = profile.nodes.first().map_or(0, |&(_, count)| count);
+    if let Some(&(message, combinations)) = profile.messages.first()
+        && combinations >= most_local_states
+    {
+        let name = &program.relation(message).name;
+        return Some(format!("keep fewer `{name}` messages in flight at the same time"));
+    }
+    let &(relation, _) = profile.relations.first()?;
+    Some(format!("allow fewer values in `{}`", program.relation(relation).name))
 }
 
 /// Returns what to try after a limit was reached, as imperative clauses with the most promising
@@ -132,9 +134,13 @@ pub fn advice(
     if advice.is_empty() {
         advice.extend(large_search(answer).and_then(|profile| fewer_variants(program, profile)));
     }
+
     advice.push(remedy(program, bound, &answer.known.statistics));
-    if !matches!(bound, Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely)
-    {
+    let depends_on_size = !matches!(
+        bound,
+        Bound::Process | Bound::Integer | Bound::Value | Bound::Law | Bound::Timely
+    );
+    if depends_on_size {
         advice.push("try a smaller instance, with fewer nodes or inputs".to_string());
     }
     advice
@@ -143,7 +149,7 @@ pub fn advice(
 /// Returns how to get past this particular limit.
 fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
     let text = match bound {
-        Bound::States => &raise("--max-states", search.states),
+        Bound::States => &suggest_raising("--max-states", search.states),
         Bound::Transitions => &match search.fullest_buffer {
             Some((node, messages)) => {
                 let node = program.show_node(node);
@@ -151,7 +157,7 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
                     "keep fewer than {messages} messages in flight to `{node}` at the same time"
                 )
             }
-            None => raise("--max-transitions", search.transitions),
+            None => suggest_raising("--max-transitions", search.transitions),
         },
         Bound::Facts => "raise `--max-facts` if the step derives finitely many facts",
         Bound::Memory => "raise `--max-memory`",
@@ -175,6 +181,7 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
     text.to_string()
 }
 
-fn raise(option: &str, reached: usize) -> String {
-    format!("raise the limit, for example with `{option} {}`", reached.saturating_mul(10).max(1000))
+fn suggest_raising(option: &str, reached: usize) -> String {
+    let suggestion = reached.saturating_mul(10).max(1000);
+    format!("raise the limit, for example with `{option} {suggestion}`")
 }

@@ -1,5 +1,6 @@
-//! The class of a program as text: the reasons, the points of order, and the temporal polarity of
-//! its relations.
+//! Describes what the rules alone say about a program: its class (the smallest sublanguage that
+//! contains it), its *points of order* (literals whose truth depends on which messages have
+//! arrived), and the *polarity* of its relations (how their facts change over time).
 
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
@@ -34,6 +35,7 @@ pub fn document<'a>(
             relations.iter().map(|&id| program.relation(id).name.clone()).collect();
         rows.push(Row::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
     }
+
     let mut parts = vec![Part::new("relations", vec![Block::Rows(rows)])];
     parts.extend(details(program, sources, analysis, Shown::Always));
     parts.push(polarities(program, sources, analysis));
@@ -48,10 +50,12 @@ pub fn document<'a>(
 pub fn headline(class: Class) -> Headline {
     let meaning = match class {
         Class::DedalusPlus => {
-            "there are no input events, every message is persisted, and only inputs are negated or aggregated"
+            "there are no input events, every message is persisted, and only inputs are negated \
+             or aggregated"
         }
         Class::DedalusS => {
-            "there are no input events, every message is persisted, and negation and aggregation are stratified"
+            "there are no input events, every message is persisted, and negation and aggregation \
+             are stratified"
         }
         Class::Dedalus => {
             "the program needs the full language, so its class does not guarantee confluence"
@@ -69,6 +73,7 @@ pub fn row(sources: &SourceMap, analysis: &Analysis) -> Row {
         Class::DedalusS => Class::DedalusPlus,
         Class::Dedalus => Class::DedalusS,
     };
+
     let against: Vec<_> = classification.against(smaller).collect();
     let Some(first) = against.first() else { return Row::new("class", name) };
     let more = match against.len() - 1 {
@@ -98,37 +103,42 @@ pub fn details<'a>(
     analysis: &Analysis,
     shown: Shown,
 ) -> Vec<Part<'a>> {
-    let at = |span| Text::place(sources, span).and(": ");
+    let located = |span| Text::place(sources, span).and(": ");
     let mut parts = Vec::new();
     for (class, heading) in [
         (Class::DedalusPlus, "Why the program is not in dedalus+"),
         (Class::DedalusS, "Why the program is in neither dedalus-s nor dedalus+"),
     ] {
-        let reasons =
-            analysis.classification.reasons.iter().filter(|reason| reason.keeps_out_of == class);
-        let items: Vec<Text> = reasons
-            .map(|reason| {
-                at(reason.span)
-                    .and(format!("{}. To avoid this, {}.", reason.message, reason.remedy))
-            })
-            .collect();
-        parts.extend(list("class", heading, items));
+        let mut reasons = Vec::new();
+        for reason in &analysis.classification.reasons {
+            if reason.keeps_out_of == class {
+                let text = format!("{}. To avoid this, {}.", reason.message, reason.remedy);
+                reasons.push(located(reason.span).and(text));
+            }
+        }
+        parts.extend(list("class", heading, reasons));
     }
+
     let points =
-        analysis.points_of_order.iter().map(|point| at(point.span).and(point.message.clone()));
+        analysis.points_of_order.iter().map(|point| located(point.span).and(point.message.clone()));
     parts.extend(list("points of order", "Points of order", points.collect()));
+
     // The rules that apply writes to a table are generated, and already listed as points of order.
-    let written = analysis.meetings.iter().filter(|join| !program.maintains_table(join.rule));
-    let joins = written.map(|join| {
-        let place = join.literals.first().map_or_else(Text::default, |&span| at(span));
-        place.and(format!("{}. To avoid this, {}.", join.message, join.guard))
-    });
-    parts.extend(list("points of order", "Joins that depend on message timing", joins.collect()));
+    let mut joins = Vec::new();
+    for join in analysis.meetings.iter().filter(|join| !program.maintains_table(join.rule)) {
+        let place = join.literals.first().map_or_else(Text::default, |&span| located(span));
+        joins.push(place.and(format!("{}. To avoid this, {}.", join.message, join.guard)));
+    }
+    parts.extend(list("points of order", "Joins that depend on message timing", joins));
+
     parts.into_iter().map(|part| part.shown(shown)).collect()
 }
 
 fn list<'a>(name: &'static str, heading: &str, items: Vec<Text>) -> Option<Part<'a>> {
-    (!items.is_empty()).then(|| Part::new(name, vec![Block::List(items)]).heading(heading))
+    if items.is_empty() {
+        return None;
+    }
+    Some(Part::new(name, vec![Block::List(items)]).heading(heading))
 }
 
 /// Returns how the facts of each relation change over time, and what prevents a guarantee.
@@ -136,10 +146,10 @@ pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysi
     let mut rows = Vec::new();
     let generated: BTreeSet<&String> =
         program.helpers.iter().map(|&id| &program.relation(id).name).collect();
-    let is_written = |name: &String| !generated.contains(name) && name != LOCATION_MARKER;
-    for relation in
-        polarity(program, sources, analysis).into_iter().filter(|one| is_written(&one.relation))
-    {
+    for relation in polarity(program, sources, analysis) {
+        if generated.contains(&relation.relation) || relation.relation == LOCATION_MARKER {
+            continue;
+        }
         let changes = changes(&relation.flags, relation.standing);
         rows.push((Tone::Strong, vec![relation.relation, changes]));
         if let Some(spoiler) = relation.spoiler {
@@ -150,6 +160,7 @@ pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysi
             ));
         }
     }
+
     let header = vec![String::new(), String::new()];
     Part::new("polarity", vec![Block::Table(header, rows)])
         .heading("How each relation changes over time")
@@ -158,33 +169,28 @@ pub fn polarities<'a>(program: &Program, sources: &SourceMap, analysis: &Analysi
 /// Returns in words how the facts of a relation change over time. `flags` and `standing` are those
 /// of its JSON object.
 pub fn changes(flags: &[&str], standing: OutputStanding) -> String {
-    let standing = match standing {
-        OutputStanding::Flagged => None,
-        OutputStanding::Ends => Some("ends"),
-        OutputStanding::Settles => Some("stabilizes"),
-        _ => Some("unknown"),
-    };
     // A relation that neither loses nor gains facts is constant, which implies the other flags.
     if flags.contains(&"up") && flags.contains(&"down") {
         return "constant".to_string();
     }
-    // Both `up` and `timed` imply `occurs`.
-    let is_implied = flags.contains(&"up") || flags.contains(&"timed");
-    flags
-        .iter()
-        .filter(|&&flag| flag != "occurs" || !is_implied)
-        .map(|flag| words(flag))
-        .chain(standing)
-        .collect::<Vec<_>>()
-        .join("; ")
-}
 
-fn words(flag: &str) -> &str {
-    match flag {
-        "up" => "grow-only",
-        "down" => "shrink-only",
-        "timed" => "depends only on the local clock",
-        "occurs" => "each fact appears in all fair runs or in none",
-        other => other,
+    let occurs_is_implied = flags.contains(&"up") || flags.contains(&"timed");
+    let mut phrases = Vec::new();
+    for &flag in flags {
+        phrases.push(match flag {
+            "up" => "grow-only",
+            "down" => "shrink-only",
+            "timed" => "depends only on the local clock",
+            "occurs" if occurs_is_implied => continue,
+            "occurs" => "each fact appears in all fair runs or in none",
+            _ => flag,
+        });
     }
+    match standing {
+        OutputStanding::Flagged => {}
+        OutputStanding::Ends => phrases.push("ends"),
+        OutputStanding::Settles => phrases.push("stabilizes"),
+        OutputStanding::Open => phrases.push("unknown"),
+    }
+    phrases.join("; ")
 }

@@ -5,56 +5,60 @@ use analysis::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use report::document::{Block, Document, Headline, Part, Row, Shown};
+use semantics::LassoRun;
 use semantics::violation::Violation;
 use verify::answer::{ReplayedViolation, Witness};
 use witness::trace::{Recorded, Subject};
 
 /// Returns all runs of an answer: one for each violation, or else for each `reachable` property
 /// that holds, and then the two runs with different outcomes.
+// RENAME: case_traces
 pub fn of_case<'a>(case: &Case<'a>) -> Vec<Subject<'a>> {
-    let several = case.answer.property_runs().len() > 1;
-    let titled = |found: &'a ReplayedViolation| {
-        let run = violation(case.program, found);
-        vec![if several || found.property.kind == PropertyKind::Reachable {
-            run
-        } else {
-            Recorded { title: String::new(), ..run }
-        }]
-    };
-    let pair = case.answer.witness.as_ref().map(|witness| of_witness(case.program, witness).into());
-    let subject = |runs| Subject {
-        program: case.program,
-        sources: case.sources,
-        runs,
-        in_depth: case.in_depth,
-    };
-    case.answer.property_runs().iter().map(titled).chain(pair).map(subject).collect()
+    let Case { program, sources, answer, in_depth, .. } = *case;
+    let property_runs = answer.property_runs();
+    let mut traces = Vec::new();
+    for run in property_runs {
+        let mut recorded = violation(program, run);
+        // A single counterexample needs no title, because the headline introduces it.
+        if property_runs.len() == 1 && run.property.kind != PropertyKind::Reachable {
+            recorded.title.clear();
+        }
+        traces.push(Subject { program, sources, runs: vec![recorded], in_depth });
+    }
+    if let Some(witness) = &answer.witness {
+        let runs = of_witness(program, witness).into();
+        traces.push(Subject { program, sources, runs, in_depth });
+    }
+    traces
 }
 
 /// Returns a run that violates a property, or shows a `reachable` one.
-pub fn violation<'a>(program: &Program, found: &'a ReplayedViolation) -> Recorded<'a> {
-    let Violation { records, stem, at, .. } = &found.violation;
-    let verb = if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
-    let title = format!("Trace that {verb} `{}`", program.show_property(&found.property));
-    let shows_idle_steps = !found.property.kind.is_eventual();
+pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> Recorded<'a> {
+    let Violation { records, stem, at, .. } = &run.violation;
+    let verb = if run.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+    let title = format!("Trace that {verb} `{}`", program.show_property(&run.property));
+    let shows_idle_steps = !run.property.kind.is_eventual();
     Recorded {
         title,
-        property: Some((found.property, *at)),
+        property: Some((run.property, *at)),
         shows_idle_steps,
         ..Recorded::new(records, *stem)
     }
 }
 
-/// Returns the two runs of a witness.
+/// Returns the two runs of a divergence, first the one with the contested fact.
+// RENAME: divergent_runs
 pub fn of_witness<'a>(program: &Program, witness: &'a Witness) -> [Recorded<'a>; 2] {
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-    let run = |number: usize, title: String| {
-        let run = &witness.runs[number];
-        Recorded { title, fact: Some(&witness.fact), ..Recorded::new(&run.records, run.stem) }
+    let titled = |run: &'a LassoRun, title: String| Recorded {
+        title,
+        fact: Some(&witness.fact),
+        ..Recorded::new(&run.records, run.stem)
     };
+    let [with, without] = &witness.runs;
     [
-        run(0, format!("Run A: {fact} becomes permanently true")),
-        run(1, "Run B: it does not".to_string()),
+        titled(with, format!("Run A: {fact} becomes permanently true")),
+        titled(without, "Run B: it does not".to_string()),
     ]
 }
 
@@ -65,14 +69,15 @@ pub fn part(subject: Subject<'_>) -> Part<'_> {
 
 /// Runs that a user requested, and what is known about them.
 #[derive(Debug)]
+// RENAME: RequestedRuns
 pub struct Requested<'a> {
     /// The first line of the answer.
     pub headline: Headline,
-    /// The runs.
+    /// The traces to show.
     pub runs: Vec<Subject<'a>>,
     /// What is known about the runs.
     pub rows: Vec<Row>,
-    /// Commands that replay the runs.
+    /// `(label, command)` pairs that replay the runs.
     pub commands: Vec<(String, String)>,
     /// The texts of the program.
     pub sources: &'a SourceMap,

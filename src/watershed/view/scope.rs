@@ -1,9 +1,13 @@
 //! Puts the [restrictions](Restriction) of a positive answer into words, for its headline, its rows
 //! and its JSON object.
+//!
+//! A restriction is something that the evidence took for granted, such as FIFO channels or the
+//! limit of a `may` rule. The verdict says nothing about the runs that it excludes.
 
 use crate::view::labeled;
 use dedalus::program::{Premise, Program, RelationId};
 use dedalus::source::{SourceMap, Span};
+use itertools::Itertools;
 use prover::Assumption;
 use report::document::{Row, Text};
 use report::words::{conjoined, counted};
@@ -26,38 +30,38 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
 /// Returns short phrases for the restrictions that a headline names, because a reader would not
 /// expect them.
 pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
-    // Several rules can offer the same input, and one of them may have no limit.
     let inputs = &program.environment.inputs;
-    let describe_limit = |index: usize| {
+    let mut limits = Vec::new();
+    for index in limited_inputs(restrictions) {
+        let Some(limit) = inputs[index].limit else { continue };
         let relation = inputs[index].relation;
+        // Several rules can offer the same input, and one of them may have no limit.
         let has_several_rules = inputs.iter().filter(|rule| rule.relation == relation).count() > 1;
         let source = if has_several_rules { " from one rule" } else { "" };
-        Some(format!("{} `{}`{source}", inputs[index].limit?, program.relation(relation).name))
-    };
-    let limits: Vec<String> = limited_inputs(restrictions).filter_map(describe_limit).collect();
-
-    let mut phrases = about_unknowns(restrictions);
-    if !limits.is_empty() {
-        phrases.insert(0, format!("at most {}", conjoined(&limits, usize::MAX)));
+        limits.push(format!("{limit} `{}`{source}", program.relation(relation).name));
     }
+
+    let mut phrases = Vec::new();
+    if !limits.is_empty() {
+        phrases.push(format!("at most {}", conjoined(&limits, usize::MAX)));
+    }
+    phrases.extend(about_unknowns(restrictions));
     phrases
 }
 
-/// Returns the [`highlights`] for a range of sizes. They leave out the numbers of `may` rules,
+/// Returns the [`highlights`] for a range of sizes. They leave out the limits of `may` rules,
 /// which can vary with the size.
 pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
     let name = |index: usize| {
         format!("`{}`", program.relation(program.environment.inputs[index].relation).name)
     };
-    let names: BTreeSet<String> = limited_inputs(restrictions).map(name).collect();
+    let names: Vec<String> = limited_inputs(restrictions).map(name).sorted().dedup().collect();
 
-    let mut phrases = about_unknowns(restrictions);
+    let mut phrases = Vec::new();
     if !names.is_empty() {
-        phrases.insert(
-            0,
-            format!("a limited number of {}", conjoined(&Vec::from_iter(names), usize::MAX)),
-        );
+        phrases.push(format!("a limited number of {}", conjoined(&names, usize::MAX)));
     }
+    phrases.extend(about_unknowns(restrictions));
     phrases
 }
 
@@ -78,7 +82,7 @@ fn about_unknowns(restrictions: &BTreeSet<Restriction>) -> Vec<String> {
     restrictions.iter().filter_map(phrase).collect()
 }
 
-/// Returns the rows `assumes`.
+/// Returns a row for each restriction, under the label `assumes`.
 pub fn rows<'r>(
     program: &Program,
     sources: &SourceMap,
@@ -120,10 +124,16 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
         Restriction::Timely => "timely".to_string(),
         Restriction::Valuation(text) => format!("the unknown inputs are exactly {text}"),
         Restriction::Comparison(text) => text.clone(),
-        Restriction::IntegerUnknown(name) => format!("?{name} is an integer, because rules compute with it"),
+        Restriction::IntegerUnknown(name) => {
+            format!("?{name} is an integer, because rules compute with it")
+        }
         Restriction::IntegerInputs(relations) => {
-            let names: Vec<&str> = relations.iter().map(|&id| program.relation(id).name.as_str()).collect();
-            format!("the values of {} are integers wherever rules compute with them", conjoined(&names, usize::MAX))
+            let names: Vec<&str> =
+                relations.iter().map(|&id| program.relation(id).name.as_str()).collect();
+            format!(
+                "the values of {} are integers wherever rules compute with them",
+                conjoined(&names, usize::MAX)
+            )
         }
         Restriction::Constants => {
             format!(
@@ -132,11 +142,16 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
             )
         }
         Restriction::GivenFacts => {
-            "only the inputs vary: other facts, such as the initial state, are as the program gives them".to_string()
+            "only the inputs vary: other facts, such as the initial state, are as the program \
+             gives them"
+                .to_string()
         }
-        Restriction::NoRuntimeError => "no rule fails with a runtime error, and no integer exceeds 64 bits".to_string(),
+        Restriction::NoRuntimeError => {
+            "no rule fails with a runtime error, and no integer exceeds 64 bits".to_string()
+        }
         Restriction::TestedLaws => {
-            "declared joins and functions obey their laws, which were only tested (W1703)".to_string()
+            "declared joins and functions obey their laws, which were only tested (W1703)"
+                .to_string()
         }
     }
 }
@@ -157,17 +172,15 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
         Assumption::Key(index) => format!("the key of {}", name(program.keys[*index].relation)),
         Assumption::Roles => {
             let roles: Vec<String> = program.premises.roles.iter().copied().map(name).collect();
-            let text = "nonempty, disjoint and of any size; other nodes named in rules exist and have no role";
+            let text = "nonempty, disjoint and of any size; other nodes named in rules exist and \
+                have no role";
             format!("roles ({}) are {text}", roles.join(", "))
         }
         Assumption::NoNode(value) => format!("no node is named {}", program.show_value(*value)),
         Assumption::Serial(roles, nodes) => {
-            let names = roles
-                .iter()
-                .copied()
-                .map(name)
-                .chain(nodes.iter().map(|&node| program.show_value(node)));
-            format!("serial {}", names.collect::<Vec<_>>().join(", ")).trim_end().to_string()
+            let roles = roles.iter().copied().map(name);
+            let nodes = nodes.iter().map(|&node| program.show_value(node));
+            format!("serial {}", roles.chain(nodes).join(", ")).trim_end().to_string()
         }
         Assumption::Fifo => "fifo, as in the program".to_string(),
         Assumption::InputLimit(index) => {
@@ -190,7 +203,7 @@ fn describe_assumption(program: &Program, sources: &SourceMap, assumption: &Assu
 
 /// Returns a part of the program without its line breaks.
 pub fn on_one_line(sources: &SourceMap, span: Span) -> String {
-    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
+    sources.text(span).split_whitespace().join(" ")
 }
 
 /// Returns the places of the rules that the audit of a proof did not reach, such as `lock.ded:7`.
@@ -200,7 +213,7 @@ pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
     places
 }
 
-/// Returns the row that names these places, if there are any.
+/// Returns the row that names the places from [`unexamined`], if there are any.
 pub fn audit_row(unexamined: &[String]) -> Option<Row> {
     if unexamined.is_empty() {
         return None;

@@ -1,9 +1,14 @@
-//! Tries one place where the order may matter, in one run. Finds out what the rule could have read
-//! instead, and constructs runs in which it reads that.
+//! Proposes reorderings of a run in which a [`RaceSite`] may read something else.
+//!
+//! We start from one step of the *base run*, in which the rule of the site fires or fails. If it
+//! fires because of `notin banned()`, for example, we look for another step of the node that has
+//! `banned()`, and move the deliveries behind that fact to our step. Such a proposal is a *trial*.
+//! The caller simulates it, and checks that the expected [`Flip`] occurs.
 
 use crate::check::race::RaceSite;
-use analysis::Sign;
-use dedalus::program::{Fact, HeadTerm, LocatedFact, NodeId, Program, Rule};
+use analysis::{Meeting, PointOfOrder, Sign};
+use dedalus::program::{Fact, HeadTerm, LocatedFact, NodeId, Program, Rule, Value};
+use itertools::{Itertools, izip};
 use semantics::StepRecord;
 use std::collections::BTreeSet;
 use witness::provenance::Pattern;
@@ -11,11 +16,11 @@ use witness::provenance::rules::{bodies, denied_bodies, firings};
 use witness::reorder::{Causes, Until, Variation, later, sooner};
 use witness::why::readings::{Arrival, Does, Reader, Reading};
 
-/// The maximum number of sets of other facts to try before and after a step.
-const MAX_OTHERS: usize = 6;
+/// The maximum number of sets of deliveries to move from each side of a step.
+const MAX_MOVES_PER_SIDE: usize = 6;
 
-/// A run, with its causes and explanations.
-pub struct Seen<'r> {
+/// The run that trials vary, with its happens-before order and the provenance of its facts.
+pub struct BaseRun<'r> {
     pub program: &'r Program,
     pub records: &'r [StepRecord],
     pub causes: Causes,
@@ -23,7 +28,7 @@ pub struct Seen<'r> {
 }
 
 /// A variation of a run, and what must be different in it.
-pub struct Trial {
+pub struct RaceTrial {
     /// The steps of the variation.
     pub variation: Variation,
     /// What the rule must read differently.
@@ -34,17 +39,20 @@ pub struct Trial {
     pub against: BTreeSet<Arrival>,
 }
 
-/// What a rule reads differently in another run.
+/// What a rule reads differently in a variation than in the base run.
+///
+/// `holding` has facts that match the positive atoms of the rule, and `pattern` is its negated atom
+/// with the variables bound.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Flip {
-    /// The rule fires in the first run. In the corresponding step of the other run, the same facts
+    /// The rule fires in the base run. In the corresponding step of the variation, the same facts
     /// are true, but a negated literal is false.
     Denied { holding: Vec<Fact>, pattern: Pattern },
-    /// A negated literal prevents the rule from firing in the first run. In the corresponding step
-    /// of the other run, the same facts are true and the rule fires. What the literal negates is
+    /// A negated literal prevents the rule from firing in the base run. In the corresponding step
+    /// of the variation, the same facts are true and the rule fires. What the literal negates is
     /// true at the node in other steps.
     Fires { holding: Vec<Fact>, pattern: Pattern },
-    /// In the corresponding step of the other run, the same facts are true. But there are other
+    /// In the corresponding step of the variation, the same facts are true. But there are other
     /// facts of their group, so the rule derives another fact.
     Group { holding: BTreeSet<Fact>, head: Fact },
     /// Each of the facts is true at the node in some step, but they are never all true in the same
@@ -53,274 +61,303 @@ pub enum Flip {
 }
 
 impl Flip {
-    /// Whether this is true in a run. Its step `at` corresponds to the step under examination.
-    pub fn is_in(
+    /// Returns whether the flip occurs in a simulated variation, whose step `step_index`
+    /// corresponds to the examined step of the base run.
+    pub fn occurs_in(
         &self,
         program: &Program,
         rule: &Rule,
         node: NodeId,
         records: &[StepRecord],
-        at: usize,
+        step_index: usize,
     ) -> bool {
-        let Some(step) = records.get(at).filter(|step| step.node == node) else { return false };
+        let derived = match records.get(step_index) {
+            Some(step) if step.node == node => &step.derived,
+            _ => return false,
+        };
+        let location = Some(program.node_value(node));
+        let node_steps = || records.iter().filter(|step| step.node == node);
+
         match self {
             Flip::Denied { holding, pattern } => {
-                holding.iter().all(|fact| step.derived.contains(fact))
-                    && step.derived.iter().any(|fact| pattern.matches(fact))
+                holding.iter().all(|fact| derived.contains(fact))
+                    && derived.iter().any(|fact| pattern.matches(fact))
             }
             Flip::Fires { holding, pattern } => {
-                let mut of_node = records.iter().filter(|record| record.node == node);
-                let denied =
-                    |record: &StepRecord| record.derived.iter().any(|fact| pattern.matches(fact));
-                let known = holding.iter().cloned().collect::<BTreeSet<Fact>>();
-                let place = Some(program.node_value(node));
-                known.is_subset(&step.derived)
-                    && bodies(rule, place, &known, &step.derived)
-                        .iter()
-                        .any(|body| body.positive == *holding)
-                    && of_node.any(denied)
+                let positive: BTreeSet<Fact> = holding.iter().cloned().collect();
+                if !positive.is_subset(derived) {
+                    return false;
+                }
+                let true_bodies = bodies(rule, location, &positive, derived);
+                let fires = true_bodies.iter().any(|body| body.positive == *holding);
+                let mut ever_derived = node_steps().flat_map(|step| &step.derived);
+                fires && ever_derived.any(|fact| pattern.matches(fact))
             }
             Flip::Group { holding, head } => {
-                let place = Some(program.node_value(node));
-                holding.is_subset(&step.derived)
-                    && firings(rule, place, &step.derived, &step.derived)
-                        .iter()
-                        .all(|firing| firing.head != *head)
+                if !holding.is_subset(derived) {
+                    return false;
+                }
+                firings(rule, location, derived, derived).iter().all(|firing| firing.head != *head)
             }
             Flip::Apart { facts } => {
-                let of_node = || records.iter().filter(|record| record.node == node);
-                facts.iter().all(|fact| of_node().any(|record| record.derived.contains(fact)))
-                    && !of_node().any(|record| facts.is_subset(&record.derived))
+                let is_ever_true = |fact| node_steps().any(|step| step.derived.contains(fact));
+                facts.iter().all(is_ever_true)
+                    && !node_steps().any(|step| facts.is_subset(&step.derived))
             }
         }
     }
 }
 
-impl Seen<'_> {
-    fn value(&self, step: usize) -> Option<dedalus::program::Value> {
-        Some(self.program.node_value(self.records[step].node))
-    }
+/// An application of a rule in a step of the base run.
+#[derive(Clone, Copy)]
+struct Application<'a> {
+    rule: &'a Rule,
+    step: usize,
+    head: &'a Fact,
+    /// The facts that match the positive atoms. For an aggregate, those of the whole group.
+    holding: &'a BTreeSet<Fact>,
+}
 
-    /// Returns the variations to try for a place in the rule of a reading.
-    pub fn trials(&mut self, place: &RaceSite, reading: &Reading) -> Vec<Trial> {
-        match &reading.does {
-            Does::Fires { head, holding } => self.of_firing(place, reading, head, holding),
-            Does::Fails(wanted) => self.of_failure(place, reading, wanted),
+impl BaseRun<'_> {
+    /// Returns the trials for a site, in the step in which its rule fires or fails.
+    pub fn trials(&mut self, site: &RaceSite, reading: &Reading) -> Vec<RaceTrial> {
+        let rule = &self.program.rules[reading.rule.0 as usize];
+        let step = reading.step;
+        let application = match (&reading.does, site) {
+            (Does::Fires { head, holding }, _) => Application { rule, step, head, holding },
+            (Does::Fails(wanted), RaceSite::Literal(point)) => {
+                return self.unblock_rule(rule, step, point, wanted);
+            }
+            (Does::Fails(_), RaceSite::Meeting(_)) => return Vec::new(),
+        };
+        match site {
+            RaceSite::Literal(point) => match point.sign {
+                Sign::Negated => self.block_rule(application, point),
+                Sign::Exact => self.change_cell(application, point),
+                Sign::Aggregated | Sign::Positive => self.grow_group(application, point),
+            },
+            RaceSite::Meeting(meeting) => self.prevent_meeting(application, meeting),
         }
     }
 
-    fn of_failure(&mut self, place: &RaceSite, reading: &Reading, wanted: &Pattern) -> Vec<Trial> {
-        let (records, step) = (self.records, reading.step);
-        let rule = &self.program.rules[reading.rule.0 as usize];
-        let RaceSite::Literal(point) = place else { return Vec::new() };
-        let Some(number) = rule.negative.iter().position(|atom| atom.span == point.span) else {
-            return Vec::new();
-        };
+    /// Tries to let a rule derive `wanted`, by delaying the facts that its negated atom matches.
+    fn unblock_rule(
+        &mut self,
+        rule: &Rule,
+        step: usize,
+        point: &PointOfOrder,
+        wanted: &Pattern,
+    ) -> Vec<RaceTrial> {
+        let Some(negated) = negated_index(rule, point) else { return Vec::new() };
+        let records = self.records;
+        let derived = &records[step].derived;
+
         let mut trials = Vec::new();
-        for body in denied_bodies(rule, self.value(step), wanted, &records[step].derived) {
-            let mut supply = BTreeSet::new();
-            for fact in
-                records[step].derived.iter().filter(|fact| body.denied[number].matches(fact))
-            {
-                supply.extend(self.reader.arrivals(records[step].node, fact, step));
-            }
-            let holding: BTreeSet<Fact> = body.positive.iter().cloned().collect();
-            let against = self.trigger(step, &holding, &supply);
-            let flip = Flip::Fires { holding: body.positive, pattern: body.denied[number].clone() };
-            // The second kind is needed if the negated fact becomes true one step after the
-            // messages that the rule also reads.
-            let after = later(records, step, &supply, Until::After).into_iter();
-            let variations = after.chain(later(records, step, &supply, Until::Step));
-            trials.extend(variations.map(|variation| Trial {
-                variation,
-                flip: flip.clone(),
-                moved: supply.clone(),
-                against: against.clone(),
-            }));
+        for body in denied_bodies(rule, self.location(step), wanted, derived) {
+            let pattern = body.denied[negated].clone();
+            let blocking = derived.iter().filter(|fact| pattern.matches(fact));
+            let moved = self.deliveries_behind(step, blocking);
+            let mut variations = later(records, step, &moved, Until::After);
+            // These are needed if the negated fact becomes true one step after messages that the
+            // rule also reads.
+            variations.extend(later(records, step, &moved, Until::Step));
+
+            let holding = body.positive.iter().cloned().collect();
+            let flip = Flip::Fires { holding: body.positive, pattern };
+            trials.extend(self.make_trials(variations, step, &holding, &flip, &moved));
         }
         trials
     }
 
-    fn of_firing(
-        &mut self,
-        place: &RaceSite,
-        reading: &Reading,
-        head: &Fact,
-        holding: &BTreeSet<Fact>,
-    ) -> Vec<Trial> {
-        let (program, records) = (self.program, self.records);
-        let rule = &program.rules[reading.rule.0 as usize];
-        let derived = &records[reading.step].derived;
-        match place {
-            RaceSite::Literal(point) if point.sign == Sign::Negated => {
-                let Some(number) = rule.negative.iter().position(|atom| atom.span == point.span)
-                else {
-                    return Vec::new();
-                };
-                let met = bodies(rule, self.value(reading.step), holding, derived);
-                met.into_iter()
-                    .flat_map(|body| {
-                        let pattern = body.denied[number].clone();
-                        let holding: BTreeSet<Fact> = body.positive.iter().cloned().collect();
-                        let flip =
-                            Flip::Denied { holding: body.positive, pattern: pattern.clone() };
-                        let others = |step: &StepRecord| -> Vec<BTreeSet<Fact>> {
-                            let matching = step.derived.iter().filter(|fact| pattern.matches(fact));
-                            matching.map(|fact| BTreeSet::from([fact.clone()])).collect()
-                        };
-                        self.otherwise(reading.step, &holding, &flip, others)
-                    })
-                    .collect()
-            }
-            RaceSite::Literal(point) if point.sign == Sign::Exact => {
-                // Look for other values of the same cells.
-                let (read, holding): (BTreeSet<Fact>, BTreeSet<Fact>) =
-                    holding.iter().cloned().partition(|fact| fact.relation == point.relation);
-                let flip = Flip::Group { holding: holding.clone(), head: head.clone() };
-                let cell = |fact: &Fact| fact.values[..fact.values.len() - 1].to_vec();
-                let others = |step: &StepRecord| -> Vec<BTreeSet<Fact>> {
-                    let is_other = |fact: &&Fact| {
-                        fact.relation == point.relation
-                            && !read.contains(*fact)
-                            && read.iter().any(|own| cell(own) == cell(fact))
-                    };
-                    step.derived
-                        .iter()
-                        .filter(is_other)
-                        .map(|fact| BTreeSet::from([fact.clone()]))
-                        .collect()
-                };
-                self.otherwise(reading.step, &holding, &flip, others)
-            }
-            RaceSite::Literal(point) => {
-                let same_group = |other: &Fact| {
-                    let columns = rule.head.terms.iter().zip(other.values.iter().zip(&head.values));
-                    columns
-                        .into_iter()
-                        .all(|(term, (a, b))| matches!(term, HeadTerm::Aggregate(_)) || a == b)
-                };
-                let at = self.value(reading.step);
-                let flip = Flip::Group { holding: holding.clone(), head: head.clone() };
-                let others = |step: &StepRecord| -> Vec<BTreeSet<Fact>> {
-                    let fired = firings(rule, at, &step.derived, &step.derived).into_iter();
-                    let members = fired
-                        .filter(|firing| same_group(&firing.head))
-                        .flat_map(|firing| firing.holding);
-                    let more: BTreeSet<Fact> = members
-                        .filter(|fact| fact.relation == point.relation && !holding.contains(fact))
-                        .collect();
-                    if more.is_empty() { Vec::new() } else { vec![more] }
-                };
-                self.otherwise(reading.step, holding, &flip, others)
-            }
-            RaceSite::Meeting(meeting) => {
-                let meets =
-                    |number: &usize| meeting.literals.contains(&rule.positive[*number].span);
-                let literals: Vec<usize> = (0..rule.positive.len()).filter(meets).collect();
-                let met = bodies(rule, self.value(reading.step), holding, derived);
-                met.into_iter()
-                    .flat_map(|body| {
-                        let facts: BTreeSet<Fact> =
-                            literals.iter().map(|&number| body.positive[number].clone()).collect();
-                        self.apart(reading.step, facts)
-                    })
-                    .collect()
-            }
+    /// Tries to keep a rule from firing, with a fact that its negated atom matches.
+    fn block_rule(&mut self, application: Application<'_>, point: &PointOfOrder) -> Vec<RaceTrial> {
+        let Application { rule, step, holding, .. } = application;
+        let Some(negated) = negated_index(rule, point) else { return Vec::new() };
+
+        let mut trials = Vec::new();
+        for body in bodies(rule, self.location(step), holding, &self.records[step].derived) {
+            let pattern = &body.denied[negated];
+            let positive = body.positive.iter().cloned().collect();
+            let flip = Flip::Denied { holding: body.positive, pattern: pattern.clone() };
+            let blocking = |record: &StepRecord| singletons(record, |fact| pattern.matches(fact));
+            trials.extend(self.move_into_step(step, &positive, &flip, blocking));
         }
+        trials
     }
 
-    /// Returns variations in which a literal reads something else. `others` returns sets of facts
-    /// of a step. Each set would change what the literal reads.
-    fn otherwise(
+    /// Tries to let an `exact` literal read another value of the same lattice cell.
+    fn change_cell(
+        &mut self,
+        application: Application<'_>,
+        point: &PointOfOrder,
+    ) -> Vec<RaceTrial> {
+        let Application { step, head, holding, .. } = application;
+        let (cells, rest): (BTreeSet<Fact>, BTreeSet<Fact>) =
+            holding.iter().cloned().partition(|fact| fact.relation == point.relation);
+        let is_other_value = |fact: &Fact| {
+            fact.relation == point.relation
+                && !cells.contains(fact)
+                && cells.iter().any(|cell| cell_key(cell) == cell_key(fact))
+        };
+        let flip = Flip::Group { holding: rest.clone(), head: head.clone() };
+        self.move_into_step(step, &rest, &flip, |record| singletons(record, is_other_value))
+    }
+
+    /// Tries to change an aggregate, with members that its group has in other steps.
+    fn grow_group(&mut self, application: Application<'_>, point: &PointOfOrder) -> Vec<RaceTrial> {
+        let Application { rule, step, head, holding } = application;
+        let location = self.location(step);
+        let new_members = |record: &StepRecord| {
+            let members: BTreeSet<Fact> = firings(rule, location, &record.derived, &record.derived)
+                .into_iter()
+                .filter(|firing| is_same_group(rule, &firing.head, head))
+                .flat_map(|firing| firing.holding)
+                .filter(|fact| fact.relation == point.relation && !holding.contains(fact))
+                .collect();
+            if members.is_empty() { Vec::new() } else { vec![members] }
+        };
+        let flip = Flip::Group { holding: holding.clone(), head: head.clone() };
+        self.move_into_step(step, holding, &flip, new_members)
+    }
+
+    /// Tries to keep the facts of a join apart, by delaying each of them in turn.
+    fn prevent_meeting(
+        &mut self,
+        application: Application<'_>,
+        meeting: &Meeting,
+    ) -> Vec<RaceTrial> {
+        let Application { rule, step, holding, .. } = application;
+        let mut trials = Vec::new();
+        for body in bodies(rule, self.location(step), holding, &self.records[step].derived) {
+            let atoms =
+                rule.positive.iter().positions(|atom| meeting.literals.contains(&atom.span));
+            let facts: BTreeSet<Fact> = atoms.map(|index| body.positive[index].clone()).collect();
+            if facts.len() < 2 {
+                continue;
+            }
+
+            let flip = Flip::Apart { facts: facts.clone() };
+            for delayed in &facts {
+                let moved = self.deliveries_behind(step, [delayed]);
+                let variations = later(self.records, step, &moved, Until::After);
+                let mut rest = facts.clone();
+                rest.remove(delayed);
+                trials.extend(self.make_trials(variations, step, &rest, &flip, &moved));
+            }
+        }
+        trials
+    }
+
+    /// Tries to make facts from other steps of the same node true in `step`, by moving the
+    /// deliveries behind them.
+    ///
+    /// `flipping_facts` returns sets of facts of such a step, each of which would cause the `flip`.
+    fn move_into_step(
         &mut self,
         step: usize,
         holding: &BTreeSet<Fact>,
         flip: &Flip,
-        others: impl Fn(&StepRecord) -> Vec<BTreeSet<Fact>>,
-    ) -> Vec<Trial> {
+        flipping_facts: impl Fn(&StepRecord) -> Vec<BTreeSet<Fact>>,
+    ) -> Vec<RaceTrial> {
+        // On each side, the nearest steps come first.
         let records = self.records;
-        let node = records[step].node;
-        let of_node = |index: &usize| records[*index].node == node;
-        let after: Vec<usize> = (step + 1..records.len()).filter(of_node).collect();
-        let before: Vec<usize> = (0..step).rev().filter(of_node).collect();
+        let is_same_node = |index: &usize| records[*index].node == records[step].node;
+        let later_steps: Vec<usize> = (step + 1..records.len()).filter(is_same_node).collect();
+        let earlier_steps: Vec<usize> = (0..step).rev().filter(is_same_node).collect();
+
         let mut trials = Vec::new();
-        for side in [after, before] {
-            let mut met: BTreeSet<BTreeSet<Arrival>> = BTreeSet::new();
-            let all = side
-                .into_iter()
-                .flat_map(|other| others(&records[other]).into_iter().map(move |of| (other, of)));
-            for (other, facts) in all {
-                if met.len() >= MAX_OTHERS {
-                    break;
+        'sides: for side in [later_steps, earlier_steps] {
+            let mut tried = BTreeSet::new();
+            for source in side {
+                for facts in flipping_facts(&records[source]) {
+                    if tried.len() >= MAX_MOVES_PER_SIDE {
+                        continue 'sides;
+                    }
+                    let mut moved = self.deliveries_behind(source, &facts);
+                    if source > step {
+                        // What has arrived by `step` need not come any sooner.
+                        moved.retain(|arrival| arrival.at > step);
+                    }
+                    if !tried.insert(moved.clone()) {
+                        continue;
+                    }
+
+                    let variations = if source > step {
+                        sooner(records, &self.causes, step, &moved)
+                    } else {
+                        later(records, step, &moved, Until::Step)
+                    };
+                    trials.extend(self.make_trials(variations, step, holding, flip, &moved));
                 }
-                let mut supply = BTreeSet::new();
-                for fact in facts {
-                    supply.extend(self.reader.arrivals(node, &fact, other));
-                }
-                supply.retain(|arrival| arrival.at > step || other < step);
-                if !met.insert(supply.clone()) {
-                    continue;
-                }
-                let variations = if other > step {
-                    sooner(records, &self.causes, step, &supply)
-                } else {
-                    later(records, step, &supply, Until::Step)
-                };
-                let against = self.trigger(step, holding, &supply);
-                trials.extend(variations.into_iter().map(|variation| Trial {
-                    variation,
-                    flip: flip.clone(),
-                    moved: supply.clone(),
-                    against: against.clone(),
-                }));
             }
         }
         trials
     }
 
-    /// Returns variations in which these facts do not meet. They are all true in `step`.
-    fn apart(&mut self, step: usize, facts: BTreeSet<Fact>) -> Vec<Trial> {
-        let mut trials = Vec::new();
-        if facts.len() < 2 {
-            return trials;
-        }
-        let node = self.records[step].node;
-        let flip = Flip::Apart { facts: facts.clone() };
-        for late in &facts {
-            let supply = self.reader.arrivals(node, late, step);
-            let rest: BTreeSet<Fact> = facts.iter().filter(|fact| *fact != late).cloned().collect();
-            let against = self.trigger(step, &rest, &supply);
-            trials.extend(later(self.records, step, &supply, Until::After).into_iter().map(
-                |variation| Trial {
-                    variation,
-                    flip: flip.clone(),
-                    moved: supply.clone(),
-                    against: against.clone(),
-                },
-            ));
-        }
-        trials
+    /// Makes a trial of each variation. The `moved` messages race against the latest other
+    /// deliveries behind `holding`, which are the remaining facts that the rule reads in `step`.
+    fn make_trials(
+        &mut self,
+        variations: Vec<Variation>,
+        step: usize,
+        holding: &BTreeSet<Fact>,
+        flip: &Flip,
+        moved: &BTreeSet<Arrival>,
+    ) -> Vec<RaceTrial> {
+        let mut against = self.deliveries_behind(step, holding);
+        against.retain(|rival| moved.iter().all(|arrival| arrival.message != rival.message));
+        let latest = against.iter().map(|rival| rival.at).max();
+        against.retain(|rival| Some(rival.at) == latest);
+
+        let trial = |variation| RaceTrial {
+            variation,
+            flip: flip.clone(),
+            moved: moved.clone(),
+            against: against.clone(),
+        };
+        variations.into_iter().map(trial).collect()
     }
 
-    /// Returns the last deliveries on which some facts of a step depend, except for the messages
-    /// `but`.
-    fn trigger(
+    /// Returns the deliveries on which these facts of a step depend directly.
+    fn deliveries_behind<'f>(
         &mut self,
         step: usize,
-        facts: &BTreeSet<Fact>,
-        but: &BTreeSet<Arrival>,
+        facts: impl IntoIterator<Item = &'f Fact>,
     ) -> BTreeSet<Arrival> {
         let node = self.records[step].node;
-        let mut found = BTreeSet::new();
+        let mut deliveries = BTreeSet::new();
         for fact in facts {
-            found.extend(self.reader.arrivals(node, fact, step));
+            deliveries.extend(self.reader.arrivals(node, fact, step));
         }
-        let is_other = |arrival: &Arrival| but.iter().all(|other| other.message != arrival.message);
-        found.retain(is_other);
-        let last = found.iter().map(|arrival| arrival.at).max();
-        found.retain(|arrival| Some(arrival.at) == last);
-        found
+        deliveries
     }
+
+    /// Returns the node of a step, as the location at which rules are evaluated.
+    fn location(&self, step: usize) -> Option<Value> {
+        Some(self.program.node_value(self.records[step].node))
+    }
+}
+
+/// Returns the index of a literal among the negated atoms of its rule, if it is one of them.
+fn negated_index(rule: &Rule, point: &PointOfOrder) -> Option<usize> {
+    rule.negative.iter().position(|atom| atom.span == point.span)
+}
+
+/// Returns each wanted fact of a step in a set of its own.
+fn singletons(step: &StepRecord, is_wanted: impl Fn(&Fact) -> bool) -> Vec<BTreeSet<Fact>> {
+    let wanted = step.derived.iter().filter(|fact| is_wanted(fact));
+    wanted.map(|fact| BTreeSet::from([fact.clone()])).collect()
+}
+
+/// Returns the columns that identify a lattice cell: all but the last, which has its value.
+fn cell_key(fact: &Fact) -> &[Value] {
+    &fact.values[..fact.values.len() - 1]
+}
+
+/// Returns whether two heads of a rule agree in all columns that are not aggregated.
+fn is_same_group(rule: &Rule, first: &Fact, second: &Fact) -> bool {
+    izip!(&rule.head.terms, &first.values, &second.values)
+        .all(|(term, left, right)| matches!(term, HeadTerm::Aggregate(_)) || left == right)
 }
 
 /// Returns the messages of some deliveries, each with its sender.

@@ -1,6 +1,6 @@
 //! The race behind a divergence, in words.
 
-use crate::check::race::{Message, Race};
+use crate::check::race::{Race, RacingMessage};
 use dedalus::program::Program;
 use report::words::listed;
 use std::collections::BTreeSet;
@@ -10,20 +10,16 @@ const MAX_MESSAGES: usize = 8;
 
 /// Returns which messages race, as a sentence without a full stop.
 pub fn describe(program: &Program, race: &Race) -> String {
-    let show = |(message, from): &Message| {
-        format!(
-            "{} from {}",
-            program.show_fact(message.node, &message.fact),
-            program.show_node(*from)
-        )
-    };
-    let list = |messages: &BTreeSet<Message>| {
-        listed(&Vec::from_iter(messages.iter().map(show)), MAX_MESSAGES)
-    };
-    format!(
-        "at {}, {} races with {}",
-        program.show_node(race.node),
-        list(&race.moved),
-        list(&race.against)
-    )
+    let moved = list_messages(program, &race.moved);
+    let against = list_messages(program, &race.against);
+    format!("at {}, {moved} races with {against}", program.show_node(race.node))
+}
+
+fn list_messages(program: &Program, messages: &BTreeSet<RacingMessage>) -> String {
+    let mut texts = Vec::new();
+    for (message, sender) in messages {
+        let fact = program.show_fact(message.node, &message.fact);
+        texts.push(format!("{fact} from {}", program.show_node(*sender)));
+    }
+    listed(&texts, MAX_MESSAGES)
 }

@@ -1,10 +1,11 @@
-//! What made a search large that a limit has cut.
+//! Explains why a state space is large: what varies most in it, and what prevents symmetry
+//! reduction.
 
 use crate::check::Case;
 use crate::view::advice::large_search;
 use dedalus::program::RelationId;
 use explorer::reduction::symmetry;
-use explorer::reduction::symmetry::Obstacle;
+use itertools::Itertools;
 use report::document::{Block, Part, Row};
 
 /// The maximum number of names in a row.
@@ -12,45 +13,48 @@ const MAX_NAMES: usize = 3;
 
 /// Returns the messages, relations and nodes with the most variants, if the answer is inconclusive.
 pub(super) fn part<'a>(case: &Case<'_>) -> Option<Part<'a>> {
-    let (program, profile) = (case.program, large_search(case.answer)?);
-    let relations = |counts: &[(RelationId, usize)]| -> Vec<(String, usize)> {
-        counts
-            .iter()
-            .map(|&(relation, count)| (program.relation(relation).name.clone(), count))
-            .collect()
-    };
-    let nodes =
-        profile.nodes.iter().map(|&(node, count)| (program.show_node(node), count)).collect();
-    let row = |(label, counts, noun): (&str, Vec<(String, usize)>, &str)| {
-        let ((name, count), others) = counts.split_first()?;
-        let others =
-            others.iter().take(MAX_NAMES - 1).map(|(name, count)| format!(", `{name}` {count}"));
-        Some(Row::new(label, format!("`{name}` has {count} {noun}{}", others.collect::<String>())))
-    };
+    let profile = large_search(case.answer)?;
+    let relation_name = |relation: RelationId| case.program.relation(relation).name.clone();
+    let node_name = |node| case.program.show_node(node);
     let rows = [
-        ("messages", relations(&profile.messages), "combinations in flight"),
-        ("relations", relations(&profile.relations), "different contents at one node"),
-        ("nodes", nodes, "local states"),
+        ranking("messages", &profile.messages, relation_name, "combinations in flight"),
+        ranking("relations", &profile.relations, relation_name, "different contents at one node"),
+        ranking("nodes", &profile.nodes, node_name, "local states"),
     ];
+
+    let rows = Block::Rows(rows.into_iter().flatten().collect());
     let heading = format!("What drives the state space, in a sample of {} states", profile.states);
-    Some(
-        Part::new("size", vec![Block::Rows(rows.into_iter().filter_map(row).collect())])
-            .heading(heading),
-    )
+    Some(Part::new("size", vec![rows]).heading(heading))
 }
 
-/// Returns what prevents the symmetry of nodes with the same facts, if the search could have used
-/// it.
-pub(super) fn obstacles(case: &Case<'_>) -> Vec<Row> {
-    let row = |obstacle: Obstacle| {
-        let nodes: Vec<String> =
-            obstacle.nodes.iter().map(|&node| case.program.symbols.show(node)).collect();
-        let (nodes, place) = (nodes.join(", "), case.sources.place(obstacle.span));
-        Row::new(
-            "no symmetry",
-            format!("{nodes} have the same facts, but {place} {}", obstacle.verb()),
-        )
-    };
-    let tables = case.answer.known.statistics.tables;
-    tables.iter().flat_map(|_| symmetry::obstacles(case.program)).map(row).collect()
+/// Returns a row with the first few `counts`, such as "`a` has 90 local states, `b` 12".
+fn ranking<Id: Copy>(
+    label: &str,
+    counts: &[(Id, usize)],
+    name: impl Fn(Id) -> String,
+    noun: &str,
+) -> Option<Row> {
+    let (&(first, count), rest) = counts.split_first()?;
+    let mut text = format!("`{}` has {count} {noun}", name(first));
+    for &(id, count) in rest.iter().take(MAX_NAMES - 1) {
+        text += &format!(", `{}` {count}", name(id));
+    }
+    Some(Row::new(label, text))
+}
+
+/// Says why nodes with the same facts are not interchangeable.
+pub(super) fn symmetry_obstacles(case: &Case<'_>) -> Vec<Row> {
+    // Only the searches on tables could have used the symmetry.
+    if case.answer.known.statistics.tables.is_none() {
+        return Vec::new();
+    }
+
+    let mut rows = Vec::new();
+    for obstacle in symmetry::obstacles(case.program) {
+        let nodes = obstacle.nodes.iter().map(|&node| case.program.symbols.show(node)).join(", ");
+        let place = case.sources.place(obstacle.span);
+        let text = format!("{nodes} have the same facts, but {place} {}", obstacle.verb());
+        rows.push(Row::new("no symmetry", text));
+    }
+    rows
 }

@@ -1,10 +1,11 @@
 //! Shows rules that never fire, limits that end a livelock, and why a `reachable` property is
 //! violated.
 
-use super::properties;
+use super::property_names;
 use crate::check::Case;
 use crate::check::vacuous::{DeadRule, FalseLiteral, Vacuity, doubtful, limit_in_run, unreached};
 use crate::check::wrong_node::WrongNode;
+use crate::view::scope::on_one_line;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 use dedalus::source::{SourceMap, Span};
@@ -12,20 +13,15 @@ use report::document::{Block, Part, Row, Shown, Text};
 use report::words::{counted, listed};
 use verify::probe::Truth;
 
-/// The maximum number of rules that a warning shows.
-const MAX_RULES: usize = 12;
-
-/// Returns a piece of the program in one line.
-fn one_line(sources: &SourceMap, span: Span) -> String {
-    sources.text(span).split_whitespace().collect::<Vec<_>>().join(" ")
-}
+/// The maximum number of rules, values, nodes or limits that a warning lists.
+const MAX_LISTED: usize = 12;
 
 fn quoted(sources: &SourceMap, span: Span) -> String {
-    format!("`{}`", one_line(sources, span))
+    format!("`{}`", on_one_line(sources, span))
 }
 
-/// Returns whether the literal is a negated atom, whose position leaves out the negation. The atom
-/// that stands for a `forall` has the position of all of it.
+/// Returns whether a quote of the blamed literal needs `notin` in front, because the span of a
+/// negated atom leaves it out. A `forall` becomes a negated atom too, but its span is complete.
 fn is_negated(sources: &SourceMap, dead: &DeadRule<'_>) -> bool {
     let text = sources.text(dead.literal);
     let is_forall = text.starts_with("forall") && text.contains("=>");
@@ -39,9 +35,10 @@ fn reason(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
         lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
     let negation = if is_negated(sources, dead) { "notin " } else { "" };
-    format!("`{negation}{}` is never true{together}", one_line(sources, literal))
+    format!("`{negation}{}` is never true{together}", on_one_line(sources, literal))
 }
 
+/// Returns the rest of a sentence that starts with "the rule".
 fn never_fires(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     format!(
         "for {} never fires, because {}",
@@ -60,28 +57,27 @@ pub fn dead_rules(case: &Case<'_>) -> Option<Diagnostic> {
         }
         None => "never true together with the rest of the body",
     };
+
     let mut message = format!("the rule {}", never_fires(case.sources, first));
     if !others.is_empty() {
         let verb = if others.len() == 1 { "fires" } else { "fire" };
-        message.push_str(&format!(
-            "; {} never {verb} either",
-            counted(others.len() as u64, "other rule")
-        ));
+        let rules = counted(others.len() as u64, "other rule");
+        message += &format!("; {rules} never {verb} either");
     }
-    let finding = Diagnostic::at(codes::VACUOUS_PROPERTY, first.literal, message, label(first));
-    let finding = others
-        .iter()
-        .take(MAX_RULES - 1)
-        .fold(finding, |all, dead| all.with(dead.literal, label(dead)));
-    let (_, names) = properties(case.program, &doubtful(case.program, case.answer));
-    let finding = finding.help(format!(
-        "{names} may hold only because of that: check the names and numbers, and where messages are sent"
+    let mut warning = Diagnostic::at(codes::VACUOUS_PROPERTY, first.literal, message, label(first));
+    for dead in others.iter().take(MAX_LISTED - 1) {
+        warning = warning.with(dead.literal, label(dead));
+    }
+
+    let names = property_names(case.program, &doubtful(case.program, case.answer));
+    warning = warning.help(format!(
+        "{names} may hold only because of that: check the names and numbers, and where messages \
+         are sent"
     ));
-    Some(if others.len() < MAX_RULES {
-        finding
-    } else {
-        finding.help("`--verbose` lists all rules")
-    })
+    if others.len() >= MAX_LISTED {
+        warning = warning.help("`--verbose` lists all rules");
+    }
+    Some(warning)
 }
 
 /// Returns the warning about a literal that makes a property hold.
@@ -99,7 +95,8 @@ pub fn false_literal(
         case.program.show_property(property),
         quoted(case.sources, *literal)
     );
-    let mut finding = Diagnostic::at(codes::CANNOT_FAIL, *literal, message, label);
+    let mut warning = Diagnostic::at(codes::CANNOT_FAIL, *literal, message, label);
+
     for (variable, values) in values.iter().flatten() {
         let values: Vec<String> =
             values.iter().map(|&value| format!("`{}`", case.program.show_value(value))).collect();
@@ -110,11 +107,13 @@ pub fn false_literal(
         } else {
             "this column".into()
         };
-        finding = finding
-            .help(format!("in all runs, {name} is only ever {}", listed(&values, MAX_RULES)));
+        warning = warning
+            .help(format!("in all runs, {name} is only ever {}", listed(&values, MAX_LISTED)));
     }
-    finding
-        .help("check the constants, the variables and the order of columns; if this is intended, add `// allow: W0709`")
+    warning.help(
+        "check the constants, the variables and the order of columns; if this is \
+         intended, add `// allow: W0709`",
+    )
 }
 
 /// Returns the warning about a property that reads a relation at a node that never has it.
@@ -128,7 +127,7 @@ pub fn wrong_node(case: &Case<'_>, WrongNode { read, holders }: &WrongNode<'_>) 
 
     let message = format!("`{property}` reads `{relation}` at `{node}`, which never has it");
     Diagnostic::at(codes::VACUOUS_GOAL, read.span, message, "matches no fact of any run")
-        .help(format!("`{relation}` has facts at {}", listed(&holders, MAX_RULES)))
+        .help(format!("`{relation}` has facts at {}", listed(&holders, MAX_LISTED)))
         .help("check the location; if this is intended, add `// allow: W0711`")
 }
 
@@ -137,24 +136,30 @@ pub fn reached_limits(case: &Case<'_>) -> Option<Diagnostic> {
     const LABEL: &str = "stops the counter in some run";
     let limits = &case.vacuity?.limits;
     let (&first, others) = limits.split_first()?;
+
     let mut eventual = doubtful(case.program, case.answer);
     eventual.retain(|property| property.kind.is_eventual());
-    let (_, names) = properties(case.program, &eventual);
+    let names = property_names(case.program, &eventual);
     let texts: Vec<String> = limits.iter().map(|&limit| quoted(case.sources, limit)).collect();
     let noun = if others.is_empty() { "limit" } else { "limits" };
     let message = format!(
         "{names} may hold only because runs reach the {noun} {}",
-        listed(&texts, MAX_RULES)
+        listed(&texts, MAX_LISTED)
     );
-    let finding = Diagnostic::at(codes::LIMIT_ENDS_RUN, first, message, LABEL);
-    Some(others.iter().fold(finding, |all, &limit| all.with(limit, LABEL)).help(
-        "if the real system has no such limit, it may go on forever: model it without the counter to find a livelock",
+
+    let mut warning = Diagnostic::at(codes::LIMIT_ENDS_RUN, first, message, LABEL);
+    for &limit in others {
+        warning = warning.with(limit, LABEL);
+    }
+    Some(warning.help(
+        "if the real system has no such limit, it may go on forever: model it without the \
+         counter to find a livelock",
     ))
 }
 
 /// Returns the sentence about a limit that the first violating run reaches.
 pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
-    let (_, limit) = limit_in_run(case, case.answer.violations.first()?)?;
+    let limit = limit_in_run(case, case.answer.violations.first()?)?;
     let start =
         format!("In this run, a counter reaches its limit {} at ", quoted(case.sources, limit));
     let end = ". If the real system has no such limit, it may recover from this run.";
@@ -162,42 +167,44 @@ pub(super) fn limit_of_violation(case: &Case<'_>) -> Option<Text> {
 }
 
 /// Returns how often each rule fires.
-pub(super) fn counts<'a>(case: &Case<'_>) -> Option<Part<'a>> {
-    let Vacuity { counts, steps, .. } = case.vacuity.filter(|found| !found.counts.is_empty())?;
-    let rows = counts.iter().map(|&(rule, truth)| {
+pub(super) fn firing_counts<'a>(case: &Case<'_>) -> Option<Part<'a>> {
+    let Vacuity { counts, steps, .. } = case.vacuity?;
+    if counts.is_empty() {
+        return None;
+    }
+
+    let mut rows = Vec::new();
+    for &(rule, truth) in counts {
         let count = match truth {
+            // The search saw the rule fire, but no random run did.
             Truth::Sometimes(0) => "rarely".to_string(),
             Truth::Sometimes(steps) => steps.to_string(),
             Truth::Never => "never".to_string(),
             Truth::Unknown => "unknown".to_string(),
         };
-        Row::new(
-            count,
-            Text::place(case.sources, rule.span)
-                .and(format!(" {}", quoted(case.sources, rule.head.span))),
-        )
-    });
+        let head = quoted(case.sources, rule.head.span);
+        rows.push(Row::new(count, Text::place(case.sources, rule.span).and(format!(" {head}"))));
+    }
+
     let steps = counted(*steps as u64, "distinct local step");
     let heading = format!(
-        "How often each rule fires, in {steps} of random runs (`never`: in no step of any run)"
+        "How often each rule fires, in {steps} of random runs (`never`: in no step of any \
+         run)"
     );
-    Some(
-        Part::new("rules", vec![Block::Rows(rows.collect())])
-            .heading(heading)
-            .shown(Shown::Verbose),
-    )
+    Some(Part::new("rules", vec![Block::Rows(rows)]).heading(heading).shown(Shown::Verbose))
 }
 
 /// Returns the sentences that say why a `reachable` property is violated.
 pub fn why_unreached(case: &Case<'_>, property: &Property) -> Vec<Text> {
-    let mut sentences = vec![
-        format!("No run has a fact of `{}`.", case.program.relation(property.relation).name).into(),
-    ];
-    let obstacles = case.vacuity.iter().flat_map(|found| &found.obstacles);
-    sentences.extend(obstacles.filter(|(other, _)| other == property).map(|(_, dead)| {
-        let rule = Text::from("The rule at ").and(Text::place(case.sources, dead.rule.span));
-        rule.and(format!(" {}.", never_fires(case.sources, dead)))
-    }));
+    let name = &case.program.relation(property.relation).name;
+    let mut sentences = vec![format!("No run has a fact of `{name}`.").into()];
+    let Some(vacuity) = case.vacuity else { return sentences };
+    for (unreached, dead) in &vacuity.obstacles {
+        if unreached == property {
+            let start = Text::from("The rule at ").and(Text::place(case.sources, dead.rule.span));
+            sentences.push(start.and(format!(" {}.", never_fires(case.sources, dead))));
+        }
+    }
     sentences
 }
 

@@ -1,9 +1,9 @@
-//! The cases of unknown inputs.
+//! Describes a search of unknown inputs. It splits their values into *cases*, such as `?a < ?b`,
+//! and explores one valuation of each.
 
 use report::document::Row;
 use report::words::counted;
-use std::fmt::Write as _;
-use verify::Verdict;
+use verify::Verdict::{Confluent, Diffluent, Holds, Inconclusive, Violated};
 use verify::valuations::{Decided, Searched};
 
 /// The maximum number of cases that are listed.
@@ -21,42 +21,43 @@ pub fn scope(searched: Option<&Searched>) -> &'static str {
     }
 }
 
-/// Returns the rows about unknown inputs. `lists_cases` adds a row for each case.
-pub fn rows(searched: &Searched, lists_cases: bool) -> Vec<Row> {
+/// Returns the rows that name the unknown inputs and the case of the answer, and count all cases.
+pub fn summary_rows(searched: &Searched) -> Vec<Row> {
     let mut rows = vec![Row::new("unknown", searched.unknowns.as_str())];
-    if let Some(found) = searched.answered() {
-        rows.push(Row::new("case", conditions(found)));
-        rows.push(Row::new("values", found.valuation.as_str()));
+    if let Some(case) = searched.answered() {
+        rows.push(Row::new("case", conditions(case)));
+        rows.push(Row::new("values", case.valuation.as_str()));
     }
-    if searched.cases.is_empty() {
-        return rows;
+    if !searched.cases.is_empty() {
+        rows.push(Row::new("cases", count_by_verdict(searched)));
     }
-    let mut summary = counted(searched.cases.len() as u64, "case");
-    for verdict in [
-        Verdict::Confluent,
-        Verdict::Holds,
-        Verdict::Diffluent,
-        Verdict::Violated,
-        Verdict::Inconclusive,
-    ] {
+    rows
+}
+
+/// Returns a text such as `3 cases, 2 confluent, 1 diffluent`.
+fn count_by_verdict(searched: &Searched) -> String {
+    let mut text = counted(searched.cases.len() as u64, "case");
+    for verdict in [Confluent, Holds, Diffluent, Violated, Inconclusive] {
         let cases = searched.cases.iter().filter(|case| case.verdict == verdict).count();
         if cases > 0 {
-            let _ = write!(summary, ", {cases} {}", verdict.name());
+            text += &format!(", {cases} {}", verdict.name());
         }
     }
     if let Some(bound) = searched.bound {
-        let _ = write!(summary, "; there may be more (bound:{bound})");
+        text += &format!("; there may be more (bound:{bound})");
     }
-    rows.push(Row::new("cases", summary));
-    let listed = if lists_cases { MAX_CASES } else { 0 };
-    for case in searched.cases.iter().take(listed) {
+    text
+}
+
+/// Lists the first cases with their verdicts.
+pub fn case_rows(searched: &Searched) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for case in searched.cases.iter().take(MAX_CASES) {
         rows.push(Row::new("", format!("{}: {}", case.verdict.name(), conditions(case))));
     }
-    if lists_cases && searched.cases.len() > listed {
-        rows.push(Row::new(
-            "",
-            format!("and {} more (`--format json` lists them)", searched.cases.len() - listed),
-        ));
+    let omitted = searched.cases.len().saturating_sub(MAX_CASES);
+    if omitted > 0 {
+        rows.push(Row::new("", format!("and {omitted} more (`--format json` lists them)")));
     }
     rows
 }

@@ -1,53 +1,61 @@
-//! The page of a proof: what was proved, what it takes for granted, and the argument.
+//! What the web page of a proof adds to its text: the claims, the assumptions and the argument.
 
-use crate::prove::grounds::faults;
-use crate::prove::proof::Proof;
+use crate::prove::proof::{Proof, covered_faults};
 use crate::view::{self, classification, scope};
-use dedalus::program::{Promise, PropertyKind};
+use dedalus::program::{Program, Promise, PropertyKind};
+use itertools::{Itertools, chain};
 use prover::{Assumption, THEOREM};
 use report::document::{Block, Part, Shown, Text};
 use verify::knowledge::Reason;
 use verify::restriction::Restriction;
-use verify::{Goal, GoalStatus, Verdict};
+use verify::{Goal, GoalStatus};
 
 /// Returns the parts that only a page has, if all goals are proved.
 pub fn parts<'a>(proof: &Proof<'a>) -> Vec<Part<'a>> {
-    if !matches!(proof.verdict(), Verdict::Confluent | Verdict::Holds) {
+    if !proof.is_proved() {
         return Vec::new();
     }
-    let goals = || proof.found.own.goals.iter();
-    let claims = goals().map(|goal| {
-        format!("`{}`: {}. {}", proof.name(goal), meaning(proof, goal), coverage(proof, goal))
-            .into()
-    });
-    let restrictions = proof.found.own.restrictions.iter().map(|restriction| {
-        let text = scope::with_place(proof.program, proof.sources, restriction);
-        match restriction {
-            Restriction::Assumed(Assumption::Serial(..)) => {
-                text.and(": these nodes handle one message at a time")
-            }
-            _ => text,
-        }
-    });
-    let inputs = Text::from("the inputs are ").and(classification::inputs(proof.program));
-    let assumptions = restrictions.chain([inputs]);
-    let mut argument: Vec<Block<'a>> = goals().flat_map(|goal| argument(proof, goal)).collect();
-    if goals().any(|goal| proof.goal_status(goal) == GoalStatus::Holds(Reason::Theorem(THEOREM))) {
-        let advice = "To check the solver's work, save it with `--certificate FILE` and pass that to `--recheck`.";
-        argument.push(Block::Text(advice.into()));
+
+    let goals = &proof.found.own.goals;
+    let claims = goals.iter().map(|goal| claim(proof, goal)).collect();
+    let mut arguments: Vec<Block<'a>> =
+        goals.iter().flat_map(|goal| argument(proof, goal)).collect();
+    let is_by_prover =
+        |goal| proof.goal_status(goal) == GoalStatus::Holds(Reason::Theorem(THEOREM));
+    if goals.iter().any(is_by_prover) {
+        let advice = "To check the solver's work, save it with `--certificate FILE` and pass that \
+            to `--recheck`.";
+        arguments.push(Block::Text(advice.into()));
     }
-    let parts = [
-        ("claims", "What was proved", vec![Block::List(claims.collect())]),
-        ("assumptions", "What the proof assumes", vec![Block::List(assumptions.collect())]),
-        ("argument", "Why it holds", argument),
-    ];
-    parts
-        .map(|(name, heading, blocks)| {
-            Part::new(name, blocks).heading(heading).shown(Shown::OnPage)
-        })
-        .into()
+
+    let part =
+        |name, heading, blocks| Part::new(name, blocks).heading(heading).shown(Shown::OnPage);
+    vec![
+        part("claims", "What was proved", vec![Block::List(claims)]),
+        part("assumptions", "What the proof assumes", vec![Block::List(assumptions(proof))]),
+        part("argument", "Why it holds", arguments),
+    ]
 }
 
+fn assumptions(proof: &Proof<'_>) -> Vec<Text> {
+    let mut assumptions = Vec::new();
+    for restriction in &proof.found.own.restrictions {
+        let mut text = scope::with_place(proof.program, proof.sources, restriction);
+        if matches!(restriction, Restriction::Assumed(Assumption::Serial(..))) {
+            text = text.and(": these nodes handle one message at a time");
+        }
+        assumptions.push(text);
+    }
+    assumptions.push(Text::from("the inputs are ").and(classification::inputs(proof.program)));
+    assumptions
+}
+
+fn claim(proof: &Proof<'_>, goal: Goal) -> Text {
+    let name = proof.goal_name(goal);
+    format!("`{name}`: {}. {}", meaning(proof, goal), coverage(proof, goal)).into()
+}
+
+/// Says what a goal means, for a reader who does not know the language.
 fn meaning(proof: &Proof<'_>, goal: Goal) -> String {
     let program = proof.program;
     let Goal::Property(index) = goal else {
@@ -55,68 +63,76 @@ fn meaning(proof: &Proof<'_>, goal: Goal) -> String {
             .to_string();
     };
     let property = &program.properties[index];
+    if let Some(convergence) = program.convergence(property.relation) {
+        return format!(
+            "in every fair run, the replicas eventually agree on `{}` and stay in agreement",
+            convergence.relation
+        );
+    }
+
     let name = &program.relation(property.about()).name;
-    match (program.convergence(property.relation), property.promise, property.kind) {
-        (Some(declared), ..) => {
-            format!(
-                "in every fair run, the replicas eventually agree on `{}` and stay in agreement",
-                declared.relation
-            )
-        }
-        (_, Some(Promise::Key(_)), _) => {
+    match (property.promise, property.kind) {
+        (Some(Promise::Key(_)), _) => {
             format!("no node ever has two rows of `{name}` with the same key")
         }
-        (_, Some(_), _) => "no run breaks it".to_string(),
-        (.., PropertyKind::Never) => format!("no reachable state has `{name}`"),
-        (.., PropertyKind::Finally) => {
+        (Some(_), _) => "no run breaks it".to_string(),
+        (None, PropertyKind::Never) => format!("no reachable state has `{name}`"),
+        (None, PropertyKind::Finally) => {
             format!("in every fair run, `{name}` eventually becomes true and stays true")
         }
-        (.., PropertyKind::FinallyNever) => {
+        (None, PropertyKind::FinallyNever) => {
             format!("in every fair run, `{name}` eventually becomes false and stays false")
         }
-        (.., PropertyKind::Reachable) => {
+        (None, PropertyKind::Reachable) => {
             format!("some run on the program's own network reaches `{name}`")
         }
     }
 }
 
+/// Says under which faults a goal is proved.
 fn coverage(proof: &Proof<'_>, goal: Goal) -> String {
-    let found = proof.finding(goal).and_then(|finding| finding.proof());
-    match &found.map(|found| faults(found.coverage)).unwrap_or_default()[..] {
-        [] => "No faults are covered.".to_string(),
-        covered => {
-            format!("This covers any finite number of {}, and no other faults.", covered.join(", "))
-        }
+    let faults = match proof.finding(goal).and_then(|finding| finding.proof()) {
+        Some(goal_proof) => covered_faults(goal_proof.coverage),
+        None => Vec::new(),
+    };
+    if faults.is_empty() {
+        "No faults are covered.".to_string()
+    } else {
+        format!("This covers any finite number of {}, and no other faults.", faults.join(", "))
     }
 }
 
+/// Says why a goal holds, and lists the invariants that its proof uses.
 fn argument<'a>(proof: &Proof<'_>, goal: Goal) -> Vec<Block<'a>> {
-    let sentence = |how: &str| Block::Text(format!("`{}` {how}", proof.name(goal)).into());
-    let found =
-        match (proof.goal_status(goal), proof.finding(goal).and_then(|finding| finding.proof())) {
-            (GoalStatus::Holds(Reason::Theorem(THEOREM)), Some(found)) => found,
-            (GoalStatus::Holds(Reason::Theorem(theorem)), _) => {
-                return vec![sentence(&format!("follows from the {}", view::theorem(&theorem)))];
-            }
-            _ => return vec![sentence("is shown by a replayed run.")],
-        };
-    let agreed: Vec<&str> =
-        found.agreed.iter().map(|&id| proof.program.relation(id).name.as_str()).collect();
-    let mut blocks = vec![sentence(&match (&found.reasons[..], &agreed[..]) {
-        ([], []) => {
-            "holds because the rules allow no causal chain that leads to a violation.".to_string()
-        }
-        ([], _) => {
-            format!("holds because all runs agree on `{}`, in this order.", agreed.join("`, `"))
-        }
-        (reasons, _) => format!("holds because {}.", reasons.join("; ")),
-    })];
-    let stated = found.properties.iter().map(|&index| proof.name(Goal::Property(index)));
-    let lemmas: Vec<String> =
-        stated.chain(found.lemmas.iter().chain(&found.invariants).cloned()).collect();
+    let sentence = |how: &str| Block::Text(format!("`{}` {how}", proof.goal_name(goal)).into());
+    let GoalStatus::Holds(Reason::Theorem(theorem)) = proof.goal_status(goal) else {
+        return vec![sentence("is shown by a replayed run.")];
+    };
+    let goal_proof = match proof.finding(goal).and_then(|finding| finding.proof()) {
+        Some(goal_proof) if theorem == THEOREM => goal_proof,
+        _ => return vec![sentence(&format!("follows from the {}", view::theorem(&theorem)))],
+    };
+    let mut blocks = vec![sentence(&why_it_holds(proof.program, goal_proof))];
+
+    let declared =
+        goal_proof.properties.iter().map(|&index| proof.goal_name(Goal::Property(index)));
+    let inferred = chain(&goal_proof.lemmas, &goal_proof.invariants).cloned();
+    let lemmas: Vec<String> = declared.chain(inferred).collect();
     if !lemmas.is_empty() {
-        let words = "This uses the following invariants, which were proved too (`kept` is stored state, and `flying` a message in flight):";
-        blocks.extend([Block::Text(words.into()), Block::Code(lemmas)]);
+        let introduction = "This uses the following invariants, which were proved too (`kept` is \
+            stored state, and `flying` a message in flight):";
+        blocks.extend([Block::Text(introduction.into()), Block::Code(lemmas)]);
     }
     blocks
+}
+
+fn why_it_holds(program: &Program, proof: &prover::Proof) -> String {
+    if !proof.reasons.is_empty() {
+        format!("holds because {}.", proof.reasons.join("; "))
+    } else if !proof.agreed.is_empty() {
+        let names = proof.agreed.iter().map(|&id| &program.relation(id).name).join("`, `");
+        format!("holds because all runs agree on `{names}`, in this order.")
+    } else {
+        "holds because the rules allow no causal chain that leads to a violation.".to_string()
+    }
 }

@@ -1,6 +1,6 @@
 //! Says which goals and rules the prover cannot handle, before it starts.
 
-use crate::prove::grounds::goal_name;
+use crate::view::{MAX_GOALS, quoted_goal};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, PropertyKind};
 use prover::obstacle::{MAX_CLAUSES, Obstacle, Untranslated, untranslated};
@@ -21,25 +21,26 @@ pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
     };
 
     let mut blocked: BTreeMap<Obstacle, Vec<Goal>> = BTreeMap::new();
-    let mut others = Goals::default();
+    let mut attempted = Goals::default();
     for goal in problem.goals.iter().filter(needs_prover) {
         match (problem.obstacle(goal), goal) {
             (Some(obstacle), _) => blocked.entry(obstacle).or_default().push(goal),
-            (None, Goal::Outcome) => others.outcome = true,
-            (None, Goal::Property(index)) => others.properties.push(index),
+            (None, Goal::Outcome) => attempted.outcome = true,
+            (None, Goal::Property(index)) => attempted.properties.push(index),
         }
     }
 
     let mut warnings = Vec::from_iter(
         blocked.iter().map(|(obstacle, goals)| cannot_prove(program, *obstacle, goals)),
     );
-    if others.count() > 0 {
-        let task = problem.proof_task(&others);
+    if attempted.count() > 0 {
+        let task = problem.proof_task(&attempted);
         warnings.extend(untranslated(task).into_iter().map(|item| left_out(program, item)));
     }
     warnings
 }
 
+/// Warns that an obstacle rules out a proof of these goals, of which there must be at least one.
 fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagnostic {
     let too_large = format!("in a program with more than {MAX_CLAUSES} rules and initial facts");
     let use_check = "`watershed check` decides it for one network";
@@ -69,12 +70,8 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
         }
     };
 
-    let name = |goal: &Goal| match goal {
-        Goal::Outcome => goal_name(program, *goal),
-        Goal::Property(_) => format!("`{}`", goal_name(program, *goal)),
-    };
-    let names: Vec<String> = goals.iter().map(name).collect();
-    let message = format!("the prover cannot handle {} {reason}", conjoined(&names, 4));
+    let names: Vec<String> = goals.iter().map(|&goal| quoted_goal(program, goal)).collect();
+    let message = format!("the prover cannot handle {} {reason}", conjoined(&names, MAX_GOALS));
     let warning = match (obstacle, goals[0]) {
         (Obstacle::Synchronous(span) | Obstacle::EndlessRecursion(span), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "in this rule")
@@ -90,6 +87,8 @@ fn cannot_prove(program: &Program, obstacle: Obstacle, goals: &[Goal]) -> Diagno
     warning.help(help)
 }
 
+/// Warns that the prover ignores an item. That is sound, since it only adds runs, but may make a
+/// proof fail.
 fn left_out(
     program: &Program,
     Untranslated { span, reason, relation }: Untranslated,

@@ -1,0 +1,146 @@
+//! Finds the rules that fire in no step of any run, and the literal to blame in each.
+//!
+//! For `won() :- votes(N), quorum(Q), N >= Q`, we probe each of the two atoms, then their join, and
+//! then the whole body. The first of these that is never true is the explanation.
+
+use super::DeadRule;
+use super::rules::{contributing_rules, isolate_atom, written_rules};
+use dedalus::program::{Condition, Program, RelationId, Rule};
+use dedalus::source::Span;
+use verify::probe::{Probed, Prober, Truth};
+
+/// A possible explanation for a dead rule, which is right if the body of `probe` is never true.
+struct Hypothesis<'p> {
+    explanation: DeadRule<'p>,
+    probe: Rule,
+}
+
+/// Finds out whether each rule fires, and explains those that never do. With `counts_firings`, the
+/// random runs go on after all rules have fired.
+pub fn find<'p>(
+    prober: &Prober<'_>,
+    rules: &[&'p Rule],
+    counts_firings: bool,
+) -> (Probed, Vec<DeadRule<'p>>) {
+    let bodies: Vec<Rule> = rules.iter().map(|&rule| rule.clone()).collect();
+    let mut probed = prober.sample(&bodies, counts_firings);
+
+    // One search tests the hypotheses for all rules that the random runs have missed.
+    let mut missed = Vec::new();
+    let mut probes = Vec::new();
+    for (rule, fires) in rules.iter().zip(&mut probed.truths) {
+        if *fires == Truth::Unknown {
+            let hypotheses = hypotheses(prober.program, rule);
+            probes.extend(hypotheses.iter().map(|hypothesis| hypothesis.probe.clone()));
+            missed.push((hypotheses, fires));
+        }
+    }
+    let mut results = prober.probe(&probes).into_iter();
+
+    let mut dead = Vec::new();
+    for (hypotheses, fires) in missed {
+        let truths: Vec<Truth> = results.by_ref().take(hypotheses.len()).collect();
+        if let Some(first) = truths.iter().position(|&truth| truth == Truth::Never) {
+            *fires = Truth::Never;
+            dead.push(hypotheses[first].explanation);
+        } else if truths.last() != Some(&Truth::Unknown) {
+            // The last probe is the whole body.
+            *fires = Truth::Sometimes(0);
+        }
+    }
+    (probed, dead)
+}
+
+/// Returns the dead rules that are not known to fire in a variant of the instance.
+pub fn not_seen_firing<'p>(variant: &Prober<'_>, dead: &[DeadRule<'p>]) -> Vec<DeadRule<'p>> {
+    let bodies: Vec<Rule> = dead.iter().map(|dead| dead.rule.clone()).collect();
+    dead.iter()
+        .zip(variant.probe(&bodies))
+        .filter(|(_, truth)| !matches!(truth, Truth::Sometimes(_)))
+        .map(|(dead, _)| *dead)
+        .collect()
+}
+
+/// Returns the dead rule that best explains why `goal` has no facts.
+///
+/// From `goal`, this goes back to the nearest dead rule. If that has an atom that is never true, it
+/// goes on from the relation of the atom, and so on.
+pub fn root_cause<'p>(
+    program: &'p Program,
+    prober: &Prober<'_>,
+    goal: RelationId,
+) -> Option<DeadRule<'p>> {
+    let rules = written_rules(contributing_rules(program, goal));
+    let (_, mut dead) = find(prober, &rules, false);
+
+    let mut cause = None;
+    let mut lacking = Some(goal);
+    while let Some(relation) = lacking {
+        let dead_index = |rule: &Rule| dead.iter().position(|dead| dead.rule.span == rule.span);
+        let Some(index) = contributing_rules(program, relation).into_iter().find_map(dead_index)
+        else {
+            break;
+        };
+        // Removing the rule ends the loop even if dead rules wait for each other.
+        let nearest = dead.remove(index);
+        lacking = nearest.lacking;
+        cause = Some(nearest);
+    }
+    cause
+}
+
+/// Returns the possible explanations for a dead rule, the best one first.
+fn hypotheses<'p>(program: &Program, rule: &'p Rule) -> Vec<Hypothesis<'p>> {
+    let empty =
+        Rule { positive: Vec::new(), conditions: Vec::new(), negative: Vec::new(), ..rule.clone() };
+    let mut hypotheses = Vec::new();
+
+    // First, each positive atom by itself.
+    for atom in &rule.positive {
+        let relation = program.original(atom.relation);
+        let reads_hidden_copy = relation != atom.relation;
+        let probe = if reads_hidden_copy {
+            isolate_atom(program, rule, atom)
+        } else {
+            Rule { positive: vec![atom.clone()], ..empty.clone() }
+        };
+        let explanation = DeadRule { rule, literal: atom.span, lacking: Some(relation) };
+        hypotheses.push(Hypothesis { explanation, probe });
+    }
+
+    // Then ever longer prefixes of the body, in the order of evaluation.
+    let blame = |literal, prefix: &Rule| Hypothesis {
+        explanation: DeadRule { rule, literal, lacking: None },
+        probe: prefix.clone(),
+    };
+    let mut prefix = empty;
+    for atom in &rule.positive {
+        prefix.positive.push(atom.clone());
+        if prefix.positive.len() > 1 {
+            hypotheses.push(blame(atom.span, &prefix));
+        }
+    }
+    for condition in &rule.conditions {
+        prefix.conditions.push(condition.clone());
+        hypotheses.push(blame(literal_span(rule, condition), &prefix));
+    }
+    for atom in &rule.negative {
+        prefix.negative.push(atom.clone());
+        hypotheses.push(blame(atom.span, &prefix));
+    }
+
+    if hypotheses.is_empty() {
+        hypotheses.push(blame(rule.span, &prefix));
+    }
+    hypotheses
+}
+
+/// Returns the literal that a condition comes from. For an expression in an atom, as in
+/// `round(N + 1)`, that is the atom.
+fn literal_span(rule: &Rule, condition: &Condition) -> Span {
+    let (Condition::Compare { span, .. }
+    | Condition::Bind { span, .. }
+    | Condition::Member { span, .. }) = condition;
+    let mut atoms = rule.positive.iter().map(|atom| atom.span);
+    atoms.find(|atom| (atom.start..atom.end).contains(&span.start)).unwrap_or(*span)
+}

@@ -1,0 +1,174 @@
+//! Selects the rules that vacuity detection examines, and isolates their atoms for probing.
+//!
+//! A relation is *forbidden* if it is meant to be empty. `never bad` and `finally never bad` forbid
+//! `bad`, and a rule such as `bad() :- conflict(_, _)` then forbids `conflict` too.
+
+use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
+use dedalus::syntax::ready_made::is_ready_made;
+use std::collections::{BTreeSet, VecDeque};
+
+/// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
+/// rules of ready-made properties, and rules that derive or need a forbidden relation.
+pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
+    let forbidden = forbidden_relations(program, &program.properties);
+    written_rules(program.visible_rules().filter(|rule| {
+        is_in_user_file(program, rule)
+            && !forbidden.contains(&rule.head.relation)
+            && !needs_any(program, rule, &forbidden)
+    }))
+}
+
+/// Returns the written rules with several positive atoms that can violate these properties, each
+/// with its property. A rule that needs a forbidden relation is left out, because that atom is
+/// meant to be false.
+pub fn violating_joins<'p>(
+    program: &'p Program,
+    properties: &[&'p Property],
+) -> Vec<(&'p Property, &'p Rule)> {
+    let mut exempt = forbidden_relations(program, &program.properties);
+    if program.faults.crashes > 0 && properties.iter().any(|property| property.kind.is_eventual()) {
+        // Liveness is judged without the facts of crashed nodes. Observers may then derive facts
+        // that no probe ever sees.
+        let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
+        exempt.extend(deductive.map(|rule| rule.head.relation));
+    }
+    let joins = written_rules(all_rules(program).filter(|rule| {
+        rule.positive.len() > 1
+            && is_in_user_file(program, rule)
+            && !needs_any(program, rule, &exempt)
+    }));
+
+    let forbidden_by: Vec<_> =
+        properties.iter().map(|&property| forbidden_relations(program, [property])).collect();
+    let mut violating = Vec::new();
+    for rule in joins {
+        let head = rule.head.relation;
+        if let Some(index) = forbidden_by.iter().position(|forbidden| forbidden.contains(&head)) {
+            violating.push((properties[index], rule));
+        }
+    }
+    violating
+}
+
+/// Keeps the rules whose body the user wrote, except for those that only persist facts. A rule that
+/// changes several columns of a table counts once.
+pub fn written_rules<'p>(rules: impl IntoIterator<Item = &'p Rule>) -> Vec<&'p Rule> {
+    let mut spans = BTreeSet::new();
+    let mut written = Vec::new();
+    for rule in rules {
+        if is_generated(rule) || rule.is_exact_persistence() {
+            continue;
+        }
+        if spans.insert(rule.span) {
+            written.push(rule);
+        }
+    }
+    written
+}
+
+/// All parts of a generated rule have the span of its shorthand, so we recognize it by a body that
+/// does not follow its head in the text.
+fn is_generated(rule: &Rule) -> bool {
+    let head = rule.head.span;
+    let positive = rule.positive.iter().map(|atom| atom.span);
+    let negative = rule.negative.iter().map(|atom| atom.span);
+    positive.chain(negative).any(|atom| atom.start <= head.start || atom.end <= head.end)
+}
+
+fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
+    !is_ready_made(&program.files[rule.span.file.0 as usize])
+}
+
+fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
+    rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
+}
+
+fn forbidden_relations<'p>(
+    program: &Program,
+    properties: impl IntoIterator<Item = &'p Property>,
+) -> BTreeSet<RelationId> {
+    let mut stack = Vec::new();
+    for property in properties {
+        if matches!(property.kind, PropertyKind::Never | PropertyKind::FinallyNever) {
+            stack.push(property.relation);
+        }
+    }
+
+    let mut forbidden = BTreeSet::new();
+    while let Some(relation) = stack.pop() {
+        if forbidden.insert(relation) {
+            let deriving = all_rules(program).filter(|rule| rule.head.relation == relation);
+            stack.extend(deriving.filter_map(|rule| sole_trigger(program, rule)));
+        }
+    }
+    forbidden
+}
+
+/// Returns the relation that a rule reads, if any fact of it is enough to fire the rule.
+fn sole_trigger(program: &Program, rule: &Rule) -> Option<RelationId> {
+    let [atom] = &rule.positive[..] else { return None };
+    if !rule.conditions.is_empty() || !rule.negative.is_empty() {
+        return None;
+    }
+
+    // In an observer rule, the location comes before the columns.
+    let first_column = atom.terms.len().saturating_sub(program.relation(atom.relation).arity);
+    let columns = &atom.terms[first_column..];
+    let matches_any_fact = columns.iter().enumerate().all(|(index, term)| match term {
+        Term::Anonymous => true,
+        Term::Variable(_) => !columns[..index].contains(term),
+        Term::Constant(_) => false,
+    });
+    if matches_any_fact { Some(atom.relation) } else { None }
+}
+
+/// Returns the rules that can contribute to a fact of `goal` through positive atoms, in
+/// breadth-first order from `goal`.
+pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
+    let mut queue = VecDeque::from([goal]);
+    let mut visited = BTreeSet::from([goal]);
+    let mut rules = Vec::new();
+    while let Some(relation) = queue.pop_front() {
+        for rule in all_rules(program).filter(|rule| rule.head.relation == relation) {
+            rules.push(rule);
+            for atom in &rule.positive {
+                if visited.insert(atom.relation) {
+                    queue.push_back(atom.relation);
+                }
+            }
+        }
+    }
+    rules
+}
+
+fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers)
+}
+
+/// Returns a rule to probe whose body is just one atom of `rule`.
+pub fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
+    let relation = program.relation(atom.relation);
+    let is_merged = relation.lattice.is_some();
+    let mut atom =
+        Atom { relation: program.original(atom.relation), exact: is_merged, ..atom.clone() };
+    let mut probe = Rule {
+        kind: RuleKind::Deductive,
+        conditions: Vec::new(),
+        negative: Vec::new(),
+        ..rule.clone()
+    };
+
+    // Observer rules need snapshots, which make a search larger, so we turn them into rules of a
+    // node where we can. With a merged column we cannot: before the first step of a node, observers
+    // may see a value that no step has.
+    if program.relation(rule.head.relation).observer {
+        if relation.observer || is_merged {
+            // A history rule is located at the node of its step, but no node evaluates this body.
+            probe.location = None;
+        } else {
+            probe.location = Some(atom.terms.remove(0));
+            probe.head.relation = atom.relation;
+        }
+    }
+    Rule { positive: vec![atom], can_err: false, ..probe }
+}

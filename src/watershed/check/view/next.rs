@@ -1,0 +1,137 @@
+//! The end of the answer of `check` and `explore`: replay commands, and what to try next.
+
+use super::divergence_has_faults;
+use crate::check::Case;
+use crate::view::{self, advice};
+use dedalus::program::{Program, Promise, unsupported};
+use itertools::Itertools;
+use report::document::Part;
+use report::words::counted;
+use verify::answer::ReplayedViolation;
+use verify::{Basis, GoalStatus, Scope, Verdict};
+
+/// Returns the last part of the answer.
+pub fn part<'a>(case: &Case<'_>) -> Part<'a> {
+    let mut steps = Vec::new();
+    steps.extend(view::wrong_lemma(case));
+    steps.extend(advice_on_limit(case));
+    steps.extend(advice_on_verdict(case).map(str::to_string));
+    if case.needs_timely {
+        let step = "a timer keeps overtaking a message here, so declare `timely;` if your \
+            timeouts are eventually long enough";
+        steps.push(step.to_string());
+    }
+    steps.extend(useful_options(case));
+    view::next(replay_commands(case), &steps)
+}
+
+/// Returns labeled commands that replay the runs about properties, or else those of a divergence.
+fn replay_commands(case: &Case<'_>) -> Vec<(String, String)> {
+    let Case { program, answer, .. } = *case;
+    let property_runs = answer.property_runs();
+    let schedules: Vec<String> = if !property_runs.is_empty() {
+        property_runs.iter().map(|run| run.schedule.show(program)).collect()
+    } else if let Some(witness) = &answer.witness {
+        witness.schedules.iter().map(|schedule| schedule.show(program)).collect()
+    } else {
+        return Vec::new();
+    };
+
+    let finder = format!("{}{}", case.command, view::fault_options(program));
+    let mut commands = view::replays(case.shell_words, Some(&finder), &schedules);
+    // The name of its property identifies a run better than "run A" does.
+    for ((label, _), run) in commands.iter_mut().zip(property_runs) {
+        if label.starts_with("Replay run") {
+            *label = format!("Replay {}", program.show_property(&run.property));
+        }
+    }
+    commands
+}
+
+fn advice_on_limit(case: &Case<'_>) -> Vec<String> {
+    let Basis::Bound(bound) = case.answer.basis else { return Vec::new() };
+    let mut steps = Vec::new();
+    if let Some(sizes) = case.sizes {
+        let options = sizes.current().iter().map(|value| format!("--const {value}")).join(" ");
+        steps.push(format!("continue with this size alone: `{options}`"));
+    }
+    steps.extend(advice::advice(case.program, case.analysis, bound, case.answer));
+    steps
+}
+
+fn advice_on_verdict(case: &Case<'_>) -> Option<&'static str> {
+    match case.answer.verdict {
+        Verdict::Diffluent if coordinate_may_help(case) => {
+            Some("`watershed coordinate` looks for a fix")
+        }
+        Verdict::Violated if case.answer.violations.iter().any(breaks_key_in_batch) => Some(
+            "if two messages in one step break the key, `serial;` makes nodes handle one at \
+             a time",
+        ),
+        Verdict::Confluent if prove_may_help(case) => {
+            Some("`watershed prove` looks for a proof for any number of nodes and any input")
+        }
+        _ => None,
+    }
+}
+
+fn coordinate_may_help(case: &Case<'_>) -> bool {
+    !divergence_has_faults(case) && unsupported::COORDINATE.refusal(case.program).is_none()
+}
+
+/// Returns whether a run violates a key, and has a step that receives several messages.
+fn breaks_key_in_batch(run: &ReplayedViolation) -> bool {
+    matches!(run.property.promise, Some(Promise::Key(_)))
+        && run.schedule.steps().any(|step| step.deliver.len() > 1)
+}
+
+/// Returns whether `prove` has a good chance of extending confluence to all instances. With faults,
+/// for example, it cannot prove confluence.
+fn prove_may_help(case: &Case<'_>) -> bool {
+    let program = case.program;
+    let is_single_instance = case.answer.scope == Scope::ThisInstance && case.valuations.is_none();
+    is_single_instance
+        && !program.faults.allow_any()
+        && program.environment.words.is_empty()
+        && program.first_compound().is_none()
+}
+
+/// Suggests options with which the same command would show or check more.
+fn useful_options(case: &Case<'_>) -> Vec<String> {
+    let Case { program, answer, .. } = *case;
+    let mut steps = Vec::new();
+    let has_trace = answer.witness.is_some()
+        || answer.violations.iter().any(|run| !run.violation.records.is_empty());
+    if has_trace && !case.in_depth {
+        let step =
+            "`-v` shows every step, and `--why` any further reasons (explained steps have a *)";
+        steps.push(step.to_string());
+    }
+
+    if case.is_verified() && expects_restarts(program) && program.faults.restarts == 0 {
+        let step = "add `--restarts 1 --omissions 1` to test recovery, since no node restarted in \
+            this search";
+        steps.push(step.to_string());
+    }
+
+    if let Some(vacuity) = case.vacuity
+        && vacuity.unseen > 0
+    {
+        let rules = counted(vacuity.unseen as u64, "rule");
+        steps.push(format!("`--verbose` lists {rules} that may never fire"));
+    }
+
+    let has_open_goal =
+        answer.goals.iter().any(|goal| answer.goal_status(goal) == GoalStatus::Open);
+    let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
+    if is_refuted && case.command == "check" && has_open_goal && answer.known.bound().is_none() {
+        steps.push("`--all` checks the remaining questions".to_string());
+    }
+    steps
+}
+
+fn expects_restarts(program: &Program) -> bool {
+    let declares_durable =
+        program.durable.iter().any(|relation| !program.helpers.contains(relation));
+    declares_durable || program.environment.restarted.is_some()
+}

@@ -1,0 +1,88 @@
+//! Writes the certificate of a proof (`prove --certificate`), which [`recheck`](super::recheck)
+//! reads.
+//!
+//! A certificate is an SMT-LIB script. Its opening comments list the goals, the assumptions and the
+//! rules, and the queries of the prover follow.
+
+use crate::prove::proof::Proof;
+use crate::view::scope;
+use dedalus::program::{Program, Rule};
+use dedalus::source::{FileId, SourceMap, Span};
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use verify::GoalStatus;
+use verify::knowledge::Reason;
+
+/// The start of a certificate.
+const HEADER: &str = "\
+    ; A certificate of `watershed prove`. A solver must answer `unsat` to each query, and no \
+    query has a quantifier.\n\
+    ; A query defines axioms, and asserts only instances of them. An axiom is a rule, an \
+    assumption, a law of theories/runs.smt2,\n\
+    ; another claim, or the counterexample to its own claim. `hypothesis.N` is claim N for all \
+    earlier positions of the run.\n\
+    ; `watershed prove --recheck` compares all this with the program. Lines that start with two \
+    semicolons tell it what each claim is.\n";
+
+/// The start of a line that has a rule of the program.
+pub const RULE: &str = "; rule: ";
+
+/// What follows the name of a goal that has no queries.
+pub const WITHOUT_QUERY: &str = "no query";
+
+impl Proof<'_> {
+    /// Returns the certificate for all proved goals, in SMT-LIB.
+    pub fn certificate(&self) -> String {
+        let mut text = HEADER.to_string();
+        for goal in self.found.own.goals.iter() {
+            let state = match self.goal_status(goal) {
+                GoalStatus::Holds(Reason::Theorem(prover::THEOREM)) => "proved below".to_string(),
+                GoalStatus::Holds(Reason::Theorem(theorem)) => {
+                    format!("{WITHOUT_QUERY}, proved by {}", theorem.basis())
+                }
+                GoalStatus::Holds(Reason::Explored) => format!("{WITHOUT_QUERY}, shown by a run"),
+                _ => "NOT proved".to_string(),
+            };
+            let _ = writeln!(text, "; {}: {state}", self.goal_name(goal));
+        }
+        for assumption in self.assumptions() {
+            let _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " "));
+        }
+        for rule in rule_texts(self.program, self.sources) {
+            let _ = writeln!(text, "{RULE}{rule}");
+        }
+
+        for attempt in &self.found.own.known.findings {
+            for line in attempt.certificate.lines() {
+                let resolved = resolve_places(self.sources, line);
+                let _ = writeln!(text, "{}", resolved.as_deref().unwrap_or(line));
+            }
+        }
+        text
+    }
+}
+
+/// Turns a comment such as `; @0:120`, in which the prover refers to files and offsets by number,
+/// into `; lock.ded:7`. Returns `None` for all other lines.
+fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
+    let mut places = Vec::new();
+    for mark in line.strip_prefix("; ")?.split(' ') {
+        let (file, offset) = mark.strip_prefix('@')?.split_once(':')?;
+        let file = FileId(file.parse().ok()?);
+        let offset = offset.parse().ok()?;
+        places.push(sources.place(Span::new(file, offset, offset)).replace(['\n', '\r'], " "));
+    }
+    Some(format!("; {}", places.join(", ")))
+}
+
+fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
+}
+
+/// Returns the rules of a program and the facts of its derived relations as they are written, each
+/// on one line.
+pub fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
+    let facts = program.premises.facts.iter().map(|given| given.span);
+    let spans: BTreeSet<Span> = all_rules(program).map(|rule| rule.span).chain(facts).collect();
+    spans.into_iter().map(|span| scope::on_one_line(sources, span)).collect()
+}

@@ -1,0 +1,123 @@
+//! What to try after `prove`, above all if it has found neither a proof nor a counterexample.
+
+use super::failed_proofs;
+use crate::prove::proof::Proof;
+use crate::view;
+use dedalus::aggregate::AggregateFunction;
+use dedalus::program::{HeadTerm, Property, PropertyKind, Rule};
+use dedalus::source::Span;
+use prover::Story;
+use verify::{Goal, GoalStatus, Verdict};
+
+/// Returns the suggestions, as clauses without a full stop.
+pub fn steps(proof: &Proof<'_>) -> Vec<String> {
+    let mut steps = Vec::from_iter(view::wrong_lemma(&proof.case()));
+    if may_extend_to_restarts(proof) {
+        let step =
+            "add `--restarts 1` to try extending this proof to any finite number of restarts";
+        steps.push(step.to_string());
+    }
+    if let Some(counterexample) = &proof.found.others.counterexample
+        && counterexample.assumption.is_some()
+    {
+        let step = "if such inputs cannot occur, add the suggested assumption to the program";
+        steps.push(step.to_string());
+    }
+    if proof.verdict() == Verdict::Inconclusive {
+        steps.extend(steps_toward_proof(proof));
+    }
+    steps
+}
+
+fn may_extend_to_restarts(proof: &Proof<'_>) -> bool {
+    if proof.program.faults.restarts > 0 || proof.verdict() != Verdict::Holds {
+        return false;
+    }
+    proof.proofs().all(|(goal, goal_proof)| goal != Goal::Outcome && !goal_proof.coverage.restarts)
+}
+
+fn steps_toward_proof(proof: &Proof<'_>) -> Vec<String> {
+    let program = proof.program;
+    let mut steps = Vec::new();
+    if let Some(attempt) = proof.found.own.known.findings.last()
+        && let Some(relation) = attempt.differing
+    {
+        let name = &program.relation(relation).name;
+        steps.push(format!("the first relation on which runs may differ is `{name}`"));
+    }
+    if let Some(span) = needed_sum(proof) {
+        steps.push(format!(
+            "the prover does no arithmetic on the `sum` at {}, so if the property depends on its \
+             value, keep a running total instead",
+            proof.sources.place(span)
+        ));
+    }
+
+    let failed = failed_proofs(proof);
+    let with_counterexample = failed.iter().find(|(_, story)| !story.lines.is_empty());
+    if let Some((_, story)) = with_counterexample.or(failed.first()) {
+        steps.push(advice_on_story(story));
+        let is_convergence_open =
+            open_properties(proof).any(|property| program.convergence(property.relation).is_some());
+        if is_convergence_open && !program.table_writes.is_empty() {
+            let step = "convergence is often easier to prove if replicas `keep` their updates and \
+                derive the state as a view";
+            steps.push(step.to_string());
+        }
+    }
+
+    // If neither an open goal nor a limit is to blame, there was nothing to prove.
+    if proof.open_goals().next().is_none() && proof.found.cut.is_none() {
+        let step = "`reachable` is only about the program's own network, so use `watershed check` \
+            for it";
+        steps.push(step.to_string());
+    }
+    steps
+}
+
+/// Returns what to do about a failed proof.
+fn advice_on_story(story: &Story) -> String {
+    let text = if story.is_reached == Some(true) {
+        "change the rules so that both results agree, which the proof needs even if later \
+         messages repair the difference"
+    } else if let Some(lemma) = &story.candidate {
+        &format!(
+            "`lemma never {lemma};` would exclude this state, but it is only a guess from \
+             simulation; if it looks right, add it to see what its proof needs"
+        )
+    } else if story.lines.is_empty() {
+        "the solver has no counterexample to show, so try `check` on a larger network, or split \
+         your argument into lemmas (`lemma never …`)"
+    } else if story.obligation.is_some() {
+        "if this state is unreachable, rule it out with `lemma never` (its facts, with \
+         variables), or restrict the inputs with `assume never`"
+    } else {
+        "if some of these facts cannot occur together, rule them out with `assume never` for \
+         inputs, or else `lemma never`"
+    };
+    text.to_string()
+}
+
+fn open_properties<'a>(proof: &Proof<'a>) -> impl Iterator<Item = &'a Property> {
+    let properties = proof.program.properties.iter().enumerate();
+    properties
+        .filter(|&(index, _)| proof.goal_status(Goal::Property(index)) == GoalStatus::Open)
+        .map(|(_, property)| property)
+}
+
+/// Returns a rule with a `sum` aggregate that an unproved invariant may depend on.
+fn needed_sum(proof: &Proof<'_>) -> Option<Span> {
+    let program = proof.program;
+    let invariants = open_properties(proof).filter(|property| property.kind == PropertyKind::Never);
+    let is_needed = program.cone_of_influence(invariants.map(|property| property.relation));
+    let mut rules = program.rules.iter().chain(&program.observers);
+    let rule = rules.find(|rule| is_needed[rule.head.relation.0 as usize] && has_sum(rule))?;
+    Some(rule.span)
+}
+
+fn has_sum(rule: &Rule) -> bool {
+    rule.head.terms.iter().any(|term| match term {
+        HeadTerm::Aggregate(aggregate) => aggregate.function == AggregateFunction::Sum,
+        _ => false,
+    })
+}

@@ -1,0 +1,212 @@
+//! The rows of the answer of `prove`: what the proofs rest on, the status of each goal, and the
+//! instances that were searched for a counterexample.
+
+use crate::check::view::outcome_rows;
+use crate::prove::proof::{Proof, covered_faults};
+use crate::view::{self, MAX_NAMES, classification, labeled, scope};
+use dedalus::program::Promise;
+use prover::{Finding, Story};
+use report::document::{Row, Text};
+use report::words::{conjoined, counted, listed};
+use std::collections::BTreeSet;
+use verify::knowledge::Reason;
+use verify::problem::Goals;
+use verify::{Goal, GoalStatus, Problem, Verdict};
+
+/// Returns the rows that are shown without `--verbose`.
+pub fn rows(proof: &Proof<'_>) -> Vec<Row> {
+    let mut rows = basis_rows(proof);
+    rows.extend(goal_rows(proof));
+    rows.extend(own_instance_rows(proof));
+    rows.extend(other_instance_rows(proof));
+
+    let case = proof.case();
+    if searched_for_divergence(proof) || case.instance.is_some() || !proof.found.own.goals.outcome {
+        rows.extend(outcome_rows(&case));
+    }
+    rows
+}
+
+/// Says how goals were proved, and under which assumptions. There are no rows if none was.
+fn basis_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let Proof { program, sources, .. } = *proof;
+    let mut theorems = Vec::from_iter(proof.found.theorem());
+    let used_prover = proof.proofs().next().is_some();
+    if used_prover && !theorems.contains(&prover::THEOREM) {
+        theorems.push(prover::THEOREM);
+    }
+    if theorems.is_empty() {
+        return Vec::new();
+    }
+
+    let mut rows = Vec::new();
+    let proviso = if proof.is_proved() { "" } else { "only for the goals marked `proved`: " };
+    for theorem in &theorems {
+        rows.push(Row::new("basis", format!("{proviso}{}", view::theorem(theorem))));
+    }
+    let answer = &proof.found.own;
+    rows.push(Row::new("inputs", classification::inputs(program)));
+    rows.extend(scope::rows(program, sources, &answer.restrictions));
+    rows.extend(scope::audit_row(&scope::unexamined(sources, &answer.known.unexamined)));
+
+    // The lemmas for other goals would distract from a counterexample.
+    if !matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated) {
+        rows.extend(lemma_rows(proof));
+    }
+    rows.extend(agreement_row(proof));
+    rows.extend(coverage_rows(proof));
+    rows
+}
+
+/// Lists the reasons, guessed lemmas and invariants of all proofs, without repetitions.
+fn lemma_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let mut reasons = BTreeSet::new();
+    let mut guessed = BTreeSet::new();
+    let mut invariants = BTreeSet::new();
+    for (_, goal_proof) in proof.proofs() {
+        reasons.extend(goal_proof.reasons.iter().map(String::as_str));
+        guessed.extend(&goal_proof.lemmas);
+        invariants.extend(&goal_proof.invariants);
+    }
+
+    let declaration = |lemma: &String| Text::from(format!("lemma {lemma};"));
+    labeled("because", reasons.into_iter().map(Text::from))
+        .chain(labeled("guessed", guessed.into_iter().map(declaration)))
+        .chain(labeled("invariant", invariants.into_iter().map(declaration)))
+        .collect()
+}
+
+/// Names the relations on which all runs agree, if a proof of confluence gives no other reason.
+fn agreement_row(proof: &Proof<'_>) -> Option<Row> {
+    let (_, confluence) = proof.proofs().find(|(goal, _)| *goal == Goal::Outcome)?;
+    if confluence.agreed.is_empty() || !confluence.reasons.is_empty() {
+        return None;
+    }
+    let names: Vec<String> =
+        confluence.agreed.iter().map(|&id| proof.program.relation(id).name.clone()).collect();
+    Some(Row::new("because", format!("all runs agree on {}", listed(&names, MAX_NAMES))))
+}
+
+/// Says which faults each proof covers, except for those of lemmas.
+fn coverage_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let mut texts = Vec::new();
+    for (goal, goal_proof) in proof.proofs() {
+        if let Goal::Property(index) = goal
+            && proof.program.properties[index].promise == Some(Promise::Lemma)
+        {
+            continue;
+        }
+        let kinds = covered_faults(goal_proof.coverage);
+        let faults = if kinds.is_empty() {
+            "no faults".to_string()
+        } else {
+            format!("any finite number of {}", conjoined(&kinds, usize::MAX))
+        };
+        texts.push(format!("{}: {faults}", proof.goal_name(goal)).into());
+    }
+    labeled("covers", texts).collect()
+}
+
+/// Returns a row for each property and lemma, and for confluence unless it is the only goal.
+fn goal_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let program = proof.program;
+    let default_goals = Problem::new(program, proof.analysis).for_any_inputs().goals;
+    let mut rows = Vec::new();
+    for (index, property) in program.properties.iter().enumerate() {
+        let status = describe_status(proof, Goal::Property(index), &default_goals);
+        rows.push(view::property(program, property, status));
+    }
+
+    for (span, finding) in proof.hints() {
+        let status = match finding {
+            Some(Finding::Proved(_)) => ": proved under the program's assumptions",
+            Some(Finding::Open(Some(Story { is_reached: Some(true), .. }))) => {
+                ": false in a simulated run, and not used"
+            }
+            _ => ": not proved, and not used",
+        };
+        rows.push(Row::new("lemma", Text::place(proof.sources, span).and(status)));
+    }
+
+    if default_goals.outcome && !default_goals.properties.is_empty() {
+        rows.push(Row::new("outcome", describe_status(proof, Goal::Outcome, &default_goals)));
+    }
+    rows
+}
+
+/// `default_goals` are those that `prove` has without `--property`. It assumes the others, which
+/// are keys of inputs.
+fn describe_status(proof: &Proof<'_>, goal: Goal, default_goals: &Goals) -> &'static str {
+    let has_valuation = proof.valuation.is_some();
+    match proof.goal_status(goal) {
+        GoalStatus::NotAsked if default_goals.iter().any(|default| default == goal) => {
+            "not checked, because `--property` does not select it"
+        }
+        GoalStatus::NotAsked => "assumed",
+        GoalStatus::Holds(Reason::Explored) if has_valuation => "holds for the values below",
+        GoalStatus::Holds(Reason::Explored) => "holds on the program's own network",
+        GoalStatus::Holds(_) => "proved",
+        GoalStatus::Fails | GoalStatus::FailsFor(_) if goal == Goal::Outcome => "diffluent",
+        GoalStatus::Fails | GoalStatus::FailsFor(_) => "violated",
+        GoalStatus::Open => match proof.found.own.goal_status(goal) {
+            GoalStatus::Holds(_) if has_valuation => "not proved; it holds for the values below",
+            GoalStatus::Holds(_) => "not proved; it holds on the program's own network",
+            _ => "not proved",
+        },
+    }
+}
+
+/// Returns whether confluence of the program's own instance was left to a search.
+fn searched_for_divergence(proof: &Proof<'_>) -> bool {
+    proof.found.own.goals.outcome
+        && proof.found.theorem().is_none()
+        && !proof.program.nodes.is_empty()
+}
+
+fn own_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let mut rows = Vec::new();
+    if searched_for_divergence(proof) {
+        let answer = match proof.instance_confluence() {
+            Some(true) => "confluent: checked by exhaustive search",
+            Some(false) => "diffluent",
+            None => "not explored completely",
+        };
+        rows.push(Row::new("this input", answer));
+    }
+    if let Some(values) = proof.valuation {
+        rows.push(Row::new("values", values));
+    }
+    if proof.program.breaks_key() {
+        rows.push(Row::new("this input", "left out, because its facts break a `key`"));
+    }
+    rows
+}
+
+/// Describes the random instances that were searched, and then the enumerated small ones.
+fn other_instance_rows(proof: &Proof<'_>) -> Vec<Row> {
+    let instances = &proof.found.others;
+    let mut rows = Vec::new();
+    if instances.random > 0 && !proof.is_proved() {
+        let count = counted(instances.random as u64, "random instance");
+        rows.push(Row::new("searched", format!("{count}, with up to 5 nodes or similar to yours")));
+    }
+    if let Some(counterexample) = &instances.counterexample {
+        rows.push(Row::new("instance", counterexample.found.text.as_str()));
+        if let Some(assumption) = &counterexample.assumption {
+            rows.push(Row::new("suggestion", assumption.as_str()));
+        }
+    }
+
+    if let Some(small) = &instances.small
+        && let Some(searched) = small.searched
+    {
+        let refuting = proof.case().instance;
+        rows.extend(view::instances(searched, refuting));
+        if refuting.is_none()
+            && let Some(bound) = small.bound
+        {
+            rows.push(Row::new("", format!("not all of them completely: bound:{bound}")));
+        }
+    }
+    rows
+}
