@@ -8,11 +8,12 @@
 //! channel of worker 0 then closes. The states of the lost process exist nowhere else, so the
 //! search ends with [`Bound::Process`].
 
-use crate::dataflow::{Letter, Mail};
-use crate::store::{Own, Request};
+use crate::dataflow::{Letter, Mailbox};
+use crate::store::{StoreRequest, WorkerStore};
 use semantics::budget::{Bound, Budget};
 use semantics::threads::{Threads, lock};
 use serde::{Deserialize, Serialize};
+use std::any::Any;
 use std::io;
 use std::net::TcpStream;
 use std::sync::atomic::Ordering;
@@ -29,7 +30,7 @@ use timely::execute::execute_from;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     /// Work on the states of a search, and reply.
-    Store(Request),
+    Store(StoreRequest),
     /// End the process with this exit code.
     Finish(u8),
 }
@@ -57,12 +58,15 @@ pub struct Cluster {
     /// panic.
     connections: Vec<(usize, TcpStream)>,
     budget: Budget,
-    here: usize,
+    /// The number of workers in this process.
+    local_workers: usize,
+    /// The number of workers in all processes.
     workers: usize,
     /// When this process first noticed an interrupt.
     interrupted: Option<Instant>,
     /// Why the workers take no further commands.
     failed: Option<Bound>,
+    /// The processes whose connections broke.
     lost: Vec<usize>,
 }
 
@@ -77,6 +81,7 @@ impl std::fmt::Debug for Cluster {
 
 /// Why a process other than process 0 ended without an exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: EarlyExit
 pub enum Left {
     /// The connection to another process was lost.
     Lost,
@@ -120,47 +125,31 @@ impl Cluster {
     /// Returns an error if the operating system cannot start the threads or set up the connections.
     pub fn start(layout: Layout, budget: &Budget) -> Result<Cluster, String> {
         let Layout { workers, process, connections } = layout;
-        let all = workers * connections.len().max(1);
-        let open = connections
-            .iter()
-            .enumerate()
-            .filter_map(|(process, stream)| Some((process, stream.as_ref()?)));
-        let handles: io::Result<Vec<_>> =
-            open.map(|(process, stream)| Ok((process, stream.try_clone()?))).collect();
-        let handles = handles.map_err(|error| error.to_string())?;
-        let typed = |workers| {
-            let Hooks { refill, .. } = Hooks::default();
-            ProcessBuilder::new_typed_vector(workers, refill, None)
-        };
-        let (builders, others): (Vec<AllocatorBuilder>, Box<dyn std::any::Any + Send>) =
-            if connections.len() > 1 {
-                let (builders, guard) = initialize_networking_from_sockets(
-                    typed(workers),
-                    connections,
-                    process,
-                    workers,
-                    Hooks::default(),
-                )
-                .map_err(|error| error.to_string())?;
-                (builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard))
-            } else {
-                (typed(workers).into_iter().map(AllocatorBuilder::Process).collect(), Box::new(()))
-            };
-        let (commands, heard) = channel();
+        let all_workers = workers * connections.len().max(1);
+        let handles = clone_connections(&connections).map_err(|error| error.to_string())?;
+        let (builders, network_guard) =
+            communication(workers, process, connections).map_err(|error| error.to_string())?;
+
+        let (commands, command_receiver) = channel();
+        let (reply_sender, replies) = channel();
         let (finish, finished) = channel();
-        let (reply, replies) = channel();
-        let channels = Mutex::new(Some((heard, reply)));
+        let channels = Mutex::new(Some((command_receiver, reply_sender)));
+
         // Process 0 decides when the time is over, and what an interrupt means.
-        let own = Budget {
+        let worker_budget = Budget {
             deadline: None,
             interrupted: Arc::default(),
             threads: Threads::default(),
             ..budget.clone()
         };
-        let guards = execute_from(builders, others, WorkerConfig::default(), move |worker| {
-            let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
-            let _ = finish.send(Service { mail: Mail::new(worker), coordinator }.run(&own));
-        })?;
+        let guards =
+            execute_from(builders, network_guard, WorkerConfig::default(), move |worker| {
+                let coordinator = if worker.index() == 0 { lock(&channels).take() } else { None };
+                let exit_code =
+                    Service { mailbox: Mailbox::new(worker), coordinator }.run(&worker_budget);
+                let _ = finish.send(exit_code);
+            })?;
+
         Ok(Cluster {
             commands,
             replies,
@@ -168,8 +157,8 @@ impl Cluster {
             guards,
             connections: handles,
             budget: budget.clone(),
-            here: workers,
-            workers: all,
+            local_workers: workers,
+            workers: all_workers,
             interrupted: None,
             failed: None,
             lost: Vec::new(),
@@ -183,39 +172,52 @@ impl Cluster {
 
     /// The number of workers in this process.
     pub(crate) fn own_workers(&self) -> usize {
-        self.here
+        self.local_workers
     }
 
     /// The numbers of the processes whose connections broke. `None` if no worker was lost.
     pub fn lost(&self) -> Option<&[usize]> {
-        (self.failed == Some(Bound::Process)).then_some(&self.lost)
+        if self.failed == Some(Bound::Process) { Some(&self.lost) } else { None }
     }
 
     /// Sends a command to all workers, and returns their replies.
     pub(crate) fn ask(&mut self, command: &Command) -> Result<Vec<Letter>, Bound> {
-        self.failed.map_or(Ok(()), Err)?;
+        if let Some(bound) = self.failed {
+            return Err(bound);
+        }
+
+        // If worker 0 has ended, waiting for its reply says so.
         let _ = self.commands.send(Letter::new(command));
-        let bound = loop {
+        let replies = self.wait_for_replies();
+        if let Err(bound) = replies {
+            tracing::info!(%bound, lost = ?self.lost, "the workers take no further commands");
+            self.failed = Some(bound);
+        }
+        replies
+    }
+
+    fn wait_for_replies(&mut self) -> Result<Vec<Letter>, Bound> {
+        loop {
             match self.budget.check() {
-                Err(Bound::Time) => break Bound::Time,
-                Err(Bound::Interrupt)
-                    if self.interrupted.get_or_insert_with(Instant::now).elapsed()
-                        > REPLY_TIMEOUT =>
-                {
-                    break Bound::Interrupt;
+                Err(Bound::Time) => return Err(Bound::Time),
+                Err(Bound::Interrupt) => {
+                    let noticed = self.interrupted.get_or_insert_with(Instant::now);
+                    if noticed.elapsed() > REPLY_TIMEOUT {
+                        return Err(Bound::Interrupt);
+                    }
                 }
                 _ => {}
             }
+
             match self.replies.recv_timeout(POLL_INTERVAL) {
                 Ok(replies) => return Ok(replies),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
                     self.lost = self.closed();
-                    break Bound::Process;
+                    return Err(Bound::Process);
                 }
             }
-        };
-        Err(*self.failed.insert(bound))
+        }
     }
 
     /// Returns the processes that have closed their connection. This discards all unread messages.
@@ -237,8 +239,8 @@ impl Cluster {
     pub fn finish(self, code: u8) {
         let _ = self.commands.send(Letter::new(&Command::Finish(code)));
         let wait = if self.failed.is_some() { REPLY_TIMEOUT } else { LAST_WAIT };
-        let ended = (0..self.here).all(|_| self.finished.recv_timeout(wait).is_ok());
-        end(self.guards, ended);
+        let ended = (0..self.local_workers).all(|_| self.finished.recv_timeout(wait).is_ok());
+        join_workers(self.guards, ended);
     }
 
     /// Works for process 0 until process 0 finishes. Returns the exit code that process 0 sends.
@@ -246,62 +248,97 @@ impl Cluster {
     /// # Errors
     /// Returns an error if a connection is lost or if this process is interrupted.
     pub fn work(self, budget: &Budget) -> Result<u8, Left> {
-        let mut code = 0;
-        for _ in 0..self.here {
-            loop {
-                match self.finished.recv_timeout(Duration::from_millis(100)) {
-                    Ok(said) => {
-                        code = said;
-                        break;
-                    }
-                    Err(RecvTimeoutError::Timeout)
-                        if budget.interrupted.load(Ordering::Relaxed) =>
-                    {
-                        end(self.guards, false);
+        let exit_code = self.wait_for_exit_code(budget);
+        join_workers(self.guards, exit_code.is_ok());
+        exit_code
+    }
+
+    fn wait_for_exit_code(&self, budget: &Budget) -> Result<u8, Left> {
+        let mut exit_code = 0;
+        let mut running = self.local_workers;
+        while running > 0 {
+            match self.finished.recv_timeout(Duration::from_millis(100)) {
+                Ok(code) => {
+                    exit_code = code;
+                    running -= 1;
+                }
+                Err(RecvTimeoutError::Timeout) => {
+                    if budget.interrupted.load(Ordering::Relaxed) {
                         return Err(Left::Interrupted);
                     }
-                    Err(RecvTimeoutError::Timeout) => {}
-                    Err(RecvTimeoutError::Disconnected) => {
-                        // Process 0 names the processes that have ended. This one must not seem to
-                        // be the cause.
-                        let noticed = Instant::now();
-                        while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
-                            std::thread::sleep(POLL_INTERVAL);
-                        }
-                        end(self.guards, false);
-                        return Err(Left::Lost);
-                    }
+                }
+                Err(RecvTimeoutError::Disconnected) => {
+                    self.outlive_process_zero();
+                    return Err(Left::Lost);
                 }
             }
         }
-        end(self.guards, true);
-        Ok(code)
+        Ok(exit_code)
     }
+
+    /// Process 0 tells the user which processes have ended. This one stays until then, so that it
+    /// does not seem to be the cause.
+    fn outlive_process_zero(&self) {
+        let noticed = Instant::now();
+        while noticed.elapsed() < LINGER && !self.closed().contains(&0) {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
+/// Returns a second handle to each connection, after the number of its process.
+fn clone_connections(connections: &[Option<TcpStream>]) -> io::Result<Vec<(usize, TcpStream)>> {
+    let mut handles = Vec::new();
+    for (process, connection) in connections.iter().enumerate() {
+        if let Some(stream) = connection {
+            handles.push((process, stream.try_clone()?));
+        }
+    }
+    Ok(handles)
+}
+
+/// Sets up timely's channels for the workers of this process. The second result keeps its network
+/// threads alive.
+fn communication(
+    workers: usize,
+    process: usize,
+    connections: Vec<Option<TcpStream>>,
+) -> io::Result<(Vec<AllocatorBuilder>, Box<dyn Any + Send>)> {
+    let local = ProcessBuilder::new_typed_vector(workers, Hooks::default().refill, None);
+    if connections.len() <= 1 {
+        return Ok((local.into_iter().map(AllocatorBuilder::Process).collect(), Box::new(())));
+    }
+
+    let (builders, guard) =
+        initialize_networking_from_sockets(local, connections, process, workers, Hooks::default())?;
+    Ok((builders.into_iter().map(AllocatorBuilder::Tcp).collect(), Box::new(guard)))
 }
 
 /// Waits for the threads of the workers if `ended` is true. Otherwise some of them wait for a lost
 /// process; they end with this process.
-fn end(guards: WorkerGuards<()>, ended: bool) {
+fn join_workers(guards: WorkerGuards<()>, ended: bool) {
     if !ended {
         std::mem::forget(guards);
         return;
     }
-    let (said, heard) = channel();
-    let joined = std::thread::Builder::new().name(ENDING.to_string()).spawn(move || {
+
+    // Dropping the guards joins the threads. Another thread does it, so that the wait has a limit.
+    let (done_sender, done) = channel();
+    let joiner = std::thread::Builder::new().name(ENDING.to_string()).spawn(move || {
         // If another process ends while its last messages are read, timely panics here. Nothing is
         // needed from that process any more.
         let joining = std::panic::AssertUnwindSafe(|| drop(guards));
         let _ = std::panic::catch_unwind(joining);
-        let _ = said.send(());
+        let _ = done_sender.send(());
     });
-    if joined.is_ok() {
-        let _ = heard.recv_timeout(LAST_WAIT);
+    if joiner.is_ok() {
+        let _ = done.recv_timeout(LAST_WAIT);
     }
 }
 
 /// The thread of a worker.
 struct Service<'w> {
-    mail: Mail<'w>,
+    mailbox: Mailbox<'w>,
     /// The channels for commands and replies. Only worker 0 has them.
     coordinator: Option<(Receiver<Letter>, Sender<Vec<Letter>>)>,
 }
@@ -309,25 +346,26 @@ struct Service<'w> {
 impl Service<'_> {
     /// Works on one search after another, until a command to finish arrives. Returns the exit code.
     fn run(mut self, budget: &Budget) -> u8 {
-        let mut store = Own::default();
+        let mut store = WorkerStore::default();
         loop {
-            let reply = match self.next() {
-                Command::Store(request) => store.obey(request, &self.mail, budget),
+            let reply = match self.next_command() {
+                Command::Store(request) => store.handle(request, &self.mailbox, budget),
                 Command::Finish(code) => return code,
             };
-            self.mail.send([reply]);
+            self.mailbox.send([reply]);
             if let Some((_, replies)) = &self.coordinator {
-                let _ = replies.send(self.mail.receive_all());
+                let _ = replies.send(self.mailbox.receive_all());
             }
         }
     }
 
-    fn next(&mut self) -> Command {
+    /// Waits for the next command, which worker 0 first forwards to all workers.
+    fn next_command(&mut self) -> Command {
         if let Some((commands, _)) = &self.coordinator {
             let command =
                 commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
-            self.mail.send(vec![command; self.mail.workers()]);
+            self.mailbox.send(vec![command; self.mailbox.workers()]);
         }
-        self.mail.receive(0).value()
+        self.mailbox.receive(0).value()
     }
 }

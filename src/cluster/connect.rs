@@ -40,6 +40,7 @@ pub struct Greeting {
 
 /// Why the processes could not connect.
 #[derive(Debug, thiserror::Error)]
+// RENAME: ConnectError
 pub enum Unconnected {
     /// This process cannot listen at its address.
     #[error("cannot listen at `{address}`, the address of this process: {error}")]
@@ -77,7 +78,8 @@ pub enum Unconnected {
     },
     /// The other process has another program, other options or another version of this tool.
     #[error(
-        "process {process} was started with another program, other options or another version of watershed"
+        "process {process} was started with another program, other options or another version of \
+         watershed"
     )]
     Question {
         /// The number of the other process.
@@ -122,18 +124,19 @@ impl Unconnected {
     }
 }
 
+/// The start of each greeting, whose last byte is the version of this protocol.
 const MAGIC: [u8; 8] = *b"wtrshd\0\x02";
 
 /// The length of a greeting in bytes, without and with its nonce.
-const GREETING: usize = 28;
-const HELLO: usize = GREETING + 32;
+const GREETING_LEN: usize = 28;
+const HELLO_LEN: usize = GREETING_LEN + 32;
 
 /// The length of an HMAC in bytes.
-const PROOF: usize = 32;
+const PROOF_LEN: usize = 32;
 
 /// The values of the last byte of a greeting.
 const WELCOME: u8 = 1;
-const TAKEN: u8 = 2;
+const REFUSED: u8 = 2;
 
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -147,18 +150,19 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum number of incomplete greetings. If there are more, the oldest connection is closed.
 const MAX_GREETINGS: usize = 64;
 
-type Hello = [u8; HELLO];
+/// A greeting and its nonce, as they are sent.
+type Hello = [u8; HELLO_LEN];
 
 impl Greeting {
     /// Returns the bytes of the greeting, with a new nonce.
     fn hello(self) -> Result<Hello, Unconnected> {
-        let mut bytes = [0; HELLO];
+        let mut bytes = [0; HELLO_LEN];
         bytes[..8].copy_from_slice(&MAGIC);
         bytes[8..12].copy_from_slice(&self.process.to_be_bytes());
         bytes[12..16].copy_from_slice(&self.processes.to_be_bytes());
         bytes[16..20].copy_from_slice(&self.workers.to_be_bytes());
-        bytes[20..GREETING].copy_from_slice(&self.question.to_be_bytes());
-        getrandom::fill(&mut bytes[GREETING..])
+        bytes[20..GREETING_LEN].copy_from_slice(&self.question.to_be_bytes());
+        getrandom::fill(&mut bytes[GREETING_LEN..])
             .map_err(|error| Unconnected::Random(error.to_string()))?;
         Ok(bytes)
     }
@@ -170,7 +174,7 @@ impl Greeting {
         let question = u64::from(word(20)) << 32 | u64::from(word(24));
         let greeting =
             Greeting { process: word(8), processes: word(12), workers: word(16), question };
-        (bytes[..8] == MAGIC).then_some(greeting)
+        if bytes[..8] == MAGIC { Some(greeting) } else { None }
     }
 
     fn shape(&self) -> String {
@@ -215,11 +219,14 @@ pub fn connect(
     let own = me.process as usize;
     let mut connections: Vec<Option<TcpStream>> = addresses.iter().map(|_| None).collect();
     let mut waiter = Waiter { budget, last_message: Instant::now(), tell };
+
+    // Listen first, so that later processes can queue up while this one reaches the earlier ones.
     let listener = if own + 1 < addresses.len() { Some(listen(&addresses[own])?) } else { None };
     for (process, address) in addresses.iter().enumerate().take(own) {
         connections[process] = Some(reach(process, address, me, secret, &mut waiter)?);
     }
     let Some(listener) = listener else { return Ok(connections) };
+
     let mut guests: Vec<Guest> = Vec::new();
     let mut ignored = None;
     while let Some(missing) =
@@ -227,10 +234,12 @@ pub fn connect(
     {
         if let Err(bound) = budget.check() {
             // A wrong greeting explains more than the fact that a process is missing.
-            return Err(ignored
-                .filter(|_| bound == Bound::Time)
-                .unwrap_or(Unconnected::Bound(bound)));
+            return Err(match ignored {
+                Some(why) if bound == Bound::Time => why,
+                _ => Unconnected::Bound(bound),
+            });
         }
+
         match listener.accept() {
             Ok((stream, _)) => {
                 if guests.len() == MAX_GREETINGS {
@@ -250,33 +259,24 @@ pub fn connect(
                 return Err(Unconnected::Listen { address: addresses[own].clone(), error });
             }
         }
+
         for mut guest in std::mem::take(&mut guests) {
-            match guest.hear(secret) {
-                Ok(None) if guest.until > Instant::now() => guests.push(guest),
-                Ok(None) | Err(Heard::Stranger) => {}
+            match guest.poll_greeting(secret) {
+                Ok(None) if guest.deadline > Instant::now() => guests.push(guest),
+                Ok(None) | Err(GreetingError::Stranger) => {}
                 Ok(Some(theirs)) => {
-                    let place = connections
-                        .get_mut(theirs.process as usize)
-                        .filter(|_| theirs.process as usize > own);
-                    let welcome = match place {
-                        Some(place @ None) => me.agree(&theirs).map(|()| place),
-                        _ => Err(Unconnected::Twice { process: theirs.process }),
-                    };
-                    match welcome {
-                        Ok(place) => *place = guest.welcome(),
-                        Err(why) => {
-                            let _ = guest.stream.write_all(&[TAKEN]);
-                            ignored = Some(waiter.ignore(why));
-                        }
+                    if let Err(why) = guest.admit(me, theirs, &mut connections) {
+                        ignored = Some(waiter.ignore(why));
                     }
                 }
-                Err(Heard::Wrong(why)) => ignored = Some(waiter.ignore(why)),
+                Err(GreetingError::Wrong(why)) => ignored = Some(waiter.ignore(why)),
             }
         }
     }
     Ok(connections)
 }
 
+/// Waits between attempts, and keeps the user informed.
 struct Waiter<'p> {
     budget: &'p Budget,
     last_message: Instant,
@@ -306,26 +306,26 @@ fn listen(address: &str) -> Result<TcpListener, Unconnected> {
     listening.map_err(|error| Unconnected::Listen { address: address.to_string(), error })
 }
 
-/// A connection whose greeting is not complete.
+/// A connection from a process with a higher number, whose greeting is not complete.
 struct Guest {
     stream: TcpStream,
-    until: Instant,
-    heard: Vec<u8>,
+    deadline: Instant,
+    received: Vec<u8>,
     ours: Hello,
     greeted: bool,
 }
 
 /// Why a greeting failed.
-enum Heard {
+enum GreetingError {
     /// The other side is not a process of a search, or it closed the connection.
     Stranger,
     /// The other side is a process that does not belong to this search.
     Wrong(Unconnected),
 }
 
-impl From<io::Error> for Heard {
+impl From<io::Error> for GreetingError {
     fn from(_: io::Error) -> Self {
-        Heard::Stranger
+        GreetingError::Stranger
     }
 }
 
@@ -334,22 +334,25 @@ impl Guest {
     fn new(stream: TcpStream, me: Greeting) -> Result<Option<Guest>, Unconnected> {
         let guest = Guest {
             stream,
-            until: Instant::now() + GREETING_TIMEOUT,
-            heard: Vec::new(),
+            deadline: Instant::now() + GREETING_TIMEOUT,
+            received: Vec::new(),
             ours: me.hello()?,
             greeted: false,
         };
-        Ok(guest.stream.set_nonblocking(true).is_ok().then_some(guest))
+        match guest.stream.set_nonblocking(true) {
+            Ok(()) => Ok(Some(guest)),
+            Err(_) => Ok(None),
+        }
     }
 
     /// Reads the available part of the first `wanted` bytes. Returns whether all of them have
     /// arrived.
     fn read(&mut self, wanted: usize) -> io::Result<bool> {
-        let mut bytes = [0; HELLO + PROOF];
-        while self.heard.len() < wanted {
-            match self.stream.read(&mut bytes[..wanted - self.heard.len()]) {
+        let mut bytes = [0; HELLO_LEN + PROOF_LEN];
+        while self.received.len() < wanted {
+            match self.stream.read(&mut bytes[..wanted - self.received.len()]) {
                 Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
-                Ok(read) => self.heard.extend_from_slice(&bytes[..read]),
+                Ok(read) => self.received.extend_from_slice(&bytes[..read]),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(false),
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
@@ -360,24 +363,54 @@ impl Guest {
 
     /// Continues the greeting without waiting. Returns the greeting of the other process once that
     /// process has proved that it knows the secret.
-    fn hear(&mut self, secret: &[u8]) -> Result<Option<Greeting>, Heard> {
-        if !self.read(HELLO)? {
+    fn poll_greeting(&mut self, secret: &[u8]) -> Result<Option<Greeting>, GreetingError> {
+        if !self.read(HELLO_LEN)? {
             return Ok(None);
         }
-        let connects: Hello = self.heard[..HELLO].try_into().map_err(|_| Heard::Stranger)?;
-        let theirs = Greeting::read(&connects).ok_or(Heard::Stranger)?;
+        let connects: Hello =
+            self.received[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
+        let theirs = Greeting::read(&connects).ok_or(GreetingError::Stranger)?;
+
         if !self.greeted {
             let proof = proof(secret, b"listens", &connects, &self.ours).finalize().into_bytes();
             self.stream.write_all(&[&self.ours[..], &proof].concat())?;
             self.greeted = true;
         }
-        if !self.read(HELLO + PROOF)? {
+
+        if !self.read(HELLO_LEN + PROOF_LEN)? {
             return Ok(None);
         }
-        match proof(secret, b"connects", &connects, &self.ours).verify_slice(&self.heard[HELLO..]) {
+        match proof(secret, b"connects", &connects, &self.ours)
+            .verify_slice(&self.received[HELLO_LEN..])
+        {
             Ok(()) => Ok(Some(theirs)),
-            Err(_) => Err(Heard::Wrong(Unconnected::Secret { process: theirs.process })),
+            Err(_) => Err(GreetingError::Wrong(Unconnected::Secret { process: theirs.process })),
         }
+    }
+
+    /// Adds the connection to `connections` if this process still waits for the one that has
+    /// greeted it. Otherwise, tells that process that it is refused.
+    fn admit(
+        mut self,
+        me: Greeting,
+        theirs: Greeting,
+        connections: &mut [Option<TcpStream>],
+    ) -> Result<(), Unconnected> {
+        let process = theirs.process as usize;
+        let is_awaited =
+            theirs.process > me.process && matches!(connections.get(process), Some(None));
+        let admission = if is_awaited {
+            me.agree(&theirs)
+        } else {
+            Err(Unconnected::Twice { process: theirs.process })
+        };
+
+        if admission.is_ok() {
+            connections[process] = self.welcome();
+        } else {
+            let _ = self.stream.write_all(&[REFUSED]);
+        }
+        admission
     }
 
     /// Accepts the connection, and returns it for timely. Returns `None` if it is lost.
@@ -407,11 +440,11 @@ fn reach(
         {
             let ours = me.hello()?;
             let mut host =
-                Host { stream, until: Instant::now() + GREETING_TIMEOUT, process, address };
+                Host { stream, deadline: Instant::now() + GREETING_TIMEOUT, process, address };
             match host.greet(me, &ours, secret, waiter) {
                 Ok(()) => return Ok(host.stream),
-                Err(Heard::Wrong(why)) => return Err(why),
-                Err(Heard::Stranger) => {}
+                Err(GreetingError::Wrong(why)) => return Err(why),
+                Err(GreetingError::Stranger) => {}
             }
         }
         waiter.pause(process, address);
@@ -421,7 +454,7 @@ fn reach(
 /// A connection to a process with a lower number, during the greeting.
 struct Host<'a> {
     stream: TcpStream,
-    until: Instant,
+    deadline: Instant,
     process: usize,
     address: &'a str,
 }
@@ -433,52 +466,57 @@ impl Host<'_> {
         ours: &Hello,
         secret: &[u8],
         waiter: &mut Waiter<'_>,
-    ) -> Result<(), Heard> {
+    ) -> Result<(), GreetingError> {
         self.stream.set_read_timeout(Some(PAUSE))?;
         self.stream.write_all(ours)?;
-        let mut answer = [0; HELLO + PROOF];
+
+        // Step 2: the listening process says who it is, and proves that it knows the secret.
+        let mut answer = [0; HELLO_LEN + PROOF_LEN];
         self.read(&mut answer, waiter)?;
-        let listens: Hello = answer[..HELLO].try_into().map_err(|_| Heard::Stranger)?;
-        let theirs = Greeting::read(&listens).ok_or(Heard::Stranger)?;
-        if proof(secret, b"listens", ours, &listens).verify_slice(&answer[HELLO..]).is_err() {
+        let listens: Hello = answer[..HELLO_LEN].try_into().map_err(|_| GreetingError::Stranger)?;
+        let theirs = Greeting::read(&listens).ok_or(GreetingError::Stranger)?;
+        if proof(secret, b"listens", ours, &listens).verify_slice(&answer[HELLO_LEN..]).is_err() {
             // This tells the other process why the greeting failed.
-            let _ = self.stream.write_all(&[0; PROOF]);
-            return Err(Heard::Wrong(Unconnected::Secret { process: theirs.process }));
+            let _ = self.stream.write_all(&[0; PROOF_LEN]);
+            return Err(GreetingError::Wrong(Unconnected::Secret { process: theirs.process }));
         }
         if theirs.process as usize != self.process {
-            return Err(Heard::Wrong(Unconnected::Shape {
+            return Err(GreetingError::Wrong(Unconnected::Shape {
                 process: theirs.process,
                 theirs: format!("the address of process {}", self.process),
                 ours: format!("{} for that one", self.address),
             }));
         }
+
+        // Steps 3 and 4: prove the same, and wait to be accepted.
         self.stream
             .write_all(&proof(secret, b"connects", ours, &listens).finalize().into_bytes())?;
-        me.agree(&theirs).map_err(Heard::Wrong)?;
+        me.agree(&theirs).map_err(GreetingError::Wrong)?;
         let mut last = [0];
         self.read(&mut last, waiter)?;
         if last != [WELCOME] {
-            return Err(Heard::Wrong(Unconnected::Twice { process: me.process }));
+            return Err(GreetingError::Wrong(Unconnected::Twice { process: me.process }));
         }
+
         self.stream.set_read_timeout(None)?;
         self.stream.set_nodelay(true)?;
         Ok(())
     }
 
     /// Fills `bytes`. Fails if the time for the greeting runs out.
-    fn read(&mut self, mut bytes: &mut [u8], waiter: &mut Waiter<'_>) -> Result<(), Heard> {
+    fn read(&mut self, mut bytes: &mut [u8], waiter: &mut Waiter<'_>) -> Result<(), GreetingError> {
         while !bytes.is_empty() {
             match self.stream.read(bytes) {
-                Ok(0) => return Err(Heard::Stranger),
+                Ok(0) => return Err(GreetingError::Stranger),
                 Ok(read) => bytes = &mut bytes[read..],
                 Err(error)
                     if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {}
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(_) => return Err(Heard::Stranger),
+                Err(_) => return Err(GreetingError::Stranger),
             }
-            waiter.budget.check().map_err(|bound| Heard::Wrong(bound.into()))?;
-            if Instant::now() > self.until {
-                return Err(Heard::Stranger);
+            waiter.budget.check().map_err(|bound| GreetingError::Wrong(bound.into()))?;
+            if Instant::now() > self.deadline {
+                return Err(GreetingError::Stranger);
             }
         }
         Ok(())
@@ -513,15 +551,15 @@ mod tests {
         let hello = greeting(7).hello().expect("random numbers");
         assert_eq!(Greeting::read(&hello), Some(greeting(7)));
         assert_ne!(hello, greeting(7).hello().expect("random numbers"), "a nonce is used once");
-        assert_eq!(Greeting::read(&[0; HELLO]), None);
+        assert_eq!(Greeting::read(&[0; HELLO_LEN]), None);
     }
 
     /// Opens connections that do not belong to the search, more than the maximum. Some send
     /// nothing, some send a wrong greeting, and some stop halfway.
     fn strangers(address: &str) -> Vec<TcpStream> {
-        let half = &greeting(1).hello().expect("random numbers")[..HELLO / 2];
+        let half = &greeting(1).hello().expect("random numbers")[..HELLO_LEN / 2];
         let wrong = Greeting { question: 0, ..greeting(1) }.hello().expect("random numbers");
-        let says = [&[][..], &[7; 2 * HELLO], half, &[&wrong[..], &[0; PROOF]].concat()];
+        let says = [&[][..], &[7; 2 * HELLO_LEN], half, &[&wrong[..], &[0; PROOF_LEN]].concat()];
         let connect = |at: usize| loop {
             if let Ok(mut stream) = TcpStream::connect(address) {
                 stream.write_all(says[at % says.len()]).expect("somebody listens");

@@ -15,7 +15,7 @@ use timely::dataflow::InputHandle;
 use timely::dataflow::channels::pact::Exchange;
 use timely::dataflow::operators::generic::Operator as _;
 
-/// A value of any type.
+/// A serialized message between workers, whose type the receiver must know.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Letter {
     value: ByteBuf,
@@ -40,29 +40,31 @@ type Envelope = (usize, usize, Letter);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The access of one worker to the dataflow.
-pub struct Mail<'w> {
+pub struct Mailbox<'w> {
     worker: &'w mut timely::worker::Worker,
     input: InputHandle<u64, CapacityContainerBuilder<Vec<Envelope>>>,
     /// The unread letters of each worker.
     unread: Rc<RefCell<Vec<VecDeque<Letter>>>>,
 }
 
-impl<'w> Mail<'w> {
+impl<'w> Mailbox<'w> {
     /// Builds the dataflow. All workers must do this.
     pub fn new(worker: &'w mut timely::worker::Worker) -> Self {
         let unread = Rc::new(RefCell::new(vec![VecDeque::new(); worker.peers()]));
-        let (mut input, arrived) = (InputHandle::new(), Rc::clone(&unread));
+        let arrived = Rc::clone(&unread);
+        let mut input = InputHandle::new();
+
         worker.dataflow(|scope| {
             let by_addressee = Exchange::new(|&(_, to, _): &Envelope| to as u64);
             input.to_stream(scope).sink(by_addressee, "receive", move |(input, _)| {
                 input.for_each(|_, envelopes: &mut Vec<Envelope>| {
-                    envelopes
-                        .drain(..)
-                        .for_each(|(from, _, letter)| arrived.borrow_mut()[from].push_back(letter));
+                    for (from, _, letter) in envelopes.drain(..) {
+                        arrived.borrow_mut()[from].push_back(letter);
+                    }
                 });
             });
         });
-        Mail { worker, input, unread }
+        Mailbox { worker, input, unread }
     }
 
     /// The number of this worker.

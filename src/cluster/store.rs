@@ -1,12 +1,12 @@
 //! The states of a search ([`search::cover`]), stored by all workers.
 //!
 //! Process 0 expands the states, and needs its memory for the tables of the system. So if there are
-//! other processes, only their workers store states. Each stores some classes. The exception is a
-//! search for fair runs on two processes: its states are wide and usually outweigh the tables, so
-//! both processes share them.
+//! other processes, only their workers store states. States that could cover each other go to the
+//! same worker. The exception is a search for fair runs on two processes: its states are wide and
+//! usually outweigh the tables, so both processes share them.
 
 use crate::cluster::Command;
-use crate::dataflow::{Letter, Mail};
+use crate::dataflow::{Letter, Mailbox};
 use crate::{Cluster, Layout};
 use explorer::driver::SharedStore;
 use search::cover::{Added, Address, Fetched, Offer, Order, Shards, Store, Word};
@@ -16,35 +16,43 @@ use serde::{Deserialize, Serialize};
 
 /// What process 0 asks of the stores of all workers.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Request {
-    /// Start with an empty store, for states with these kinds of words. The workers before this one
-    /// store nothing.
-    Open(Vec<Word>, usize),
-    /// Add these definitions to the order, and then see [`Store::offer`].
-    Offer(Vec<u32>, Offer<'static>),
+pub enum StoreRequest {
+    /// Start with an empty store, for states with these kinds of words. The workers before
+    /// `first_storing` store nothing.
+    Open { kinds: Vec<Word>, first_storing: usize },
+    /// Add new definitions to the covering order, and then see [`Store::offer`].
+    Offer { definitions: Vec<u32>, offer: Offer<'static> },
     /// See [`Store::fetch`].
     Fetch(Vec<Address>),
 }
 
-/// The store of one worker, with its copy of the order.
+/// The store of one worker, with its copy of the covering order. `None` if it stores nothing.
 #[derive(Default)]
-pub struct Own(Option<(Shards, Order)>);
+pub struct WorkerStore(Option<(Shards, Order)>);
 
-impl Own {
+impl WorkerStore {
     /// Carries out a request, and returns the reply.
-    pub fn obey(&mut self, request: Request, mail: &Mail<'_>, budget: &Budget) -> Letter {
+    pub fn handle(
+        &mut self,
+        request: StoreRequest,
+        mailbox: &Mailbox<'_>,
+        budget: &Budget,
+    ) -> Letter {
         match (request, &mut self.0) {
-            (Request::Open(kinds, first), own) => {
-                let shards =
-                    mail.me().checked_sub(first).map(|me| Shards::of(me, mail.workers() - first));
-                *own = shards.map(|shards| (shards, Order::new(kinds)));
+            (StoreRequest::Open { kinds, first_storing }, store) => {
+                *store = None;
+                if mailbox.me() >= first_storing {
+                    let shards =
+                        Shards::of(mailbox.me() - first_storing, mailbox.workers() - first_storing);
+                    *store = Some((shards, Order::new(kinds)));
+                }
                 Letter::new(&Ok::<(), Bound>(()))
             }
-            (Request::Offer(definitions, offer), Some((shards, order))) => {
+            (StoreRequest::Offer { definitions, offer }, Some((shards, order))) => {
                 order.define(&definitions);
                 Letter::new(&shards.offer(order, &offer, &budget.search_share()))
             }
-            (Request::Fetch(addresses), Some((shards, order))) => {
+            (StoreRequest::Fetch(addresses), Some((shards, order))) => {
                 Letter::new(&shards.fetch(order, &addresses))
             }
             (_, None) => Letter::default(),
@@ -61,17 +69,18 @@ pub struct Workers {
     /// Whether this process made a search alone, because the reference search is not distributed.
     pub searched_alone: bool,
     /// The length of the definitions that the workers have. `None` before the first offer.
-    sent: Option<usize>,
+    definitions_sent: Option<usize>,
     /// The first worker that stores states.
-    first: usize,
+    first_storing: usize,
 }
 
 impl SharedStore for Workers {
     fn open(&mut self, has_wide_states: bool) {
         self.clear();
-        let own = self.cluster.own_workers();
-        let all = self.cluster.workers();
-        self.first = if has_wide_states && all == 2 * own { 0 } else { own % all };
+        let local_workers = self.cluster.own_workers();
+        let processes = self.cluster.workers() / local_workers;
+        let stores_locally = processes == 1 || (processes == 2 && has_wide_states);
+        self.first_storing = if stores_locally { 0 } else { local_workers };
     }
 
     fn note_unused(&mut self) {
@@ -88,43 +97,48 @@ impl Workers {
         Ok(Workers {
             cluster: Cluster::start(layout, budget)?,
             searched_alone: false,
-            sent: None,
-            first: 0,
+            definitions_sent: None,
+            first_storing: 0,
         })
     }
 
-    fn ask<T: DeserializeOwned>(&mut self, request: Request) -> Result<Vec<T>, Bound> {
-        self.cluster.ask(&Command::Store(request))?[self.first..]
-            .iter()
-            .map(Letter::value)
-            .collect()
+    fn ask<T: DeserializeOwned>(&mut self, request: StoreRequest) -> Result<Vec<T>, Bound> {
+        let replies = self.cluster.ask(&Command::Store(request))?;
+        replies[self.first_storing..].iter().map(Letter::value).collect()
     }
 }
 
 impl Store for Workers {
     fn offer(&mut self, order: &Order, offer: &Offer<'_>, _: &Budget) -> Result<Vec<Added>, Bound> {
-        if self.sent.is_none() {
-            self.ask::<()>(Request::Open(order.kinds().to_vec(), self.first))?;
+        if self.definitions_sent.is_none() {
+            self.ask::<()>(StoreRequest::Open {
+                kinds: order.kinds().to_vec(),
+                first_storing: self.first_storing,
+            })?;
         }
-        let definitions = order.definitions()
-            [self.sent.replace(order.definitions().len()).unwrap_or(0)..]
-            .to_vec();
+
+        let definitions = order.definitions()[self.definitions_sent.unwrap_or(0)..].to_vec();
+        self.definitions_sent = Some(order.definitions().len());
+
         let offer = Offer {
             words: offer.words.to_vec().into(),
             digests: offer.digests.to_vec().into(),
             ..*offer
         };
-        let mut added = self.ask::<Vec<Added>>(Request::Offer(definitions, offer))?.concat();
+        let mut added =
+            self.ask::<Vec<Added>>(StoreRequest::Offer { definitions, offer })?.concat();
         added.sort_unstable_by_key(|added| added.index);
         Ok(added)
     }
 
     fn fetch(&mut self, order: &Order, addresses: &[Address]) -> Result<Fetched, Bound> {
-        let replies: Vec<Fetched> = self.ask(Request::Fetch(addresses.to_vec()))?;
+        let replies: Vec<Fetched> = self.ask(StoreRequest::Fetch(addresses.to_vec()))?;
         let mut states: Vec<_> = replies
             .iter()
-            .map(|own| own.words.chunks_exact(order.width()).zip(&own.is_covered))
+            .map(|reply| reply.words.chunks_exact(order.width()).zip(&reply.is_covered))
             .collect();
+
+        // Each worker has returned its own states, in the order of the addresses.
         let mut all = Fetched::default();
         for address in addresses {
             let next = states[address.worker(replies.len())].next();
@@ -136,9 +150,12 @@ impl Store for Workers {
     }
 
     fn clear(&mut self) {
-        if self.sent.take().is_some() {
+        if self.definitions_sent.take().is_some() {
             // If a process is lost, the next request reports it.
-            let _ = self.ask::<()>(Request::Open(Vec::new(), self.first));
+            let _ = self.ask::<()>(StoreRequest::Open {
+                kinds: Vec::new(),
+                first_storing: self.first_storing,
+            });
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep as _};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Fact, HeadTerm, NodeId, Premise, Program, RelationId, Rule, Term, Value, When,
+    Fact, HeadTerm, NodeId, Premise, Program, RelationId, Rule, Spelling, Term, Value, When,
 };
 use dedalus::source::Span;
 use std::collections::BTreeSet;
@@ -43,6 +43,7 @@ pub fn first_breach(program: &Program) -> Option<(Span, Breach)> {
     undefined
 }
 
+/// Names the facts that break an assumption, or returns `None` if it holds.
 fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, EvalError> {
     Ok(match premise {
         Premise::Never(rule) => apply_to_inputs(program, rule)?
@@ -50,13 +51,14 @@ fn why_false(program: &Program, premise: &Premise) -> Result<Option<String>, Eva
             .map(|fact| show_match(program, rule, &fact.values)),
         Premise::Shared(relation) => unshared(program, *relation),
         Premise::Once(relation) => repeated(program, *relation),
-        Premise::Ring(relation) => no_ring(program, *relation),
+        Premise::Ring(relation) => why_not_a_ring(program, *relation),
         Premise::Node(node) if program.node_of(*node).is_some() => None,
         Premise::Node(node) => Some(format!("it has no node {}", program.show_value(*node))),
     })
 }
 
 /// Returns an error that names the first broken assumption, and the facts that break it.
+// RENAME: breach_diagnostic
 pub fn broken(program: &Program) -> Option<Diagnostic> {
     let (span, breach) = first_breach(program)?;
     let why = match &breach {
@@ -75,7 +77,7 @@ pub fn program_for(program: &Program, rule: &Rule) -> Program {
     let is_static = program.static_relations();
     let is_read = program.cone_of_influence(rule.reads());
     let is_needed = |rule: &&Rule| {
-        let head = rule.head.relation.0 as usize;
+        let head = rule.head.relation;
         is_static[head] && is_read[head]
     };
     let rules = program.rules.iter().filter(is_needed).cloned().collect();
@@ -88,44 +90,63 @@ pub fn program_for(program: &Program, rule: &Rule) -> Program {
 /// # Errors
 /// Fails if this rule fails, or a rule of a static relation that it reads.
 pub fn apply_to_inputs(program: &Program, rule: &Rule) -> Result<BTreeSet<Fact>, EvalError> {
-    let alone = program_for(program, rule);
-    let (mut evaluator, mut steps) = (Naive::within(&alone, Budget::default()), Vec::new());
+    let slice = program_for(program, rule);
+    let mut evaluator = Naive::within(&slice, Budget::default());
+
+    // Each node takes a single step, with the inputs of all its steps at once.
+    let mut steps = Vec::new();
     for node in program.node_ids() {
-        let given = program
+        let inputs = program
             .facts
             .iter()
-            .filter(|given| given.node == node && given.fact.relation != rule.head.relation);
-        steps.push(evaluator.step(node, &given.map(|given| given.fact.clone()).collect())?.derived);
+            .filter(|given| given.node == node && given.fact.relation != rule.head.relation)
+            .map(|given| given.fact.clone())
+            .collect();
+        steps.push(evaluator.step(node, &inputs)?.derived);
     }
-    evaluator.observe(&steps.iter().map(Some).collect::<Vec<_>>())
+
+    let snapshot: Vec<_> = steps.iter().map(Some).collect();
+    evaluator.observe(&snapshot)
 }
 
 /// Names the facts that match the body of an assumption, given the values of its head.
 fn show_match(program: &Program, rule: &Rule, values: &[Value]) -> String {
-    let show = |term: &Term| match *term {
-        Term::Constant(value) => Some(program.show_value(value)),
+    if rule.positive.is_empty() {
+        return "its body is true".to_string();
+    }
+
+    let show = |&term: &Term| match value_in_head(rule, values, term) {
+        Some(value) => program.show_value(value),
+        None => "_".to_string(),
+    };
+    let location_mark = if program.spelling == Spelling::Hash { "#" } else { "" };
+
+    let mut facts = Vec::new();
+    for atom in &rule.positive {
+        let relation = program.relation(atom.relation);
+        let mut columns: Vec<String> = atom.terms.iter().skip(1).map(show).collect();
+        if !relation.builtin
+            && let Some(location) = atom.terms.first()
+        {
+            columns.insert(0, format!("{location_mark}{}", show(location)));
+        }
+        facts.push(format!("{}({})", relation.name, columns.join(", ")));
+    }
+    format!("it has {}", facts.join(", "))
+}
+
+/// Returns the value of a term of the body, if the values of the head reveal it.
+fn value_in_head(rule: &Rule, head_values: &[Value], term: Term) -> Option<Value> {
+    match term {
+        Term::Constant(value) => Some(value),
         Term::Variable(variable) => {
-            let is_it = |column: &HeadTerm| matches!(column, HeadTerm::Expr(expr) if expr.variables().eq([variable]));
-            rule.head.terms.iter().position(is_it).map(|column| program.show_value(values[column]))
+            let column = rule.head.terms.iter().position(|column| match column {
+                HeadTerm::Expr(expr) => expr.variables().eq([variable]),
+                HeadTerm::Aggregate(_) => false,
+            })?;
+            Some(head_values[column])
         }
         Term::Anonymous => None,
-    };
-    let mark = if program.spelling == dedalus::program::Spelling::Hash { "#" } else { "" };
-    let facts = rule.positive.iter().map(|atom| {
-        let (relation, mut terms) = (program.relation(atom.relation), atom.terms.iter().map(show));
-        let location = terms
-            .next()
-            .filter(|_| !relation.builtin)
-            .map(|node| format!("{mark}{}", node.as_deref().unwrap_or("_")));
-        let columns: Vec<String> =
-            location.into_iter().chain(terms.map(|value| value.unwrap_or("_".into()))).collect();
-        format!("{}({})", relation.name, columns.join(", "))
-    });
-    let facts: Vec<String> = facts.collect();
-    if facts.is_empty() {
-        "its body is true".to_string()
-    } else {
-        format!("it has {}", facts.join(", "))
     }
 }
 
@@ -142,49 +163,60 @@ fn facts_at(
 }
 
 /// Says why the nodes have different facts of a relation, if they do.
+// RENAME: why_not_shared
 pub fn unshared(program: &Program, relation: RelationId) -> Option<String> {
-    let all: Vec<BTreeSet<&Fact>> = program
+    let facts_by_node: Vec<BTreeSet<&Fact>> = program
         .node_ids()
         .map(|node| facts_at(program, relation, node).map(|(fact, _)| fact).collect())
         .collect();
-    let mut pairs = program.node_ids().flat_map(|node| [(NodeId(0), node), (node, NodeId(0))]);
-    pairs.find_map(|(one, other)| {
-        let fact = all[one.0 as usize].difference(&all[other.0 as usize]).next()?;
-        Some(format!(
-            "it has {}, but not {}",
-            program.show_fact(one, fact),
-            program.show_fact(other, fact)
-        ))
-    })
-}
 
-/// Names a fact of a relation that holds in several steps, if there is one.
-pub fn repeated(program: &Program, relation: RelationId) -> Option<String> {
-    program.node_ids().find_map(|node| {
-        let mut seen = BTreeSet::new();
-        let (fact, _) = facts_at(program, relation, node)
-            .find(|&(fact, when)| when == When::Always || !seen.insert(fact))?;
-        Some(format!("{} holds in several steps", program.show_fact(node, fact)))
-    })
-}
-
-fn no_ring(program: &Program, relation: RelationId) -> Option<String> {
-    let (mut node, mut visited) = (NodeId(0), BTreeSet::new());
-    while visited.insert(node) {
-        let successors: Vec<Value> =
-            facts_at(program, relation, node).map(|(fact, _)| fact.values[0]).collect();
-        match (successors.len(), successors.first().and_then(|&next| program.node_of(next))) {
-            (1, Some(next)) => node = next,
-            _ => {
-                return Some(format!(
-                    "{} does not have exactly one node as its successor",
-                    program.show_node(node)
-                ));
+    // It is enough to compare each node with the first one, in both directions.
+    let first = NodeId(0);
+    for node in program.node_ids() {
+        for (has, lacks) in [(first, node), (node, first)] {
+            if let Some(fact) = facts_by_node[has].difference(&facts_by_node[lacks]).next() {
+                let present = program.show_fact(has, fact);
+                let missing = program.show_fact(lacks, fact);
+                return Some(format!("it has {present}, but not {missing}"));
             }
         }
     }
-    let is_ring = node == NodeId(0) && visited.len() == program.nodes.len();
-    (!is_ring).then(|| {
-        format!("`{}` is not one cycle through all nodes", program.relation(relation).name)
-    })
+    None
+}
+
+/// Names a fact of a relation that holds in several steps, if there is one.
+// RENAME: why_not_once
+pub fn repeated(program: &Program, relation: RelationId) -> Option<String> {
+    for node in program.node_ids() {
+        let mut seen = BTreeSet::new();
+        for (fact, when) in facts_at(program, relation, node) {
+            let is_new = seen.insert(fact);
+            if when == When::Always || !is_new {
+                return Some(format!("{} holds in several steps", program.show_fact(node, fact)));
+            }
+        }
+    }
+    None
+}
+
+/// Says why a successor relation is not one cycle through all nodes, if it is not.
+fn why_not_a_ring(program: &Program, relation: RelationId) -> Option<String> {
+    let first = NodeId(0);
+    let mut node = first;
+    let mut visited = BTreeSet::new();
+    while visited.insert(node) {
+        let successors: Vec<Option<NodeId>> = facts_at(program, relation, node)
+            .map(|(fact, _)| program.node_of(fact.values[0]))
+            .collect();
+        let [Some(successor)] = successors[..] else {
+            let node = program.show_node(node);
+            return Some(format!("{node} does not have exactly one node as its successor"));
+        };
+        node = successor;
+    }
+
+    if node == first && visited.len() == program.nodes.len() {
+        return None;
+    }
+    Some(format!("`{}` is not one cycle through all nodes", program.relation(relation).name))
 }

@@ -75,7 +75,7 @@ pub struct Budget {
     pub max_states: usize,
     /// The maximum number of transitions to explore.
     pub max_transitions: usize,
-    /// The maximum number of facts in D, the set of facts that hold in one local step.
+    /// The maximum number of facts that hold in one local step.
     pub max_facts: usize,
     /// The maximum number of bytes in use, as counted by [`Budget::memory`].
     pub max_memory: usize,
@@ -130,13 +130,13 @@ impl Budget {
     /// to report what is known.
     #[must_use]
     pub fn after_interrupt(&self) -> Budget {
-        const MOMENT: Duration = Duration::from_millis(200);
+        const GRACE_PERIOD: Duration = Duration::from_millis(200);
         if !self.interrupted.load(Ordering::Relaxed) {
             return self.clone();
         }
         Budget {
             interrupted: Arc::default(),
-            deadline: Some(Instant::now() + MOMENT),
+            deadline: Some(Instant::now() + GRACE_PERIOD),
             ..self.clone()
         }
     }
@@ -145,13 +145,14 @@ impl Budget {
     /// replay, so it ignores an interrupt, and has a moment even after the deadline.
     #[must_use]
     pub fn with_grace_period(&self) -> Budget {
-        const MOMENT: Duration = Duration::from_millis(400);
-        let deadline = self.deadline.map(|deadline| deadline.max(Instant::now()) + MOMENT);
+        const GRACE_PERIOD: Duration = Duration::from_millis(400);
+        let deadline = self.deadline.map(|deadline| deadline.max(Instant::now()) + GRACE_PERIOD);
         Budget { max_facts: self.max_facts, deadline, ..Budget::default() }
     }
 
     /// Returns the same budget with half of the remaining time.
     #[must_use]
+    // RENAME: with_half_the_time
     pub fn half(&self) -> Budget {
         let now = Instant::now();
         let deadline =

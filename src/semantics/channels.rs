@@ -9,13 +9,30 @@ use dedalus::program::{Fact, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// One copy of a message in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Copy {
-    channel: Channel,
-    /// The local step of the sender in which the copy was sent. For a copy that a fault has added,
-    /// this is half a step later, so steps are counted twice.
-    sent: u64,
+struct MessageCopy {
+    from: NodeId,
+    to: NodeId,
+    connection: u32,
+    /// Its place in the order of the channel: twice the local step in which it was sent. A
+    /// duplicate has one more, so that it is behind its original and ahead of later messages.
+    position: u64,
     fact: Fact,
+}
+
+impl MessageCopy {
+    fn channel(&self) -> Channel {
+        (self.from, self.to, self.connection)
+    }
+
+    fn is_ahead_of(&self, other: &MessageCopy) -> bool {
+        self.channel() == other.channel() && self.position < other.position
+    }
+
+    fn delivery(&self) -> Delivered {
+        Delivered { fact: self.fact.clone(), from: Some(self.from), copies: 1 }
+    }
 }
 
 /// An ordered channel: the sender, the addressee, and the number of the connection
@@ -27,11 +44,12 @@ pub type Channel = (NodeId, NodeId, u32);
 /// All copies in flight, in the order of sending.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Channels {
-    copies: Vec<Copy>,
+    copies: Vec<MessageCopy>,
 }
 
 /// The messages in flight by channel: one set for each step that sent something, the oldest first.
 /// There are no empty channels.
+// RENAME: ChannelContents
 pub type Contents = BTreeMap<Channel, Vec<BTreeSet<Fact>>>;
 
 impl Channels {
@@ -44,29 +62,30 @@ impl Channels {
         message: &LocatedFact,
         copies: u64,
     ) {
-        let channel = (from, message.node, connection);
-        let copy = |copy| Copy { channel, sent: 2 * step + copy, fact: message.fact.clone() };
-        self.copies.extend((0..copies).map(copy));
+        for copy in 0..copies {
+            self.copies.push(MessageCopy {
+                from,
+                to: message.node,
+                connection,
+                position: 2 * step + copy,
+                fact: message.fact.clone(),
+            });
+        }
     }
 
     /// Removes all messages in flight to a node.
     pub fn forget(&mut self, node: NodeId) {
-        self.copies.retain(|copy| copy.channel.1 != node);
+        self.copies.retain(|copy| copy.to != node);
     }
 
     /// Returns all messages in flight to a node, by fact and sender.
     pub fn in_flight_to(&self, node: NodeId) -> Vec<Delivered> {
-        let copies = self.copies.iter().filter(|copy| copy.channel.1 == node);
-        let copies = copies.map(|copy| Delivered {
-            fact: copy.fact.clone(),
-            from: Some(copy.channel.0),
-            copies: 1,
-        });
-        ScheduledStep::of(node, copies).deliver
+        let copies = self.copies.iter().filter(|copy| copy.to == node);
+        ScheduledStep::of(node, copies.map(MessageCopy::delivery)).deliver
     }
 
-    /// Removes the deliveries of `step`. Returns the remaining messages, and the deliveries with
-    /// all senders.
+    /// Returns the messages that stay in flight after `step`, and its deliveries with all senders
+    /// filled in.
     ///
     /// The oldest copies of a sender are delivered, because no other choice respects the order. If
     /// the sender is not given, it must be clear: either all remaining copies of the message are
@@ -76,69 +95,80 @@ impl Channels {
     /// Fails if a copy is not in flight, if its sender is ambiguous, or if it would overtake an
     /// older copy.
     pub fn take(&self, step: &ScheduledStep) -> Result<(Channels, Vec<Delivered>), Impossible> {
-        let mut taken = vec![false; self.copies.len()];
-        let (named, unnamed): (Vec<&Delivered>, Vec<&Delivered>) =
-            step.deliver.iter().partition(|delivered| delivered.from.is_some());
-        for delivered in named.into_iter().chain(unnamed) {
-            let Delivered { fact, from, copies } = delivered;
-            let places: Vec<usize> = (0..self.copies.len())
-                .filter(|&at| {
-                    !taken[at]
-                        && self.copies[at].channel.1 == step.node
-                        && self.copies[at].fact == *fact
-                })
-                .filter(|&at| from.is_none_or(|from| self.copies[at].channel.0 == from))
-                .collect();
-            let in_flight = places.len() as u64;
-            if in_flight < *copies {
-                return Err(Impossible::NotInFlight {
-                    fact: fact.clone(),
-                    wanted: *copies,
-                    in_flight,
+        let with_sender = step.deliver.iter().filter(|delivery| delivery.from.is_some());
+        let without_sender = step.deliver.iter().filter(|delivery| delivery.from.is_none());
+        let mut is_taken = vec![false; self.copies.len()];
+        for delivery in with_sender.chain(without_sender) {
+            for index in self.oldest_copies(step.node, delivery, &is_taken)? {
+                is_taken[index] = true;
+            }
+        }
+
+        let mut taken = Vec::new();
+        let mut remaining = Vec::new();
+        for (copy, is_taken) in self.copies.iter().zip(is_taken) {
+            if is_taken {
+                taken.push(copy);
+            } else {
+                remaining.push(copy.clone());
+            }
+        }
+
+        for copy in &taken {
+            if let Some(overtaken) = remaining.iter().find(|other| other.is_ahead_of(copy)) {
+                return Err(Impossible::OutOfOrder {
+                    fact: copy.fact.clone(),
+                    earlier: overtaken.fact.clone(),
+                    from: copy.from,
                 });
             }
-            let senders: BTreeSet<NodeId> =
-                places.iter().map(|&at| self.copies[at].channel.0).collect();
-            if *copies < in_flight && senders.len() > 1 {
-                return Err(Impossible::SeveralSenders { fact: fact.clone() });
-            }
-            // At most the number of copies in flight, so the conversion is safe.
-            places.into_iter().take(*copies as usize).for_each(|at| taken[at] = true);
         }
-        let of = |wanted: bool| {
-            self.copies.iter().zip(&taken).filter(move |&(_, &taken)| taken == wanted)
-        };
-        for (copy, _) in of(true) {
-            if let Some((earlier, _)) = of(false).find(|(other, _)| is_before(other, copy)) {
-                let (fact, earlier) = (copy.fact.clone(), earlier.fact.clone());
-                return Err(Impossible::OutOfOrder { fact, earlier, from: copy.channel.0 });
+
+        let deliveries = taken.into_iter().map(MessageCopy::delivery);
+        Ok((Channels { copies: remaining }, ScheduledStep::of(step.node, deliveries).deliver))
+    }
+
+    /// Returns the indices of the copies that a delivery to `node` takes, among those that are
+    /// left.
+    fn oldest_copies(
+        &self,
+        node: NodeId,
+        delivery: &Delivered,
+        is_taken: &[bool],
+    ) -> Result<Vec<usize>, Impossible> {
+        let mut indices = Vec::new();
+        let mut senders = BTreeSet::new();
+        for (index, copy) in self.copies.iter().enumerate() {
+            let has_sender = delivery.from.is_none_or(|from| copy.from == from);
+            if !is_taken[index] && has_sender && copy.to == node && copy.fact == delivery.fact {
+                indices.push(index);
+                senders.insert(copy.from);
             }
         }
-        let rest = Channels { copies: of(false).map(|(copy, _)| copy.clone()).collect() };
-        let delivered = of(true).map(|(copy, _)| Delivered {
-            fact: copy.fact.clone(),
-            from: Some(copy.channel.0),
-            copies: 1,
-        });
-        let delivered = ScheduledStep::of(step.node, delivered).deliver;
-        Ok((rest, delivered))
+
+        let wanted = delivery.copies;
+        let in_flight = indices.len() as u64;
+        if in_flight < wanted {
+            return Err(Impossible::NotInFlight { fact: delivery.fact.clone(), wanted, in_flight });
+        }
+        if wanted < in_flight && senders.len() > 1 {
+            return Err(Impossible::SeveralSenders { fact: delivery.fact.clone() });
+        }
+
+        indices.truncate(wanted as usize);
+        Ok(indices)
     }
 
     /// Returns the messages in flight by channel.
     pub fn contents(&self) -> Contents {
         let mut by_step: BTreeMap<Channel, BTreeMap<u64, BTreeSet<Fact>>> = BTreeMap::new();
         for copy in &self.copies {
-            let channel = by_step.entry(copy.channel).or_default();
-            channel.entry(copy.sent).or_default().insert(copy.fact.clone());
+            let channel = by_step.entry(copy.channel()).or_default();
+            channel.entry(copy.position).or_default().insert(copy.fact.clone());
         }
         by_step
             .into_iter()
             .map(|(channel, steps)| (channel, steps.into_values().collect()))
             .collect()
     }
-}
-
-/// Whether one copy was sent in an earlier step than another on the same channel.
-fn is_before(one: &Copy, other: &Copy) -> bool {
-    one.channel == other.channel && one.sent < other.sent
 }

@@ -23,8 +23,10 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
                 Fault::Restart => &mut left.restarts,
                 Fault::Crash(_) => &mut left.crashes,
             };
-            let fewer = limit.checked_sub(1).filter(|_| program.faults.allow(step.node));
-            *limit = fewer.ok_or_else(|| ClaimError::FaultNotAllowed(step.node, fault.clone()))?;
+            if *limit == 0 || !program.faults.allow(step.node) {
+                return Err(ClaimError::FaultNotAllowed(step.node, fault.clone()));
+            }
+            *limit -= 1;
         }
     }
     Ok(())
@@ -35,8 +37,8 @@ pub fn check_faults(program: &Program, schedule: &Schedule) -> Result<(), ClaimE
 ///
 /// Each node must get the same inputs from `may` rules in both runs.
 ///
-/// With `choice`, the runs must have the same choices and no crash. Otherwise, exactly one of them
-/// must have faults. Such a pair shows that the faults change the outcome. That no other run
+/// With `choice`, the runs must have the same choices and no crash, unless exactly one of them
+/// has faults. Such a pair shows that the faults change the outcome. That no other run
 /// without faults has the same outcome is a claim about all runs, which only a search can check.
 ///
 /// # Errors
@@ -46,34 +48,42 @@ pub fn check_divergence(
     fact: &LocatedFact,
     runs: [&LassoRun; 2],
 ) -> Result<(), ClaimError> {
-    if let Some((_, claimed)) =
-        runs.into_iter().zip([true, false]).find(|(run, claimed)| run.holds(fact) != *claimed)
-    {
-        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed });
+    let [holding, lacking] = runs;
+    if !holding.holds(fact) {
+        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed: true });
     }
-    let is_by_faults = runs[0].has_faults() != runs[1].has_faults();
+    if lacking.holds(fact) {
+        return Err(ClaimError::Otherwise { fact: fact.clone(), claimed: false });
+    }
+
+    // The program must promise that these two runs agree on this fact.
+    let only_one_has_faults = holding.has_faults() != lacking.has_faults();
     let relation = &fact.fact.relation;
-    let is_compared =
-        program.outputs.contains(relation) || (is_by_faults && program.choices.contains(relation));
+    let is_compared = program.outputs.contains(relation)
+        || (only_one_has_faults && program.choices.contains(relation));
     if !program.asks_for_outcome() || !is_compared {
         return Err(ClaimError::NotCompared(*relation));
     }
-    if runs[0].inputs(program) != runs[1].inputs(program) {
+    if holding.inputs(program) != lacking.inputs(program) {
         return Err(ClaimError::OtherInputs);
     }
-    if runs[1].crashed().contains(&fact.node) {
+    if lacking.crashed().contains(&fact.node) {
         return Err(ClaimError::Crashed(fact.node));
     }
-    if program.choices.is_empty() || is_by_faults {
+
+    // A `choice` must not excuse the difference.
+    if program.choices.is_empty() || only_one_has_faults {
         return Ok(());
     }
     if let Some(node) = runs.iter().find_map(|run| run.crashed().pop_first()) {
         return Err(ClaimError::Crashed(node));
     }
-    let [one, other] = runs.map(|run| run.ultimate_of(&program.choices));
-    one.symmetric_difference(&other)
-        .next()
-        .map_or(Ok(()), |choice| Err(ClaimError::OtherChoice(choice.clone())))
+    let holding_choices = holding.ultimate_of(&program.choices);
+    let lacking_choices = lacking.ultimate_of(&program.choices);
+    match holding_choices.symmetric_difference(&lacking_choices).next() {
+        Some(choice) => Err(ClaimError::OtherChoice(choice.clone())),
+        None => Ok(()),
+    }
 }
 
 impl LassoRun {
@@ -89,9 +99,9 @@ impl LassoRun {
 
     /// Returns the inputs of the run, like [`Schedule::inputs`].
     pub fn inputs(&self, program: &Program) -> Vec<LocatedFact> {
-        let taking = self.records.iter().filter(|record| record.input.is_some());
-        Schedule { stem: taking.map(|record| record.scheduled()).collect(), cycle: Vec::new() }
-            .inputs(program)
+        let with_input = self.records.iter().filter(|record| record.input.is_some());
+        let stem = with_input.map(|record| record.scheduled()).collect();
+        Schedule { stem, cycle: Vec::new() }.inputs(program)
     }
 
     /// Returns whether some step of the run has a fault.

@@ -22,8 +22,9 @@ use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
-/// Which runs can explain a log.
+/// What is known about how a log was written, which limits the runs that can explain it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: LogGuarantees
 pub struct Options {
     /// Whether the lines of all nodes together are in the order in which the steps were taken.
     pub ordered: bool,
@@ -41,6 +42,7 @@ pub struct Options {
 
 /// A fault that ends a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: LoggedFault
 pub enum Ending {
     /// The node starts again.
     Restart,
@@ -76,6 +78,7 @@ impl LoggedStep {
     }
 
     /// Returns the number of the last line about the step. Answers name the step by this line.
+    // RENAME: last_line
     pub fn line(&self) -> usize {
         self.lines[self.lines.len() - 1].0
     }
@@ -104,40 +107,52 @@ impl LoggedStep {
         program: &Program,
         options: Options,
     ) -> BTreeSet<LocatedFact> {
-        let others = record
-            .sent
-            .difference(&self.sent)
-            .filter(|_| options.has_sends && !self.is_only_ending());
+        if !options.has_sends || self.is_only_ending() {
+            return BTreeSet::new();
+        }
+        let others = record.sent.difference(&self.sent);
         others.filter(|message| program.is_message(message.fact.relation)).cloned().collect()
     }
 
     /// Returns whether a step is as the log says. The run must have the inputs.
     pub fn is_shown_by(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
+        if self.node != record.node || !self.matches_deliveries(record, program, options) {
+            return false;
+        }
+
         // Inputs that merge occur in the step only as their join.
         let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
-        let has_all =
-            |received: &Vec<Fact>| {
-                let arrives = record
-                    .delivered
-                    .iter()
-                    .flat_map(|one| std::iter::repeat_n(&one.fact, one.copies as usize));
-                received.iter().eq(arrives
-                    .filter(|fact| !program.is_timer(fact.relation) || received.contains(fact)))
-            };
-        let mut fired = record.delivered.iter().filter(|one| program.is_timer(one.fact.relation));
-        let is_received =
-            |fact: &Fact| self.received.as_ref().is_some_and(|received| received.contains(fact));
-        let ends = |ending| match ending {
-            Ending::Restart => record.faults.contains(&Fault::Restart),
-            Ending::Crash => record.crashes(),
+        let has_inputs = self.input.difference(&record.derived).all(merges);
+        let has_ending = match self.ending {
+            Some(Ending::Restart) => record.faults.contains(&Fault::Restart),
+            Some(Ending::Crash) => record.crashes(),
+            None => true,
         };
-        self.node == record.node
-            && self.received.as_ref().is_none_or(has_all)
-            && (!options.has_timers || fired.all(|timer| is_received(&timer.fact)))
-            && self.input.difference(&record.derived).all(merges)
+
+        has_inputs
+            && has_ending
             && self.holds.is_subset(&record.derived)
             && self.unsent(record).is_empty()
             && self.unlogged(record, program, options).is_empty()
-            && self.ending.is_none_or(ends)
+    }
+
+    /// Whether the step receives the logged messages, and besides them only timers that the log may
+    /// leave out.
+    fn matches_deliveries(&self, record: &StepRecord, program: &Program, options: Options) -> bool {
+        let logged = self.received.as_deref().unwrap_or_default();
+        let is_unlogged_timer =
+            |fact: &Fact| program.is_timer(fact.relation) && !logged.contains(fact);
+        if options.has_timers
+            && record.delivered.iter().any(|delivery| is_unlogged_timer(&delivery.fact))
+        {
+            return false;
+        }
+
+        let copies = record
+            .delivered
+            .iter()
+            .filter(|delivery| !is_unlogged_timer(&delivery.fact))
+            .flat_map(|delivery| std::iter::repeat_n(&delivery.fact, delivery.copies as usize));
+        self.received.is_none() || copies.eq(logged)
     }
 }

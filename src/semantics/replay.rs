@@ -1,5 +1,5 @@
 //! Checks claims about runs. Is a lasso a fair run, and which facts become permanently true in it?
-//! Does a finite schedule violate a `never` relation?
+//! [`crate::violation`] and [`crate::divergence`] build on these answers.
 //!
 //! A lasso is a schedule that runs its first steps (the stem) once and then repeats a loop forever.
 //!
@@ -132,26 +132,34 @@ pub fn replay(
     budget: &Budget,
 ) -> Result<Vec<StepRecord>, ImpossibleStep> {
     let mut simulation = Simulation::new(program, budget);
-    take(&mut simulation, schedule.steps(), 0)
+    take_steps(&mut simulation, schedule.steps(), 0)
 }
 
 /// Takes steps of a schedule. `first` is the index of the first one.
-pub(crate) fn take<'s>(
+pub(crate) fn take_steps<'s>(
     simulation: &mut Simulation<'_>,
     steps: impl Iterator<Item = &'s ScheduledStep>,
     first: usize,
 ) -> Result<Vec<StepRecord>, ImpossibleStep> {
-    steps
-        .enumerate()
-        .map(|(i, step)| {
-            simulation.deliver(step).map_err(|why| ImpossibleStep {
-                index: first + i,
-                node: step.node,
-                step: simulation.steps_taken(step.node) + 1,
-                why,
-            })
-        })
-        .collect()
+    (first..).zip(steps).map(|(index, step)| take_step(simulation, step, index)).collect()
+}
+
+/// Takes the step of a schedule that has this index.
+pub(crate) fn take_step(
+    simulation: &mut Simulation<'_>,
+    step: &ScheduledStep,
+    index: usize,
+) -> Result<StepRecord, ImpossibleStep> {
+    simulation.deliver(step).map_err(|why| impossible_step(simulation, step.node, index, why))
+}
+
+fn impossible_step(
+    simulation: &Simulation<'_>,
+    node: NodeId,
+    index: usize,
+    why: Impossible,
+) -> ImpossibleStep {
+    ImpossibleStep { index, node, step: simulation.steps_taken(node) + 1, why }
 }
 
 /// Checks that a schedule is a fair run, which runs the stem once and the loop forever.
@@ -167,15 +175,20 @@ pub fn check_lasso(
 }
 
 /// Like [`check_lasso`], with an existing simulation that is reset first.
+// RENAME: check_lasso_in
 pub fn lasso(simulation: &mut Simulation<'_>, schedule: &Schedule) -> Result<LassoRun, LassoError> {
     if schedule.cycle.is_empty() {
         return Err(LassoError::NoLoop);
     }
+
     simulation.restart();
     let program = simulation.program();
-    let mut records = take(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
+    let mut records =
+        take_steps(simulation, schedule.stem.iter(), 0).map_err(LassoError::Impossible)?;
     let stem = records.len();
-    let Cycle { start, end, repeated } = fair_cycle(simulation, &schedule.cycle, stem, true)?;
+    let Cycle { start, end, repeated } =
+        fair_cycle(simulation, &schedule.cycle, stem, LoopKind::Main)?;
+
     let ultimate =
         program.node_ids().flat_map(|node| always_derived(program, node, &repeated)).collect();
     records.extend(repeated);
@@ -189,98 +202,128 @@ struct Cycle {
     repeated: Vec<StepRecord>,
 }
 
+/// The two kinds of loops in a schedule.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LoopKind {
+    /// The loop that the run repeats forever.
+    Main,
+    /// A loop that shows that the system could wait for a timer forever. Timers neither can nor
+    /// have to fire in it, and history may grow.
+    Waiting,
+}
+
 /// Takes the steps of a loop, and checks that repeating them is fair. `first` is the index of the
-/// first step. Without `fires_timers`, this is a waiting loop, in which timers neither can nor have
-/// to fire, and history may grow.
+/// first step.
 fn fair_cycle(
     simulation: &mut Simulation<'_>,
     steps: &[ScheduledStep],
     first: usize,
-    fires_timers: bool,
+    kind: LoopKind,
 ) -> Result<Cycle, LassoError> {
     let program = simulation.program();
     let live: Vec<NodeId> =
         program.node_ids().filter(|&node| !simulation.has_crashed(node)).collect();
-    if let Some(&node) = live.iter().find(|&&node| !simulation.is_past_events(node)) {
-        let (due, taken) = (simulation.last_event(node), simulation.steps_taken(node));
-        return Err(if taken < due {
-            LassoError::EventDue { node, due, taken }
-        } else {
-            LassoError::Boots(node)
-        });
+    for &node in &live {
+        check_past_events(simulation, node)?;
     }
+
     let start = Boundary::of(simulation);
-    let mut must_return = !fires_timers;
     let mut repeated = Vec::new();
-    // For each node, the obligations that all its steps have passed over. Only its own steps change
-    // what it can do.
-    let mut ignored: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
+    // For each node, the offers of `must` rules that all its steps have passed over. Only its own
+    // steps change what it can do.
+    let mut passed_over: BTreeMap<NodeId, Vec<Fact>> = BTreeMap::new();
     for (index, step) in (first..).zip(steps) {
-        let node = step.node;
-        let open = simulation.obligations(node).map_err(|error| {
-            let step = simulation.steps_taken(node) + 1;
-            LassoError::Impossible(ImpossibleStep {
-                index,
-                node,
-                step,
-                why: Impossible::Eval(error),
-            })
+        let offered = simulation.obligations(step.node).map_err(|error| {
+            let why = Impossible::Eval(error);
+            LassoError::Impossible(impossible_step(simulation, step.node, index, why))
         })?;
-        let ignored = ignored.entry(node).or_insert_with(|| open.clone());
-        ignored.retain(|offer| open.contains(offer) && step.input.as_ref() != Some(offer));
-        let mut timely = Ok(());
-        if program.environment.timely
-            && step.deliver.iter().any(|one| program.is_timer(one.fact.relation))
-        {
-            timely = if fires_timers {
-                check_timely(simulation, step)
-            } else {
-                Err(LassoError::FiresTimer)
-            };
-            must_return = true;
-        }
-        repeated.extend(
-            take(simulation, std::iter::once(step), index).map_err(LassoError::Impossible)?,
-        );
-        timely?;
+        let offers = passed_over.entry(step.node).or_insert_with(|| offered.clone());
+        offers.retain(|offer| offered.contains(offer) && step.input.as_ref() != Some(offer));
+
+        // `timely` is about the state before the step, but an impossible step is reported first.
+        let timeliness = check_timely(simulation, step, kind);
+        repeated.push(take_step(simulation, step, index).map_err(LassoError::Impossible)?);
+        timeliness?;
     }
     let end = Boundary::of(simulation);
-    check_repetition(program, [&start, &end], &repeated)?;
-    if fires_timers && repeated.iter().any(|record| !record.recorded.is_empty()) {
+
+    check_repetition(program, &start, &end, &repeated)?;
+    if kind == LoopKind::Main && repeated.iter().any(|record| !record.recorded.is_empty()) {
         return Err(LassoError::Changes(HISTORY));
     }
-    if must_return && (start.buffer != end.buffer || start.channels != end.channels) {
+    let needs_same_messages =
+        kind == LoopKind::Waiting || steps.iter().any(|step| fires_timely_timer(program, step));
+    if needs_same_messages && (start.buffer != end.buffer || start.channels != end.channels) {
         return Err(LassoError::Changes("the messages in flight, on which `timely` depends"));
     }
-    check_fairness(program, &live, &end, &repeated, fires_timers)?;
-    let starved =
-        ignored.iter().find_map(|(&node, offers)| Some((node, program.input_of(offers.first()?))));
-    match starved {
-        Some((node, fact)) => Err(LassoError::StepStarved(LocatedFact { node, fact })),
-        None => Ok(Cycle { start, end, repeated }),
+
+    check_fair_to_nodes(program, &live, &repeated)?;
+    check_fair_to_messages(program, &end, &repeated, kind)?;
+    for (node, offers) in passed_over {
+        if let Some(offer) = offers.first() {
+            let fact = program.input_of(offer);
+            return Err(LassoError::StepStarved(LocatedFact { node, fact }));
+        }
     }
+    Ok(Cycle { start, end, repeated })
+}
+
+/// Checks that no further step of a node gets facts that come only once.
+fn check_past_events(simulation: &Simulation<'_>, node: NodeId) -> Result<(), LassoError> {
+    let due = simulation.last_event(node);
+    let taken = simulation.steps_taken(node);
+    if taken < due {
+        return Err(LassoError::EventDue { node, due, taken });
+    }
+    if simulation.boots(node) {
+        return Err(LassoError::Boots(node));
+    }
+    Ok(())
+}
+
+fn fires_timely_timer(program: &Program, step: &ScheduledStep) -> bool {
+    program.environment.timely
+        && step.deliver.iter().any(|delivery| program.is_timer(delivery.fact.relation))
 }
 
 /// Checks that `timely` allows the timers of the next step to fire. The simulation stays as it was.
-fn check_timely(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Result<(), LassoError> {
+fn check_timely(
+    simulation: &mut Simulation<'_>,
+    step: &ScheduledStep,
+    kind: LoopKind,
+) -> Result<(), LassoError> {
     let program = simulation.program();
-    let mut early: Vec<&Delivered> =
-        step.deliver.iter().filter(|one| program.is_timer(one.fact.relation)).collect();
+    if !fires_timely_timer(program, step) {
+        return Ok(());
+    }
+    if kind == LoopKind::Waiting {
+        return Err(LassoError::FiresTimer);
+    }
+
+    // A waiting loop justifies each timer that it does not cancel.
+    let delivered = step.deliver.iter().map(|delivery| &delivery.fact);
+    let mut unjustified: Vec<&Fact> =
+        delivered.filter(|fact| program.is_timer(fact.relation)).collect();
     for steps in &step.waiting_loops {
         let before = simulation.moment();
-        let checked = fair_cycle(simulation, steps, 0, false);
+        let waiting_loop = fair_cycle(simulation, steps, 0, LoopKind::Waiting);
         simulation.rewind(before);
-        let repeated = checked.map_err(LassoError::in_waiting_loop)?.repeated;
-        early.retain(|timer| {
-            repeated.iter().any(|one| one.node == step.node && one.cancelled.contains(&timer.fact))
+        let records = waiting_loop.map_err(LassoError::in_waiting_loop)?.repeated;
+        unjustified.retain(|timer| {
+            steps_of(&records, step.node).any(|record| record.cancelled.contains(timer))
         });
     }
-    match early.first().filter(|_| !simulation.is_quiet()) {
-        Some(timer) => {
-            Err(LassoError::Untimely(LocatedFact { node: step.node, fact: timer.fact.clone() }))
-        }
-        None => Ok(()),
+
+    if let Some(&timer) = unjustified.first()
+        && !simulation.is_quiet()
+    {
+        return Err(LassoError::Untimely(LocatedFact { node: step.node, fact: timer.clone() }));
     }
+    Ok(())
+}
+
+fn steps_of(records: &[StepRecord], node: NodeId) -> impl Iterator<Item = &StepRecord> {
+    records.iter().filter(move |record| record.node == node)
 }
 
 /// The state of a run at the start or the end of its loop.
@@ -308,7 +351,8 @@ impl Boundary {
 /// Checks that the steps between two boundaries can repeat forever.
 fn check_repetition(
     program: &Program,
-    [start, end]: [&Boundary; 2],
+    start: &Boundary,
+    end: &Boundary,
     repeated: &[StepRecord],
 ) -> Result<(), LassoError> {
     for ((node, before), after) in program.node_ids().zip(&start.carried).zip(&end.carried) {
@@ -318,23 +362,21 @@ fn check_repetition(
             return Err(LassoError::StateDiffers { node, gained, lost });
         }
     }
+
     if let Some(record) = repeated.iter().find(|record| !record.faults.is_empty()) {
         return Err(LassoError::FaultInLoop(record.node));
     }
-    let changes = [
-        (start.timers != end.timers, "which timers are set"),
-        (start.inputs != end.inputs, "how often a `may` rule can still be applied"),
-    ];
-    if let Some((_, what)) = changes.into_iter().find(|(differs, _)| *differs) {
-        return Err(LassoError::Changes(what));
+    if start.timers != end.timers {
+        return Err(LassoError::Changes("which timers are set"));
     }
-    for (message, &copies) in start
-        .buffer
-        .iter()
-        .filter(|(message, _)| program.connection(message.fact.relation).is_none())
-    {
+    if start.inputs != end.inputs {
+        return Err(LassoError::Changes("how often a `may` rule can still be applied"));
+    }
+
+    for (message, &copies) in &start.buffer {
+        let is_unordered = program.connection(message.fact.relation).is_none();
         let left = end.buffer.get(message).copied().unwrap_or(0);
-        if left < copies {
+        if is_unordered && left < copies {
             return Err(LassoError::BufferShrinks {
                 message: message.clone(),
                 start: copies,
@@ -342,53 +384,65 @@ fn check_repetition(
             });
         }
     }
-    repeats_in_order(program, &start.channels, &end.channels, repeated)
+    check_channels_repeat(program, &start.channels, &end.channels, repeated)
 }
 
-/// Checks that a loop is fair to the running nodes and to the messages at its end, and with
-/// `fires_timers` to timers.
-fn check_fairness(
+/// Checks that each running node takes a step in the loop, and with `drift`, equally many.
+fn check_fair_to_nodes(
     program: &Program,
     live: &[NodeId],
-    end: &Boundary,
     repeated: &[StepRecord],
-    fires_timers: bool,
 ) -> Result<(), LassoError> {
-    let steps = |node: NodeId| repeated.iter().filter(move |record| record.node == node);
-    if let Some(&node) = live.iter().find(|&&node| steps(node).count() == 0) {
+    let step_count = |node| steps_of(repeated, node).count();
+    if let Some(&node) = live.iter().find(|&&node| step_count(node) == 0) {
         return Err(LassoError::NodeStarved(node));
     }
     if program.delivery.drift.is_some()
-        && let Some(&node) =
-            live.iter().find(|&&node| steps(node).count() != steps(live[0]).count())
+        && let Some(&node) = live.iter().find(|&&node| step_count(node) != step_count(live[0]))
     {
         return Err(LassoError::Drifts(live[0], node));
     }
-    let draws = |&(from, to, connection): &Channel| {
-        let is_on = |fact: &Fact| program.connection(fact.relation) == Some(connection);
-        let is_from =
-            |delivered: &Delivered| delivered.from == Some(from) && is_on(&delivered.fact);
-        steps(to).any(|record| record.delivered.iter().any(is_from))
-    };
-    if let Some(&(from, to, _)) = end.channels.keys().find(|channel| !draws(channel)) {
-        return Err(LassoError::ChannelStarved { from, to });
-    }
-    let is_starved = |LocatedFact { node, fact }: &&LocatedFact| {
-        let ends = |record: &StepRecord| {
-            record.delivered.iter().any(|one| one.fact == *fact) || record.cancelled.contains(fact)
+    Ok(())
+}
+
+/// Checks that nothing that is in flight at the end of the loop stays there forever.
+fn check_fair_to_messages(
+    program: &Program,
+    end: &Boundary,
+    repeated: &[StepRecord],
+    kind: LoopKind,
+) -> Result<(), LassoError> {
+    let deliveries_to = |node| steps_of(repeated, node).flat_map(|record| &record.delivered);
+
+    for &(from, to, connection) in end.channels.keys() {
+        let is_on_channel = |delivery: &Delivered| {
+            delivery.from == Some(from)
+                && program.connection(delivery.fact.relation) == Some(connection)
         };
-        let must_arrive = fires_timers || !program.is_timer(fact.relation);
-        must_arrive && program.connection(fact.relation).is_none() && !steps(*node).any(ends)
-    };
-    end.buffer
-        .keys()
-        .find(is_starved)
-        .map_or(Ok(()), |message| Err(LassoError::MessageStarved(message.clone())))
+        if !deliveries_to(to).any(is_on_channel) {
+            return Err(LassoError::ChannelStarved { from, to });
+        }
+    }
+
+    for message in end.buffer.keys() {
+        let LocatedFact { node, fact } = message;
+        let is_ordered = program.connection(fact.relation).is_some();
+        let may_wait = kind == LoopKind::Waiting && program.is_timer(fact.relation);
+        if is_ordered || may_wait {
+            continue;
+        }
+        let is_delivered = deliveries_to(*node).any(|delivery| delivery.fact == *fact);
+        let is_cancelled = steps_of(repeated, *node).any(|record| record.cancelled.contains(fact));
+        if !is_delivered && !is_cancelled {
+            return Err(LassoError::MessageStarved(message.clone()));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that a loop over ordered channels can repeat forever. The documentation of this module
 /// has the proof.
-fn repeats_in_order(
+fn check_channels_repeat(
     program: &Program,
     before: &Contents,
     after: &Contents,
@@ -396,19 +450,31 @@ fn repeats_in_order(
 ) -> Result<(), LassoError> {
     let channels: BTreeSet<Channel> = before.keys().chain(after.keys()).copied().collect();
     for channel @ (from, to, connection) in channels {
-        let at = |contents: &Contents| contents.get(&channel).cloned().unwrap_or_default();
-        let is_on = |message: &&LocatedFact| {
+        let start = before.get(&channel).cloned().unwrap_or_default();
+        let end = after.get(&channel).cloned().unwrap_or_default();
+        if start == end {
+            continue;
+        }
+
+        let is_on_channel = |message: &&LocatedFact| {
             message.node == to && program.connection(message.fact.relation) == Some(connection)
         };
-        let (start, end) = (at(before), at(after));
-        let sent = repeated.iter().filter(|record| record.node == from).filter_map(|record| {
-            let set: BTreeSet<Fact> =
-                record.sent.iter().filter(is_on).map(|message| message.fact.clone()).collect();
-            (!set.is_empty()).then_some(set)
-        });
-        let sets: BTreeSet<BTreeSet<Fact>> =
-            start.iter().chain(&end).cloned().chain(sent).collect();
-        if start != end && !(sets.len() == 1 && start.len() <= end.len()) {
+        let mut distinct_sets: BTreeSet<BTreeSet<Fact>> =
+            start.iter().chain(&end).cloned().collect();
+        for record in steps_of(repeated, from) {
+            let sent: BTreeSet<Fact> = record
+                .sent
+                .iter()
+                .filter(is_on_channel)
+                .map(|message| message.fact.clone())
+                .collect();
+            if !sent.is_empty() {
+                distinct_sets.insert(sent);
+            }
+        }
+
+        let grows_uniformly = distinct_sets.len() == 1 && start.len() <= end.len();
+        if !grows_uniformly {
             return Err(LassoError::ChannelDiffers { from, to });
         }
     }
@@ -418,7 +484,7 @@ fn repeats_in_order(
 /// Returns the facts that hold in every step of a node. For a cell that merges, this is the
 /// greatest value that is below its value in every step, if its type has such values (lattices §3).
 fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Vec<LocatedFact> {
-    let mut steps = records.iter().filter(|record| record.node == node);
+    let mut steps = steps_of(records, node);
     let first = steps.next().map(|record| record.derived.clone()).unwrap_or_default();
     let common = steps.fold(first, |common, record| {
         common.into_iter().filter_map(|fact| still_true(program, fact, &record.derived)).collect()
@@ -431,10 +497,12 @@ fn still_true(program: &Program, fact: Fact, facts: &BTreeSet<Fact>) -> Option<F
     if facts.contains(&fact) {
         return Some(fact);
     }
+
     let lattice = program.relation(fact.relation).outcome_lattice()?;
     let (value, cell) = fact.values.split_last()?;
-    let same = |other: &&Fact| other.relation == fact.relation && other.values.starts_with(cell);
-    let other = facts.iter().find(same)?.values.last()?;
+    let is_same_cell =
+        |other: &&Fact| other.relation == fact.relation && other.values.starts_with(cell);
+    let other = facts.iter().find(is_same_cell)?.values.last()?;
     let values = cell.iter().copied().chain([lattice.meet(*value, *other)?]).collect();
     Some(Fact { relation: fact.relation, values })
 }
@@ -455,6 +523,7 @@ pub fn check_claim(
 }
 
 /// Like [`check_claim`], with an existing simulation that is reset first.
+// RENAME: check_claim_in
 pub fn claim(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,

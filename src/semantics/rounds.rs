@@ -6,7 +6,7 @@
 //! D(t)      = stratified fixpoint of the deductive rules over I(t), all nodes together
 //! carried   = what the inductive rules derive from D(t)
 //! sent(t)   = what the async rules derive from D(t)
-//! lost      = the part of sent(t) for which (sender, addressee, t) is omitted or the sender has crashed
+//! lost      = the part of sent(t) that is omitted, or whose sender has crashed
 //! ```
 
 pub mod global;
@@ -14,15 +14,17 @@ pub mod specification;
 
 use crate::budget::{Bound, Budget};
 use crate::eval::naive::Naive;
-use crate::eval::{EvalError, LocalStep};
+use crate::eval::{EvalError, LocalStep, StepResult};
 use crate::rounds::global::{BIG_NODE, Global};
 use crate::rounds::specification::{CrashMode, FaultSet, Specification};
-use dedalus::program::{Fact, NodeId, Program, RelationId, Value, When};
+pub use crate::snapshot::located;
+use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value, When};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
 /// A message that a node sends in a round.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: RoundMessage
 pub struct Sent {
     /// The sender.
     pub from: NodeId,
@@ -45,8 +47,9 @@ pub struct Round {
 
 /// A complete run and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: SynchronousRun
 pub struct Run {
-    /// Rounds 1 to EOT.
+    /// All rounds, from 1 to the last one that the specification has.
     pub rounds: Vec<Round>,
     /// The facts of each node's last step, and what the observer rules derive from them. The first
     /// value of each fact is its location.
@@ -55,6 +58,7 @@ pub struct Run {
 
 /// An error in a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: RoundError
 pub struct RunError {
     /// The round.
     pub round: u64,
@@ -75,8 +79,8 @@ impl Run {
     /// Returns the tuples of a relation in the outcome, including their locations. The result is
     /// empty if `relation` is `None`.
     pub fn tuples(&self, relation: Option<RelationId>) -> BTreeSet<Box<[Value]>> {
-        let of = self.outcome.iter().filter(|fact| Some(fact.relation) == relation);
-        of.map(|fact| fact.values.clone()).collect()
+        let rows = self.outcome.iter().filter(|fact| Some(fact.relation) == relation);
+        rows.map(|fact| fact.values.clone()).collect()
     }
 }
 
@@ -91,121 +95,152 @@ pub fn run(
     faults: &FaultSet,
     budget: &Budget,
 ) -> Result<Run, RunError> {
-    let stops = specification.crash_mode == CrashMode::Stops;
-    let mut rounds: Vec<Round> = Vec::new();
-    let mut observed: Vec<BTreeSet<Fact>> = Vec::new();
-    let mut carried: BTreeSet<Fact> = BTreeSet::new();
+    let mut simulation = RoundSimulation {
+        program,
+        global,
+        faults,
+        crash_mode: specification.crash_mode,
+        budget,
+        rounds: Vec::new(),
+        observed: Vec::new(),
+        carried: BTreeSet::new(),
+    };
+
     for time in 1..=specification.eot {
+        simulation.take_round(time)?;
+        let is_observed = time == specification.eot || global.observed_rounds.contains(&time);
+        let observed = if is_observed { simulation.observe(time)? } else { BTreeSet::new() };
+        simulation.observed.push(observed);
+    }
+    Ok(Run { rounds: simulation.rounds, outcome: simulation.observed.pop().unwrap_or_default() })
+}
+
+/// A synchronous run in progress. Rounds count from 1.
+struct RoundSimulation<'a> {
+    program: &'a Program,
+    global: &'a Global,
+    faults: &'a FaultSet,
+    crash_mode: CrashMode,
+    budget: &'a Budget,
+    rounds: Vec<Round>,
+    /// What the observer rules saw and derived after each round. Empty if no rule reads it.
+    observed: Vec<BTreeSet<Fact>>,
+    /// What the inductive rules have derived for the next round.
+    carried: BTreeSet<Fact>,
+}
+
+impl RoundSimulation<'_> {
+    fn take_round(&mut self, time: u64) -> Result<(), RunError> {
         let stopped =
             |bound| RunError { round: time, rule: None, error: EvalError::Stopped(bound) };
-        budget.check().map_err(stopped)?;
-        let steps = |node: NodeId| !(stops && faults.crashed(node, time));
-        let mut input = given(program, time);
-        input.extend(std::mem::take(&mut carried));
-        if let Some(before) = rounds.last() {
-            input.extend(
-                before
-                    .sent
-                    .iter()
-                    .filter(|sent| !sent.lost)
-                    .map(|sent| located(program, sent.to, &sent.fact)),
-            );
-        }
-        let at_node =
-            |fact: &Fact| fact.values.first().and_then(|&location| program.node_of(location));
-        input.retain(|fact| at_node(fact).is_none_or(steps));
-        for node in program.node_ids() {
-            let of = if steps(node) { global.stepping } else { global.stopped };
-            input.extend(
-                [of, global.network].map(|relation| alone(relation, program.node_value(node))),
-            );
-        }
-        input.extend(named(program, global, time, &rounds, &observed));
-        let round = global.round(time);
-        let outcome =
-            Naive::within(round, budget.clone()).step(BIG_NODE, &input).map_err(|error| {
-                RunError { round: time, rule: rule_of(error).map(|rule| global.span(rule)), error }
-            })?;
+        self.budget.check().map_err(stopped)?;
+        let input = self.take_input(time);
+        let result = self.evaluate(self.global.round(time), &input, time, Global::span)?;
+
+        // The translation carries a message as a fact that starts with its sender and addressee.
         let mut sent = BTreeSet::new();
-        for fact in outcome.next {
-            match global.arriving(fact.relation) {
-                None => {
-                    carried.insert(fact);
-                }
-                Some(relation) => {
-                    let node = |column: usize| program.node_of(fact.values[column]);
-                    let (Some(from), Some(to)) = (node(0), node(1)) else { continue };
-                    let lost = faults.loses(from, to, time);
-                    sent.insert(Sent {
-                        from,
-                        to,
-                        fact: Fact { relation, values: fact.values[2..].into() },
-                        lost,
-                    });
+        for fact in result.next {
+            let Some(relation) = self.global.arriving(fact.relation) else {
+                self.carried.insert(fact);
+                continue;
+            };
+            let Some(from) = self.program.node_of(fact.values[0]) else { continue };
+            let Some(to) = self.program.node_of(fact.values[1]) else { continue };
+            let fact = Fact { relation, values: fact.values[2..].into() };
+            sent.insert(Sent { from, to, fact, lost: self.faults.loses(from, to, time) });
+        }
+
+        self.rounds.push(Round { derived: result.derived, sent });
+        Ok(())
+    }
+
+    /// Returns the facts with which a round starts, and empties `carried`.
+    fn take_input(&mut self, time: u64) -> BTreeSet<Fact> {
+        let Self { program, global, .. } = *self;
+        let mut input = given(program, time);
+        input.append(&mut self.carried);
+        if let Some(previous) = self.rounds.last() {
+            let arriving = previous.sent.iter().filter(|message| !message.lost);
+            input.extend(arriving.map(|message| located(program, message.to, &message.fact)));
+        }
+        input.retain(|fact| self.node_of(fact).is_none_or(|node| self.takes_step(node, time)));
+
+        for node in program.node_ids() {
+            let status = if self.takes_step(node, time) { global.stepping } else { global.stopped };
+            input.insert(alone(status, program.node_value(node)));
+            input.insert(alone(global.network, program.node_value(node)));
+        }
+        input.extend(named(program, global, time, &self.rounds, &self.observed));
+        input
+    }
+
+    /// Returns what the observer rules see after the current round, and what they derive from it.
+    fn observe(&self, now: u64) -> Result<BTreeSet<Fact>, RunError> {
+        let Self { program, global, .. } = *self;
+
+        // They see the latest step of each node, which for a stopped node is in an earlier round.
+        let visible_round = |fact: &Fact| match self.node_of(fact) {
+            Some(node) => (1..=now).rfind(|&time| self.takes_step(node, time)),
+            None => Some(now),
+        };
+        let mut input = BTreeSet::new();
+        for (time, round) in (1..).zip(&self.rounds) {
+            let visible = round.derived.iter().filter(|fact| visible_round(fact) == Some(time));
+            input.extend(visible.cloned());
+        }
+
+        // Every node knows of every crash.
+        if let Some(relation) = global.crash {
+            for crash in self.faults.crashes() {
+                let node = program.node_value(crash.node);
+                let time = Value::Int(i64::try_from(crash.time).unwrap_or(i64::MAX));
+                for &observer in &program.nodes {
+                    input.insert(Fact { relation, values: [observer, node, time].into() });
                 }
             }
         }
-        let mut derived = outcome.derived;
-        derived.retain(|fact| (fact.relation.0 as usize) < program.relations.len());
-        rounds.push(Round { derived, sent });
-        if time == specification.eot || global.observed_rounds.contains(&time) {
-            observed.resize(time as usize, BTreeSet::new());
-            observed[time as usize - 1] =
-                observe(program, global, faults, stops, &rounds, &observed, budget)?;
-        }
-    }
-    Ok(Run { rounds, outcome: observed.pop().unwrap_or_default() })
-}
 
-/// Returns what the observer rules see after the last of `rounds`, and what they derive from it.
-fn observe(
-    program: &Program,
-    global: &Global,
-    faults: &FaultSet,
-    stops: bool,
-    rounds: &[Round],
-    observed: &[BTreeSet<Fact>],
-    budget: &Budget,
-) -> Result<BTreeSet<Fact>, RunError> {
-    let time = rounds.len() as u64;
-    let latest = |node: NodeId| {
-        let last = (1..=time).rev().find(|&t| !(stops && faults.crashed(node, t)));
-        last.map_or(0, |t| t as usize)
-    };
-    let mut input = BTreeSet::new();
-    for (at, round) in (1..).zip(rounds) {
-        let is_latest = |fact: &&Fact| {
-            let node = fact.values.first().and_then(|&location| program.node_of(location));
-            at == node.map_or(time as usize, latest)
-        };
-        input.extend(round.derived.iter().filter(is_latest).cloned());
-    }
-    if let Some(relation) = global.crash {
-        for crash in faults.crashes() {
-            let of = |&observer: &Value| {
-                let time = Value::Int(i64::try_from(crash.time).unwrap_or(i64::MAX));
-                Fact { relation, values: [observer, program.node_value(crash.node), time].into() }
-            };
-            input.extend(program.nodes.iter().map(of));
+        input.extend(named(program, global, now, &self.rounds, &self.observed));
+        for &node in &program.nodes {
+            input.insert(alone(global.stepping, node));
+            input.insert(alone(global.network, node));
         }
+        Ok(self.evaluate(global.observing(now), &input, now, Global::observer_span)?.derived)
     }
-    input.extend(named(program, global, time, rounds, observed));
-    input.extend(
-        program
-            .nodes
-            .iter()
-            .flat_map(|&node| [global.stepping, global.network].map(|of| alone(of, node))),
-    );
-    let rules = global.observing(time);
-    let outcome = Naive::within(rules, budget.clone()).step(BIG_NODE, &input).map_err(|error| {
-        RunError { round: time, rule: rule_of(error).map(|rule| global.observer_span(rule)), error }
-    })?;
-    let mut derived = outcome.derived;
-    derived.retain(|fact| (fact.relation.0 as usize) < program.relations.len());
-    Ok(derived)
+
+    /// Takes a step of translated rules, and drops the derived facts of the translation's own
+    /// relations. `span_of` finds the source of a rule that fails.
+    fn evaluate(
+        &self,
+        rules: &Program,
+        input: &BTreeSet<Fact>,
+        round: u64,
+        span_of: fn(&Global, RuleId) -> Span,
+    ) -> Result<StepResult, RunError> {
+        let mut evaluator = Naive::within(rules, self.budget.clone());
+        let mut result = evaluator.step(BIG_NODE, input).map_err(|error| {
+            let rule = match error {
+                EvalError::RuntimeError { rule, .. } => Some(span_of(self.global, rule)),
+                _ => None,
+            };
+            RunError { round, rule, error }
+        })?;
+        result.derived.retain(|fact| fact.relation.index() < self.program.relations.len());
+        Ok(result)
+    }
+
+    fn takes_step(&self, node: NodeId, time: u64) -> bool {
+        self.crash_mode != CrashMode::Stops || !self.faults.crashed(node, time)
+    }
+
+    /// Returns the location of a fact, unless that is outside the network.
+    fn node_of(&self, fact: &Fact) -> Option<NodeId> {
+        self.program.node_of(*fact.values.first()?)
+    }
 }
 
 /// Returns the static facts and the events of a round. Facts of the built-in relation are static.
+// RENAME: given_facts
 pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
     let due = program
         .facts
@@ -213,29 +248,32 @@ pub fn given(program: &Program, time: u64) -> BTreeSet<Fact> {
         .filter(|initial| matches!(initial.when, When::Always) || initial.when == When::Step(time));
     let mut facts: BTreeSet<Fact> =
         due.map(|initial| located(program, initial.node, &initial.fact)).collect();
-    for (relation, _) in (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin) {
-        for &at in &program.nodes {
+
+    for (relation, declared) in RelationId::enumerate(&program.relations) {
+        if !declared.builtin {
+            continue;
+        }
+        for &location in &program.nodes {
             facts.extend(
-                program.nodes.iter().map(|&node| Fact { relation, values: [at, node].into() }),
+                program
+                    .nodes
+                    .iter()
+                    .map(|&node| Fact { relation, values: [location, node].into() }),
             );
         }
     }
     facts
 }
 
-/// Adds the location to a fact, as its first value.
-pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
-    let values =
-        std::iter::once(program.node_value(node)).chain(fact.values.iter().copied()).collect();
-    Fact { relation: fact.relation, values }
-}
-
+/// Returns a fact with one column.
+// RENAME: unary_fact
 pub fn alone(relation: RelationId, value: Value) -> Fact {
     Fact { relation, values: [value].into() }
 }
 
 /// Returns the facts of earlier rounds that rules read by round number. For observer relations,
 /// these are the facts observed in that round.
+// RENAME: earlier_round_facts
 pub fn named(
     program: &Program,
     global: &Global,
@@ -245,16 +283,15 @@ pub fn named(
 ) -> BTreeSet<Fact> {
     let mut facts = BTreeSet::new();
     for (relation, time, copy) in global.copies().filter(|&(_, time, _)| (1..now).contains(&time)) {
-        let at = time as usize - 1;
+        let index = time as usize - 1;
         let observer = program.relation(relation).observer;
-        let held =
-            if observer { observed.get(at) } else { rounds.get(at).map(|round| &round.derived) };
-        let of = held.into_iter().flatten().filter(|fact| fact.relation == relation);
-        facts.extend(of.map(|fact| Fact { relation: copy, values: fact.values.clone() }));
+        let held = if observer {
+            observed.get(index)
+        } else {
+            rounds.get(index).map(|round| &round.derived)
+        };
+        let rows = held.into_iter().flatten().filter(|fact| fact.relation == relation);
+        facts.extend(rows.map(|fact| Fact { relation: copy, values: fact.values.clone() }));
     }
     facts
-}
-
-fn rule_of(error: EvalError) -> Option<dedalus::program::RuleId> {
-    if let EvalError::RuntimeError { rule, .. } = error { Some(rule) } else { None }
 }

@@ -1,4 +1,5 @@
-//! Simulates one run step by step, as semantics §2 defines it.
+//! Simulates one run step by step, as semantics §2 defines it. In a step of node x, with the
+//! multiset m of delivered messages:
 //!
 //! ```text
 //! I         = static(x) ∪ events(x, step) ∪ carried(x) ∪ set(m)
@@ -19,7 +20,7 @@ use crate::eval::naive::Naive;
 use crate::eval::{EvalError, LocalStep, StepResult};
 use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Order, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
-use environment::Sent;
+use environment::AsyncEffects;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -75,10 +76,14 @@ impl StepRecord {
     /// Returns the number of copies of a sent message that are in flight after the step: usually 1,
     /// and 0 if a fault loses the message.
     pub fn copies(&self, message: &LocatedFact) -> u64 {
-        let has = |affects: fn(&Fault, &LocatedFact) -> bool| {
-            message.node != self.node && self.faults.iter().any(|fault| affects(fault, message))
-        };
-        if has(Fault::loses) { 0 } else { 1 + u64::from(has(Fault::doubles)) }
+        // A message of a node to itself does not pass through the network.
+        if message.node == self.node {
+            return 1;
+        }
+        if self.faults.iter().any(|fault| fault.loses(message)) {
+            return 0;
+        }
+        if self.faults.iter().any(|fault| fault.doubles(message)) { 2 } else { 1 }
     }
 
     /// Returns whether the node crashes in the step.
@@ -89,6 +94,7 @@ impl StepRecord {
 
 /// The reason why a step cannot be taken. The simulation then stays as it was.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: StepError
 pub enum Impossible {
     /// The step delivers more copies of a message than are in flight.
     NotInFlight {
@@ -154,6 +160,7 @@ impl Impossible {
 struct NodeState {
     steps: u64,
     carried: BTreeSet<Fact>,
+    /// The facts that held in the latest step.
     latest: Option<BTreeSet<Fact>>,
     /// The state before the latest step, or `None` if there is no such step or the node restarted
     /// in it.
@@ -203,9 +210,8 @@ pub struct Simulation<'p> {
     evaluator: Naive<'p>,
     /// What evaluates local steps instead, if the run is not meant as evidence.
     fast: Option<Box<dyn LocalStep>>,
-    /// The outcomes of earlier steps by node and input, if they are saved. They determine the
-    /// outcome of a local step.
-    known: Option<BTreeMap<(NodeId, BTreeSet<Fact>), StepResult>>,
+    /// The results of earlier local steps by node and input, if they are memoized.
+    memo: Option<BTreeMap<(NodeId, BTreeSet<Fact>), StepResult>>,
     given: Vec<Given>,
     nodes: Vec<NodeState>,
     buffer: Buffer,
@@ -222,11 +228,19 @@ pub const REFERENCE: Simulator = |program, budget| Simulation::new(program, budg
 
 /// A saved state of a [`Simulation`].
 #[derive(Debug, Clone)]
+// RENAME: SavedState
 pub struct Moment {
     nodes: Vec<NodeState>,
     buffer: Buffer,
     channels: Channels,
     past: Past,
+}
+
+/// The messages that arrive in a step.
+struct Arrivals {
+    delivered: Vec<Delivered>,
+    /// The ordered channels without these messages.
+    channels_after: Channels,
 }
 
 impl<'p> Simulation<'p> {
@@ -235,20 +249,23 @@ impl<'p> Simulation<'p> {
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let mut given = vec![Given::default(); program.nodes.len()];
         for initial in &program.facts {
-            let at = &mut given[initial.node.0 as usize];
+            let facts = &mut given[initial.node];
             match initial.when {
                 When::Always => {
-                    at.always.insert(initial.fact.clone());
+                    facts.always.insert(initial.fact.clone());
                 }
-                When::Step(k) => at.events.entry(k).or_default().push(initial.fact.clone()),
+                When::Step(step) => {
+                    facts.events.entry(step).or_default().push(initial.fact.clone())
+                }
             }
         }
+
         Simulation {
             program,
             budget: budget.clone(),
             evaluator: Naive::within(program, budget.clone()),
             fast: None,
-            known: None,
+            memo: None,
             given,
             nodes: vec![NodeState::default(); program.nodes.len()],
             buffer: Buffer::new(),
@@ -259,8 +276,9 @@ impl<'p> Simulation<'p> {
 
     /// Like [`Simulation::new`], but saves the outcome of each local step. This is useful for a
     /// program that runs many times.
+    // RENAME: memoizing
     pub fn remembering(program: &'p Program, budget: &Budget) -> Self {
-        Simulation { known: Some(BTreeMap::new()), ..Self::new(program, budget) }
+        Simulation { memo: Some(BTreeMap::new()), ..Self::new(program, budget) }
     }
 
     /// Like [`Simulation::new`], but another evaluator takes the local steps. Such a run confirms
@@ -274,6 +292,7 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns to the initial state.
+    // RENAME: reset
     pub fn restart(&mut self) {
         self.nodes.fill(NodeState::default());
         self.buffer.clear();
@@ -281,17 +300,21 @@ impl<'p> Simulation<'p> {
         self.past = Past::new(self.program);
     }
 
-    fn outcome(&mut self, node: NodeId, input: BTreeSet<Fact>) -> Result<StepResult, EvalError> {
+    fn evaluate_step(
+        &mut self,
+        node: NodeId,
+        input: BTreeSet<Fact>,
+    ) -> Result<StepResult, EvalError> {
         if let Some(fast) = &mut self.fast {
             return fast.step(node, &input);
         }
-        let Some(known) = &mut self.known else { return self.evaluator.step(node, &input) };
+        let Some(memo) = &mut self.memo else { return self.evaluator.step(node, &input) };
         let key = (node, input);
-        if let Some(outcome) = known.get(&key) {
+        if let Some(outcome) = memo.get(&key) {
             return Ok(outcome.clone());
         }
         let outcome = self.evaluator.step(node, &key.1)?;
-        known.insert(key, outcome.clone());
+        memo.insert(key, outcome.clone());
         Ok(outcome)
     }
 
@@ -304,7 +327,25 @@ impl<'p> Simulation<'p> {
     /// # Panics
     /// Panics if the node is not in the network of the program.
     pub fn deliver(&mut self, step: &ScheduledStep) -> Result<StepRecord, Impossible> {
-        self.take(step, None)
+        self.check_can_step(step)?;
+        self.check_input(step)?;
+        let arrivals = self.arrivals(step)?;
+
+        let mut input = self.idle_input(step.node);
+        input.extend(arrivals.delivered.iter().map(|delivery| delivery.fact.clone()));
+        input.extend(step.input.clone());
+        let StepResult { derived, next, sent } =
+            self.evaluate_step(step.node, input).map_err(Impossible::Eval)?;
+        let sent = AsyncEffects::new(self.program, step.node, sent).map_err(Impossible::Eval)?;
+        let history = self.history_after(step, &derived).map_err(Impossible::Observe)?;
+
+        // Nothing can fail any more, so the state may now change.
+        let mut record = self.commit(step, arrivals, derived, next, sent);
+        if let Some(history) = history {
+            record.recorded = history.difference(self.history()).cloned().collect();
+            self.past.history = history;
+        }
+        Ok(record)
     }
 
     /// Like [`Self::deliver`], but the caller says what the local step derives. So only the network
@@ -317,52 +358,47 @@ impl<'p> Simulation<'p> {
         step: &ScheduledStep,
         outcome: StepResult,
     ) -> Result<StepRecord, Impossible> {
-        self.take(step, Some(outcome))
+        self.check_can_step(step)?;
+        let arrivals = self.arrivals(step)?;
+        let sent =
+            AsyncEffects::new(self.program, step.node, outcome.sent).map_err(Impossible::Eval)?;
+        Ok(self.commit(step, arrivals, outcome.derived, outcome.next, sent))
     }
 
-    fn take(
+    /// Checks that the network can deliver the messages of a step.
+    fn arrivals(&self, step: &ScheduledStep) -> Result<Arrivals, Impossible> {
+        if self.program.order == Order::Any {
+            let delivered = self.unordered_deliveries(step)?;
+            return Ok(Arrivals { delivered, channels_after: Channels::default() });
+        }
+
+        // `fifo` may apply to some relations only.
+        let (ordered, unordered): (Vec<_>, Vec<_>) =
+            step.deliver.iter().cloned().partition(|delivery| self.is_ordered(&delivery.fact));
+        let (channels_after, mut delivered) =
+            self.channels.take(&ScheduledStep::of(step.node, ordered))?;
+        delivered.extend(self.unordered_deliveries(&ScheduledStep::of(step.node, unordered))?);
+        delivered.sort();
+        Ok(Arrivals { delivered, channels_after })
+    }
+
+    fn is_ordered(&self, message: &Fact) -> bool {
+        self.program.connection(message.relation).is_some()
+    }
+
+    /// Applies a step that has passed all checks, except for its effect on the history. `next` is
+    /// what its inductive rules derive.
+    fn commit(
         &mut self,
         step: &ScheduledStep,
-        given: Option<StepResult>,
-    ) -> Result<StepRecord, Impossible> {
-        self.budget.check().map_err(|bound| Impossible::Eval(EvalError::Stopped(bound)))?;
-        let (node, program, is_given) = (step.node, self.program, given.is_some());
-        self.may_take(step)?;
-        if !is_given {
-            self.may_take_input(step)?;
-        }
-        let (rest, delivered) = match self.program.order {
-            Order::Any => (Channels::default(), self.possible(step)?),
-            Order::Fifo => {
-                // Only some relations may be on a connection.
-                let ordered =
-                    |delivered: &&Delivered| program.connection(delivered.fact.relation).is_some();
-                let (ordered, others): (Vec<_>, Vec<_>) = step.deliver.iter().partition(ordered);
-                let part =
-                    |copies: Vec<&Delivered>| ScheduledStep::of(node, copies.into_iter().cloned());
-                let (rest, mut delivered) = self.channels.take(&part(ordered))?;
-                delivered.extend(self.possible(&part(others))?);
-                delivered.sort();
-                (rest, delivered)
-            }
-        };
-        let evaluate = || {
-            let mut input = self.idle_input(node);
-            input.extend(
-                delivered.iter().map(|delivered| &delivered.fact).chain(&step.input).cloned(),
-            );
-            self.outcome(node, input).map_err(Impossible::Eval)
-        };
-        let StepResult { derived, next, sent } = given.map_or_else(evaluate, Ok)?;
-        let sent = Sent::new(program, node, sent).map_err(Impossible::Eval)?;
-        let history = if is_given {
-            None
-        } else {
-            self.history_after(step, &derived).map_err(Impossible::Observe)?
-        };
-
-        self.channels = rest;
-        for Delivered { fact, copies, .. } in &delivered {
+        arrivals: Arrivals,
+        derived: BTreeSet<Fact>,
+        next: BTreeSet<Fact>,
+        sent: AsyncEffects,
+    ) -> StepRecord {
+        let node = step.node;
+        self.channels = arrivals.channels_after;
+        for Delivered { fact, copies, .. } in &arrivals.delivered {
             let message = LocatedFact { node, fact: fact.clone() };
             let left = self.in_flight(&message) - copies;
             if left == 0 {
@@ -371,49 +407,49 @@ impl<'p> Simulation<'p> {
                 self.buffer.insert(message, left);
             }
         }
+
+        let restarts = step.faults.contains(&Fault::Restart);
+        let mut carried = next;
+        if restarts {
+            carried.retain(|fact| self.program.is_durable(fact.relation));
+        }
+
+        // A new timer counts as a message of the node to itself.
         let waiting = self.timers(node);
-        let timers = sent.timers_after(program, &waiting, step.faults.contains(&Fault::Restart));
-        let mut record = StepRecord {
+        let timers = sent.timers_after(self.program, &waiting, restarts);
+        let cancelled = waiting.iter().chain(&sent.timers).filter(|timer| !timers.contains(timer));
+        let mut messages = sent.messages;
+        for timer in timers.difference(&waiting) {
+            messages.insert(LocatedFact { node, fact: timer.clone() });
+        }
+
+        let record = StepRecord {
             node,
             step: self.steps_taken(node) + 1,
-            delivered,
+            delivered: arrivals.delivered,
             derived,
+            carried,
             input: step.input.clone(),
-            sent: sent.messages,
-            cancelled: waiting
-                .iter()
-                .chain(&sent.timers)
-                .filter(|timer| !timers.contains(timer))
-                .cloned()
-                .collect(),
-            waiting: waiting.iter().cloned().collect(),
-            recorded: history
-                .iter()
-                .flat_map(|history| history.difference(self.history()))
-                .cloned()
-                .collect(),
+            sent: messages,
+            cancelled: cancelled.cloned().collect(),
+            waiting,
+            recorded: BTreeSet::new(),
             faults: step.faults.clone(),
             waiting_loops: step.waiting_loops.clone(),
-            ..StepRecord::default()
         };
-        record.sent.extend(
-            timers.difference(&waiting).map(|timer| LocatedFact { node, fact: timer.clone() }),
-        );
-        if let Some(history) = history {
-            self.past.history = history;
-        }
-        self.finish_step(&record, next);
-        record.carried = self.carried(node).clone();
-        Ok(record)
+        self.update_network(&record);
+        self.count_input(&record);
+        self.update_node(&record);
+        record
     }
 
     /// Returns the input of the next step of a node if it receives nothing.
     fn idle_input(&self, node: NodeId) -> BTreeSet<Fact> {
-        self.idle_input_from(node, &self.nodes[node.0 as usize])
+        self.idle_input_from(node, &self.nodes[node])
     }
 
     fn idle_input_from(&self, node: NodeId, state: &NodeState) -> BTreeSet<Fact> {
-        let given = &self.given[node.0 as usize];
+        let given = &self.given[node];
         let mut input: BTreeSet<Fact> = given.always.union(&state.carried).cloned().collect();
         input.extend(given.events.get(&(state.steps + 1)).into_iter().flatten().cloned());
         if state.boots {
@@ -422,58 +458,69 @@ impl<'p> Simulation<'p> {
         input
     }
 
-    /// Sends the messages of a step, and applies its faults. `carried` is what its inductive rules
-    /// derive.
-    fn finish_step(&mut self, record: &StepRecord, mut carried: BTreeSet<Fact>) {
-        let (node, program) = (record.node, self.program);
+    /// Sends the messages of a step, and drops those that can no longer arrive.
+    fn update_network(&mut self, record: &StepRecord) {
+        let node = record.node;
         for timer in &record.cancelled {
             self.buffer.remove(&LocatedFact { node, fact: timer.clone() });
         }
-        for message in
-            record.sent.iter().filter(|message| !self.nodes[message.node.0 as usize].crashed)
-        {
+
+        for message in &record.sent {
             let copies = record.copies(message);
-            if copies > 0 {
-                *self.buffer.entry(message.clone()).or_insert(0) += copies;
+            if copies == 0 || self.has_crashed(message.node) {
+                continue;
             }
-            if let Some(connection) = program.connection(message.fact.relation) {
+            *self.buffer.entry(message.clone()).or_insert(0) += copies;
+            if let Some(connection) = self.program.connection(message.fact.relation) {
                 self.channels.send(node, record.step, connection, message, copies);
             }
         }
-        if let Some(rule) =
-            record.input.as_ref().and_then(|offer| program.input_rule(offer.relation))
-        {
-            self.past.inputs[rule] += u32::from(program.environment.inputs[rule].limit.is_some());
-        }
-        let (restarts, crashed) = (record.faults.contains(&Fault::Restart), record.crashes());
-        if restarts {
-            carried.retain(|fact| program.is_durable(fact.relation));
-        }
-        if crashed {
+
+        if record.crashes() {
             self.buffer.retain(|message, _| message.node != node);
             self.channels.forget(node);
         }
-        let previous = std::mem::take(&mut self.nodes[node.0 as usize]);
+    }
+
+    /// Counts the input of a step against the limit of its `may` rule.
+    fn count_input(&mut self, record: &StepRecord) {
+        if let Some(offer) = &record.input
+            && let Some(rule) = self.program.input_rule(offer.relation)
+            && self.program.environment.inputs[rule].limit.is_some()
+        {
+            self.past.inputs[rule] += 1;
+        }
+    }
+
+    fn update_node(&mut self, record: &StepRecord) {
+        let node = record.node;
+        let restarts = record.faults.contains(&Fault::Restart);
+
+        // Snapshots look back only one step, so the older states can go.
+        let previous = std::mem::take(&mut self.nodes[node]);
         let previous = NodeState { latest: None, previous: None, shown: None, ..previous };
-        self.nodes[node.0 as usize] = NodeState {
+
+        self.nodes[node] = NodeState {
             steps: record.step,
-            carried,
+            carried: record.carried.clone(),
             latest: Some(record.derived.clone()),
-            previous: (!restarts).then(|| Arc::new(previous)),
-            boots: restarts && !program.boot_facts(node).is_empty(),
-            crashed,
+            previous: if restarts { None } else { Some(Arc::new(previous)) },
+            boots: restarts && !self.program.boot_facts(node).is_empty(),
+            crashed: record.crashes(),
             shown: None,
         };
     }
 
     /// Checks whether a node can take a step, apart from the messages that the step delivers.
-    fn may_take(&self, step: &ScheduledStep) -> Result<(), Impossible> {
-        if self.nodes[step.node.0 as usize].crashed {
+    fn check_can_step(&self, step: &ScheduledStep) -> Result<(), Impossible> {
+        self.budget.check().map_err(|bound| Impossible::Eval(EvalError::Stopped(bound)))?;
+        if self.nodes[step.node].crashed {
             return Err(Impossible::Crashed);
         }
         if step.faults.len() > 1 && step.faults.iter().any(Fault::is_crash) {
             return Err(Impossible::FaultBesideCrash);
         }
+
         let copies = step
             .deliver
             .iter()
@@ -481,10 +528,11 @@ impl<'p> Simulation<'p> {
         if copies > 1 && self.program.is_serial(step.node) {
             return Err(Impossible::SeveralMessages);
         }
+
         let live = self.nodes.iter().filter(|state| !state.crashed);
-        let least = live.map(|state| state.steps).min().unwrap_or(0);
+        let slowest = live.map(|state| state.steps).min().unwrap_or(0);
         match self.program.delivery.drift {
-            Some(drift) if self.steps_taken(step.node) >= least + u64::from(drift) => {
+            Some(drift) if self.steps_taken(step.node) >= slowest + u64::from(drift) => {
                 Err(Impossible::TooFarAhead { drift })
             }
             _ => Ok(()),
@@ -499,17 +547,17 @@ impl<'p> Simulation<'p> {
 
     /// Returns whether a node has crashed.
     pub fn has_crashed(&self, node: NodeId) -> bool {
-        self.nodes[node.0 as usize].crashed
+        self.nodes[node].crashed
     }
 
     /// Returns whether the next step of a node has facts because it is the first one after a
     /// restart.
     pub fn boots(&self, node: NodeId) -> bool {
-        self.nodes[node.0 as usize].boots
+        self.nodes[node].boots
     }
 
     /// Returns the deliveries of a step, sorted and combined, if all copies are in flight.
-    fn possible(&self, step: &ScheduledStep) -> Result<Vec<Delivered>, Impossible> {
+    fn unordered_deliveries(&self, step: &ScheduledStep) -> Result<Vec<Delivered>, Impossible> {
         let without_senders =
             step.deliver.iter().map(|delivered| Delivered { from: None, ..delivered.clone() });
         let wanted = ScheduledStep::of(step.node, without_senders).deliver;
@@ -533,17 +581,17 @@ impl<'p> Simulation<'p> {
 
     /// Returns the number of steps that a node has taken.
     pub fn steps_taken(&self, node: NodeId) -> u64 {
-        self.nodes[node.0 as usize].steps
+        self.nodes[node].steps
     }
 
     /// Returns the facts that inductive rules have derived for the next step of a node.
     pub fn carried(&self, node: NodeId) -> &BTreeSet<Fact> {
-        &self.nodes[node.0 as usize].carried
+        &self.nodes[node].carried
     }
 
     /// Returns the facts that hold in the latest step of a node, if it has taken a step.
     pub fn latest(&self, node: NodeId) -> Option<&BTreeSet<Fact>> {
-        self.nodes[node.0 as usize].latest.as_ref()
+        self.nodes[node].latest.as_ref()
     }
 
     /// Returns all messages in flight.
@@ -558,31 +606,13 @@ impl<'p> Simulation<'p> {
 
     /// Returns all messages in flight to a node. With ordered channels, they are listed by sender.
     pub fn in_flight_to(&self, node: NodeId) -> Vec<Delivered> {
-        match self.program.order {
-            Order::Any => (self.buffer.iter())
-                .filter(|(message, _)| message.node == node)
-                .map(|(message, &copies)| Delivered {
-                    fact: message.fact.clone(),
-                    from: None,
-                    copies,
-                })
-                .collect(),
-            Order::Fifo => {
-                let unordered = |message: &LocatedFact| {
-                    self.program.connection(message.fact.relation).is_none()
-                };
-                let others = self
-                    .buffer
-                    .iter()
-                    .filter(|(message, _)| message.node == node && unordered(message));
-                let others = others.map(|(message, &copies)| Delivered {
-                    fact: message.fact.clone(),
-                    from: None,
-                    copies,
-                });
-                self.channels.in_flight_to(node).into_iter().chain(others).collect()
+        let mut messages = self.channels.in_flight_to(node);
+        for (message, &copies) in &self.buffer {
+            if message.node == node && !self.is_ordered(&message.fact) {
+                messages.push(Delivered { fact: message.fact.clone(), from: None, copies });
             }
         }
+        messages
     }
 
     /// Returns the messages in flight by channel. Empty unless channels are ordered.
@@ -593,15 +623,17 @@ impl<'p> Simulation<'p> {
     /// Returns the last local step at which the program gives a fact to a node, or 0 if there is no
     /// such step.
     pub fn last_event(&self, node: NodeId) -> u64 {
-        self.given[node.0 as usize].events.last_key_value().map_or(0, |(&step, _)| step)
+        self.given[node].events.last_key_value().map_or(0, |(&step, _)| step)
     }
 
     /// Returns the carried facts and the messages in flight if every node is past its last event,
     /// and no node restarts. From equal states, equal choices lead to equal steps.
     pub fn settled(&self) -> Option<SettledState> {
-        let over =
-            self.program.node_ids().all(|node| self.has_crashed(node) || self.is_past_events(node));
-        over.then(|| SettledState {
+        let is_settled = |node| self.has_crashed(node) || self.is_past_events(node);
+        if !self.program.node_ids().all(is_settled) {
+            return None;
+        }
+        Some(SettledState {
             carried: self.nodes.iter().map(|state| state.carried.clone()).collect(),
             buffer: self.buffer.clone(),
             channels: self.channels.contents(),
@@ -623,6 +655,7 @@ impl<'p> Simulation<'p> {
     }
 
     /// Saves the current state.
+    // RENAME: save
     pub fn moment(&self) -> Moment {
         Moment {
             nodes: self.nodes.clone(),

@@ -25,7 +25,8 @@ pub struct Snapshot<'s> {
 /// `during` has the facts of the node's latest step, `before` those that this step would have had
 /// if it had been idle, and `after` those of the next step if it is idle. A snapshot shows `after`,
 /// except that `during` decides about events and about the facts that an arrival made true or
-/// false.
+/// false. For example, it shows a table after the update that a message caused, and the message
+/// too.
 pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -> BTreeSet<Fact> {
     let is_shown = |fact: &&Fact| {
         let has_happened =
@@ -35,8 +36,8 @@ pub fn shown(program: &Program, [before, during, after]: [&BTreeSet<Fact>; 3]) -
     program.joined(during.union(after).filter(is_shown)).into_iter().collect()
 }
 
-/// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. Some run
-/// takes that step, and the error belongs to this run.
+/// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. The error
+/// is not lost, because another run really takes that step.
 ///
 /// # Errors
 /// Fails only at a limit on time or memory, and at an interrupt.
@@ -56,8 +57,8 @@ pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
 
 /// Returns whether a property is contradicted by a snapshot with these facts ([`Snapshot::facts`]).
 pub fn contradicts(facts: &BTreeSet<Fact>, property: &Property) -> bool {
-    facts.iter().any(|fact| fact.relation == property.relation)
-        == (property.kind != PropertyKind::Finally)
+    let has_fact = facts.iter().any(|fact| fact.relation == property.relation);
+    if property.kind == PropertyKind::Finally { !has_fact } else { has_fact }
 }
 
 impl Snapshot<'_> {
@@ -79,11 +80,13 @@ impl Snapshot<'_> {
         if running_only && !self.crashed.contains(&false) {
             return Ok(None);
         }
+
         let mut facts = self.global_facts(program);
-        for node in
-            program.node_ids().filter(|node| !(running_only && self.crashed[node.0 as usize]))
-        {
-            let Some(shown) = self.latest[node.0 as usize] else { return Ok(None) };
+        for node in program.node_ids() {
+            if running_only && self.crashed[node] {
+                continue;
+            }
+            let Some(shown) = self.latest[node] else { return Ok(None) };
             facts.extend(shown.iter().map(|fact| located(program, node, fact)));
         }
         evaluator.add_observed(&mut facts)?;
@@ -103,12 +106,10 @@ impl Snapshot<'_> {
     ) -> Result<BTreeSet<Fact>, EvalError> {
         let program = evaluator.program();
         let mut facts = self.global_facts(program);
-        facts.extend(
-            self.latest[node.0 as usize]
-                .into_iter()
-                .flatten()
-                .map(|fact| located(program, node, fact)),
-        );
+        if let Some(during) = self.latest[node] {
+            facts.extend(during.iter().map(|fact| located(program, node, fact)));
+        }
+
         let mut history = self.history.clone();
         evaluator.add_history(node, &facts, &mut history)?;
         Ok(history)
@@ -116,11 +117,14 @@ impl Snapshot<'_> {
 
     /// Returns the history and the facts of `crashed`.
     fn global_facts(&self, program: &Program) -> BTreeSet<Fact> {
-        let crashed =
-            program.nodes.iter().zip(&self.crashed).filter(|(_, has_crashed)| **has_crashed);
-        let fact = |(&node, _)| {
-            Some(Fact { relation: program.environment.crashed?, values: [node].into() })
-        };
-        self.history.iter().cloned().chain(crashed.filter_map(fact)).collect()
+        let mut facts = self.history.clone();
+        if let Some(relation) = program.environment.crashed {
+            for (&node, &has_crashed) in program.nodes.iter().zip(&self.crashed) {
+                if has_crashed {
+                    facts.insert(Fact { relation, values: [node].into() });
+                }
+            }
+        }
+        facts
     }
 }

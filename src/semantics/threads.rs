@@ -24,6 +24,7 @@ pub fn queue<'a, T: Send>(shares: &'a mut [T]) -> impl Fn() -> Option<(usize, &'
 #[derive(Debug, Clone)]
 pub struct Threads {
     count: NonZeroUsize,
+    /// The least number of transitions that is worth a thread.
     grain: usize,
     /// All threads except the caller's. `None` if the operating system provides none: then the
     /// caller's thread does all the work.
@@ -84,12 +85,21 @@ impl Threads {
     /// Calls `work` once for each element of `shares`, with its index, on all threads. Returns when
     /// all calls have returned.
     pub fn share<T: Send>(&self, shares: &mut [T], work: impl Fn(usize, &mut T) + Sync) {
+        // Behind `dyn`, the rest is compiled once per element type instead of once per closure.
         let work: &(dyn Fn(usize, &mut T) + Sync) = &work;
         if self.count() == 1 || shares.len() < 2 {
-            return shares.iter_mut().enumerate().for_each(|(at, share)| work(at, share));
+            for (index, share) in shares.iter_mut().enumerate() {
+                work(index, share);
+            }
+            return;
         }
-        let next = queue(shares);
-        self.broadcast(&|_| std::iter::from_fn(&next).for_each(|(at, share)| work(at, share)));
+
+        let next_share = queue(shares);
+        self.broadcast(&|_| {
+            while let Some((index, share)) = next_share() {
+                work(index, share);
+            }
+        });
     }
 }
 

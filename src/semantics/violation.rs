@@ -1,7 +1,7 @@
 //! Checks that a run violates a property of the program.
 
 use crate::budget::Budget;
-use crate::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take};
+use crate::replay::{ClaimError, ImpossibleStep, LassoRun, lasso, take_step, take_steps};
 use crate::simulate::{Impossible, Simulation, StepRecord};
 use dedalus::program::{Difference, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
@@ -56,18 +56,15 @@ pub fn failing_step_in(
     schedule: &Schedule,
 ) -> Option<ImpossibleStep> {
     let program = simulation.program();
-    let step = match take(simulation, schedule.steps(), 0) {
-        Err(step) => step,
+    match take_steps(simulation, schedule.steps(), 0) {
+        Err(step) if matches!(step.why, Impossible::Eval(_) | Impossible::Observe(_)) => Some(step),
+        Err(_) => None,
         Ok(records) => {
-            let mut global =
-                program.properties.iter().filter(|property| program.is_global(property));
-            let error = global.find_map(|property| {
-                observed(simulation, property, records.last(), records.len()).err()
-            });
-            error?.impossible()?.clone()
+            program.properties.iter().filter(|property| program.is_global(property)).find_map(
+                |property| observed(simulation, property, records.last(), records.len()).err(),
+            )
         }
-    };
-    matches!(step.why, Impossible::Eval(_) | Impossible::Observe(_)).then_some(step)
+    }
 }
 
 /// Returns `false` if the steps alone show that a run does not violate a property, which saves a
@@ -99,41 +96,48 @@ pub fn violating_part_in(
     schedule: &Schedule,
     property: &Property,
 ) -> Result<Option<Schedule>, ImpossibleStep> {
-    let program = simulation.program();
-    let unless_impossible = |error: ClaimError| error.impossible().cloned().map_or(Ok(None), Err);
     if property.kind.is_eventual() {
-        return eventual_violation(simulation, schedule, property)
-            .map_or_else(unless_impossible, |_| Ok(Some(schedule.clone())));
+        let Err(error) = eventual_violation(simulation, schedule, property) else {
+            return Ok(Some(schedule.clone()));
+        };
+        return match error.impossible() {
+            Some(step) => Err(step.clone()),
+            None => Ok(None),
+        };
     }
     if property.kind == PropertyKind::Reachable {
         return Ok(None);
     }
+
     // The second iteration of a loop can have snapshots that the first one does not have.
-    let steps = || schedule.steps().chain(&schedule.cycle);
-    for (taken, step) in std::iter::once(None).chain(steps().map(Some)).enumerate() {
-        let record = take(simulation, step.into_iter(), taken.saturating_sub(1))?.pop();
-        let is_violated = if program.is_global(property) {
-            match observed(simulation, property, record.as_ref(), taken) {
-                Ok(facts) => facts.is_some_and(|facts| !facts.is_empty()),
-                Err(error) => return unless_impossible(error),
-            }
-        } else {
-            record
-                .iter()
-                .flat_map(|record| &record.derived)
-                .any(|fact| fact.relation == property.relation)
-        };
-        if is_violated {
-            return Ok(Some(Schedule {
-                stem: steps().take(taken).cloned().collect(),
-                cycle: Vec::new(),
-            }));
-        }
+    let mut steps = schedule.steps().chain(&schedule.cycle);
+    let mut prefix = Vec::new();
+    let mut last = None;
+    while !is_violated_now(simulation, property, last.as_ref(), prefix.len())? {
+        let Some(step) = steps.next() else { return Ok(None) };
+        last = Some(take_step(simulation, step, prefix.len())?);
+        prefix.push(step);
     }
-    Ok(None)
+    Ok(Some(Schedule { stem: prefix.into_iter().cloned().collect(), cycle: Vec::new() }))
+}
+
+/// Whether the relation of a `never` property has a fact after `steps` steps, which end with
+/// `last`.
+fn is_violated_now(
+    simulation: &mut Simulation<'_>,
+    property: &Property,
+    last: Option<&StepRecord>,
+    steps: usize,
+) -> Result<bool, ImpossibleStep> {
+    if simulation.program().is_global(property) {
+        let facts = observed(simulation, property, last, steps)?;
+        return Ok(facts.is_some_and(|facts| !facts.is_empty()));
+    }
+    Ok(last.is_some_and(|last| last.derived.iter().any(|fact| fact.relation == property.relation)))
 }
 
 /// Like [`check_violation`], with an existing simulation that is reset first.
+// RENAME: check_violation_in
 pub fn violation(
     simulation: &mut Simulation<'_>,
     schedule: &Schedule,
@@ -145,18 +149,19 @@ pub fn violation(
     if !schedule.cycle.is_empty() {
         return Err(ClaimError::NotFinite);
     }
+
     simulation.restart();
     let program = simulation.program();
-    let records = take(simulation, schedule.stem.iter(), 0).map_err(ClaimError::Impossible)?;
+    let records = take_steps(simulation, schedule.stem.iter(), 0)?;
     let facts: Vec<String> = if program.relation(property.relation).observer {
         observed(simulation, property, records.last(), records.len())?.unwrap_or_default()
+    } else if let Some(last) = records.last() {
+        let forbidden = last.derived.iter().filter(|fact| fact.relation == property.relation);
+        forbidden.map(|fact| program.show_fact(last.node, fact)).collect()
     } else {
-        let last = records.last().into_iter();
-        last.flat_map(|record| record.derived.iter().map(|fact| (record.node, fact)))
-            .filter(|(_, fact)| fact.relation == property.relation)
-            .map(|(node, fact)| program.show_fact(node, fact))
-            .collect()
+        Vec::new()
     };
+
     if facts.is_empty() || property.kind == PropertyKind::Reachable {
         return Err(ClaimError::NotViolated(*property));
     }
@@ -175,35 +180,39 @@ fn eventual_violation(
     schedule: &Schedule,
     property: &Property,
 ) -> Result<Violation, ClaimError> {
-    let LassoRun { mut records, stem, .. } =
+    let LassoRun { mut records, mut stem, .. } =
         lasso(simulation, schedule).map_err(ClaimError::Lasso)?;
-    let first = records.len();
-    let mut difference = None;
-    let mut contradicted: Option<(usize, Vec<String>)> = None;
-    for (index, step) in schedule.cycle.iter().enumerate() {
-        records.extend(
-            take(simulation, std::iter::once(step), first + index)
-                .map_err(ClaimError::Impossible)?,
-        );
-        let Some(facts) = observed(simulation, property, records.last(), first + index + 1)? else {
+    let second_iteration = records.len();
+
+    // Take the loop a second time, and note its first snapshot that contradicts the property.
+    let mut contradiction = None;
+    for (offset, step) in schedule.cycle.iter().enumerate() {
+        records.push(take_step(simulation, step, records.len())?);
+        let Some(facts) = observed(simulation, property, records.last(), records.len())? else {
             continue;
         };
-        if contradicted.is_none() && facts.is_empty() == (property.kind == PropertyKind::Finally) {
-            contradicted = Some((index, facts));
-            let violating = simulation.snapshot(property.relation, true).ok().flatten();
-            difference = violating.and_then(|facts| simulation.program().difference(&facts));
+        let is_contradicted = match property.kind {
+            PropertyKind::Finally => facts.is_empty(),
+            _ => !facts.is_empty(),
+        };
+        if is_contradicted && contradiction.is_none() {
+            let snapshot = simulation.snapshot(property.relation, true).ok().flatten();
+            let difference = snapshot.and_then(|facts| simulation.program().difference(&facts));
+            contradiction = Some((offset, facts, difference));
         }
     }
-    let Some((index, facts)) = contradicted else { return Err(ClaimError::NotViolated(*property)) };
+    let (offset, facts, difference) = contradiction.ok_or(ClaimError::NotViolated(*property))?;
+
+    // If the first iteration already shows the same, the second one is not needed.
     simulation.restart();
-    let steps = schedule.steps().take(stem + index + 1);
-    let before = take(simulation, steps, 0).map_err(ClaimError::Impossible)?;
-    let earlier = observed(simulation, property, before.last(), before.len())?;
-    if earlier.is_some_and(|earlier| earlier == facts) {
-        records.truncate(first);
-        return Ok(Violation { records, stem, at: stem + index, facts, difference });
+    let prefix = take_steps(simulation, schedule.steps().take(stem + offset + 1), 0)?;
+    let in_first_iteration = observed(simulation, property, prefix.last(), prefix.len())?;
+    if in_first_iteration.as_ref() == Some(&facts) {
+        records.truncate(second_iteration);
+    } else {
+        stem = second_iteration;
     }
-    Ok(Violation { records, stem: first, at: first + index, facts, difference })
+    Ok(Violation { records, stem, at: stem + offset, facts, difference })
 }
 
 /// Returns the facts of a property in the current global snapshot, or `None` if it is undefined.
@@ -213,18 +222,13 @@ fn observed(
     property: &Property,
     last: Option<&StepRecord>,
     steps: usize,
-) -> Result<Option<Vec<String>>, ClaimError> {
+) -> Result<Option<Vec<String>>, ImpossibleStep> {
     let program = simulation.program();
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
     let snapshot =
         simulation.snapshot(property.relation, property.kind.is_eventual()).map_err(|error| {
             let why = Impossible::Observe(error);
-            ClaimError::Impossible(ImpossibleStep {
-                index: steps.saturating_sub(1),
-                node,
-                step,
-                why,
-            })
+            ImpossibleStep { index: steps.saturating_sub(1), node, step, why }
         })?;
     Ok(snapshot.map(|facts| facts.iter().map(|fact| program.show_global_fact(fact)).collect()))
 }

@@ -29,6 +29,7 @@ const CHECK_EVERY: usize = 100;
 pub struct Naive<'p> {
     program: &'p Program,
     budget: Budget,
+    /// The work so far, in the units of [`CHECK_EVERY`].
     work: usize,
 }
 
@@ -50,10 +51,12 @@ type Rows = BTreeSet<(Addressee, Vec<Value>)>;
 
 /// Identifies a group of bindings: the addressee, and the columns of the head that are not
 /// aggregates.
+// RENAME: GroupKey
 pub type Key = (Addressee, Vec<Value>);
 
 /// For each aggregate in a head, the distinct tuples that it aggregates. Empty if the head has no
 /// aggregates.
+// RENAME: GroupMembers
 pub type Members = Vec<BTreeSet<Vec<Value>>>;
 
 type RuntimeErrors = BTreeSet<(RuleId, RuntimeError)>;
@@ -70,9 +73,9 @@ impl<'p> Naive<'p> {
         Naive { program, budget, work: 0 }
     }
 
-    /// Returns the observer facts that hold in a global snapshot. `snapshot` contains D of each
-    /// node's latest step, by [`NodeId`], or `None` if the node has not taken a step. The first
-    /// value of each returned fact is its location.
+    /// Returns the observer facts that hold in a global snapshot. `snapshot` contains the facts of
+    /// each node's latest step, by [`NodeId`], or `None` if the node has not taken a step. The
+    /// first value of each returned fact is its location.
     ///
     /// # Errors
     /// Returns the same errors as a local step. The rule in an error is an index into
@@ -106,23 +109,26 @@ impl<'p> Naive<'p> {
         facts: &BTreeSet<Fact>,
         history: &mut BTreeSet<Fact>,
     ) -> Result<(), EvalError> {
-        let (program, limit, mut errors) =
-            (self.program, self.budget.max_facts, RuntimeErrors::new());
-        for (id, rule) in (0..)
-            .map(RuleId)
-            .zip(&program.observers)
-            .filter(|(_, rule)| rule.kind == RuleKind::Inductive)
-        {
+        let program = self.program;
+        let mut errors = RuntimeErrors::new();
+        for (id, rule) in RuleId::enumerate(&program.observers) {
+            if rule.kind != RuleKind::Inductive {
+                continue;
+            }
             for (_, values) in self.rows(id, rule, Some(node), facts, &mut errors)? {
-                let added = add(
-                    program,
-                    history,
-                    Fact { relation: rule.head.relation, values: values.into() },
-                );
-                errors.extend(added.err().map(|error| (id, error)));
+                if let Err(error) = add(program, history, head_fact(rule, values)) {
+                    errors.insert((id, error));
+                }
             }
         }
-        if history.len() > limit { Err(EvalError::TooManyFacts { limit }) } else { least(&errors) }
+
+        self.check_fact_limit(history.len())?;
+        fail_on_least(&errors)
+    }
+
+    fn check_fact_limit(&self, facts: usize) -> Result<(), EvalError> {
+        let limit = self.budget.max_facts;
+        if facts > limit { Err(EvalError::TooManyFacts { limit }) } else { Ok(()) }
     }
 
     /// Returns the program that is evaluated.
@@ -139,45 +145,38 @@ impl<'p> Naive<'p> {
         node: Option<NodeId>,
         facts: &mut BTreeSet<Fact>,
     ) -> Result<(), EvalError> {
-        let limit = self.budget.max_facts;
-        // A cell can change often, so each change counts.
+        // A cell can change often, so each change counts as a fact.
         let mut changes = facts.len();
-        if changes > limit {
-            return Err(EvalError::TooManyFacts { limit });
-        }
-        for stratum in 0..strata.iter().map(|s| s + 1).max().unwrap_or(0) {
-            let mut errors = RuntimeErrors::new();
+        self.check_fact_limit(changes)?;
+
+        let stratum_count = strata.iter().max().map_or(0, |highest| highest + 1);
+        for stratum in 0..stratum_count {
+            let is_in_stratum = |rule: &Rule| {
+                rule.kind == RuleKind::Deductive && strata[rule.head.relation] == stratum
+            };
             loop {
-                let before = changes;
-                // What fails for an early value of a cell may not fail for its final value.
-                errors.clear();
-                for (id, rule) in (0..).map(RuleId).zip(rules) {
-                    if rule.kind != RuleKind::Deductive
-                        || strata[rule.head.relation.0 as usize] != stratum
-                    {
-                        continue;
-                    }
+                let changes_before = changes;
+                let mut errors = RuntimeErrors::new();
+                for (id, rule) in RuleId::enumerate(rules).filter(|(_, rule)| is_in_stratum(rule)) {
                     for (_, values) in self.rows(id, rule, node, facts, &mut errors)? {
-                        match add(
-                            self.program,
-                            facts,
-                            Fact { relation: rule.head.relation, values: values.into() },
-                        ) {
-                            Ok(changed) => changes += usize::from(changed),
+                        match add(self.program, facts, head_fact(rule, values)) {
+                            Ok(true) => changes += 1,
+                            Ok(false) => {}
                             Err(error) => {
                                 errors.insert((id, error));
                             }
                         }
-                        if changes > limit {
-                            return Err(EvalError::TooManyFacts { limit });
-                        }
+                        self.check_fact_limit(changes)?;
                     }
                 }
-                if changes == before {
+
+                // Only the errors of the last pass count, because what fails for an early value of
+                // a cell may not fail for its final value.
+                if changes == changes_before {
+                    fail_on_least(&errors)?;
                     break;
                 }
             }
-            least(&errors)?;
         }
         Ok(())
     }
@@ -200,12 +199,16 @@ impl<'p> Naive<'p> {
                 }
             }
         }
+
         let mut rows = Rows::new();
         for ((addressee, plain), members) in groups {
             let merged =
                 row(rule, &plain, &members).and_then(|values| admitted(self.program, rule, values));
             match merged {
-                Ok(values) => rows.extend(values.map(|values| (addressee, values))),
+                Ok(Some(values)) => {
+                    rows.insert((addressee, values));
+                }
+                Ok(None) => {}
                 Err(error) => {
                     errors.insert((id, error));
                 }
@@ -214,6 +217,7 @@ impl<'p> Naive<'p> {
         Ok(rows)
     }
 
+    /// Returns the bindings of the variables for which the body of a rule is true at `node`.
     fn bindings(
         &mut self,
         id: RuleId,
@@ -228,6 +232,8 @@ impl<'p> Naive<'p> {
         {
             return Ok(Vec::new());
         }
+
+        // Join the positive atoms.
         let mut bindings = vec![start];
         for atom in &rule.positive {
             let mut extended = Vec::new();
@@ -239,23 +245,26 @@ impl<'p> Naive<'p> {
             }
             bindings = extended;
         }
+
+        // Apply the conditions, and then the negated atoms.
         for _ in &bindings {
             self.spend()?;
         }
         let mut fail = |error| {
             errors.insert((id, error));
         };
-        let mut satisfying = satisfying(rule, bindings, &mut fail);
-        satisfying.retain(|binding| match is_forbidden(rule, facts, binding) {
-            Ok(forbidden) => !forbidden,
-            Err(error) => {
-                fail(error);
-                false
+        let mut satisfied = Vec::new();
+        for binding in satisfying(rule, bindings, &mut fail) {
+            match is_forbidden(rule, facts, &binding) {
+                Ok(false) => satisfied.push(binding),
+                Ok(true) => {}
+                Err(error) => fail(error),
             }
-        });
-        Ok(satisfying)
+        }
+        Ok(satisfied)
     }
 
+    /// Counts one unit of work, and checks the budget now and then.
     fn spend(&mut self) -> Result<(), EvalError> {
         self.work += 1;
         if self.work.is_multiple_of(CHECK_EVERY) {
@@ -269,59 +278,69 @@ impl<'p> Naive<'p> {
 impl LocalStep for Naive<'_> {
     fn step(&mut self, node: NodeId, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
         let program = self.program;
-        let mut outcome = StepResult {
-            derived: joined(program, input.iter().cloned())?,
-            ..StepResult::default()
-        };
-        for (relation, _) in
-            (0..).map(RelationId).zip(&program.relations).filter(|(_, r)| r.builtin)
-        {
-            outcome
-                .derived
-                .extend(program.nodes.iter().map(|&n| Fact { relation, values: [n].into() }));
+        let mut derived = joined(program, input.iter().cloned())?;
+        for (relation, declared) in RelationId::enumerate(&program.relations) {
+            // The built-in relation lists the nodes of the network.
+            if declared.builtin {
+                derived.extend(
+                    program.nodes.iter().map(|&name| Fact { relation, values: [name].into() }),
+                );
+            }
         }
-        self.fixpoint(&program.rules, &program.strata, Some(node), &mut outcome.derived)?;
+        self.fixpoint(&program.rules, &program.strata, Some(node), &mut derived)?;
 
+        // Inductive and async rules are applied once, to the result.
         let mut errors = RuntimeErrors::new();
-        let mut sent: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
-        for (id, rule) in (0..)
-            .map(RuleId)
-            .zip(&program.rules)
-            .filter(|(_, rule)| rule.kind != RuleKind::Deductive)
-        {
-            for (addressee, values) in
-                self.rows(id, rule, Some(node), &outcome.derived, &mut errors)?
-            {
-                let fact = Fact { relation: rule.head.relation, values: values.into() };
-                let mut merge = |facts: &mut BTreeSet<Fact>, fact| {
+        let mut next = BTreeSet::new();
+        let mut sent_to: BTreeMap<NodeId, BTreeSet<Fact>> = BTreeMap::new();
+        for (id, rule) in RuleId::enumerate(&program.rules) {
+            if rule.kind == RuleKind::Deductive {
+                continue;
+            }
+            for (addressee, values) in self.rows(id, rule, Some(node), &derived, &mut errors)? {
+                let fact = head_fact(rule, values);
+                let mut add_to = |facts: &mut BTreeSet<Fact>, fact| {
                     if let Err(error) = add(program, facts, fact) {
                         errors.insert((id, error));
                     }
                 };
                 if rule.kind == RuleKind::Inductive {
-                    merge(&mut outcome.next, fact);
-                    continue;
+                    add_to(&mut next, fact);
+                } else {
+                    for receiver in receivers(program, node, addressee) {
+                        add_to(sent_to.entry(receiver).or_default(), fact.clone());
+                    }
                 }
-                let addressees: Vec<NodeId> = match addressee {
-                    Addressee::Here => vec![node],
-                    Addressee::At(value) => program.node_of(value).into_iter().collect(),
-                    Addressee::Everywhere => program.node_ids().collect(),
-                };
-                addressees
-                    .into_iter()
-                    .for_each(|node| merge(sent.entry(node).or_default(), fact.clone()));
             }
         }
-        least(&errors)?;
-        for (node, facts) in sent {
-            outcome.sent.extend(facts.into_iter().map(|fact| LocatedFact { node, fact }));
+        fail_on_least(&errors)?;
+
+        let mut sent = BTreeSet::new();
+        for (node, facts) in sent_to {
+            sent.extend(facts.into_iter().map(|fact| LocatedFact { node, fact }));
         }
-        Ok(outcome)
+        Ok(StepResult { derived, next, sent })
     }
 }
 
-fn least(errors: &RuntimeErrors) -> Result<(), EvalError> {
-    errors.first().map_or(Ok(()), |&(rule, error)| Err(EvalError::RuntimeError { rule, error }))
+fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {
+    Fact { relation: rule.head.relation, values: values.into() }
+}
+
+fn receivers(program: &Program, sender: NodeId, addressee: Addressee) -> Vec<NodeId> {
+    match addressee {
+        Addressee::Here => vec![sender],
+        Addressee::At(name) => program.node_of(name).into_iter().collect(),
+        Addressee::Everywhere => program.node_ids().collect(),
+    }
+}
+
+/// Fails with the error that the definition selects ([`EvalError`]), if there are any.
+fn fail_on_least(errors: &RuntimeErrors) -> Result<(), EvalError> {
+    match errors.first() {
+        Some(&(rule, error)) => Err(EvalError::RuntimeError { rule, error }),
+        None => Ok(()),
+    }
 }
 
 /// Returns the facts of one relation.
@@ -333,15 +352,17 @@ pub fn of_relation(facts: &BTreeSet<Fact>, relation: RelationId) -> impl Iterato
 /// Extends a binding so that the atom becomes equal to the fact. Returns `None` if that is
 /// impossible. An atom with a round (`r(X)@k`) matches no fact in a local step.
 pub fn match_atom(atom: &Atom, fact: &Fact, binding: &Binding) -> Option<Binding> {
+    if atom.time.is_some() || atom.terms.len() != fact.values.len() {
+        return None;
+    }
+
     let mut extended = binding.clone();
-    let same = atom.time.is_none()
-        && atom.terms.len() == fact.values.len()
-        && atom
-            .terms
-            .iter()
-            .zip(&fact.values)
-            .all(|(&term, &value)| matches_term(term, value, &mut extended));
-    same.then_some(extended)
+    for (&term, &value) in atom.terms.iter().zip(&fact.values) {
+        if !matches_term(term, value, &mut extended) {
+            return None;
+        }
+    }
+    Some(extended)
 }
 
 /// Returns whether `value` fits `term` under `binding`. Binds the variable if it is not bound yet.
@@ -349,7 +370,7 @@ pub fn matches_term(term: Term, value: Value, binding: &mut Binding) -> bool {
     match term {
         Term::Constant(constant) => constant == value,
         Term::Anonymous => true,
-        Term::Variable(variable) => *binding[variable.0 as usize].get_or_insert(value) == value,
+        Term::Variable(variable) => *binding[variable].get_or_insert(value) == value,
     }
 }
 
@@ -358,6 +379,7 @@ pub fn matches_term(term: Term, value: Value, binding: &mut Binding) -> bool {
 ///
 /// # Errors
 /// Fails if the joined value is too large.
+// RENAME: add_fact
 pub fn add(
     program: &Program,
     facts: &mut BTreeSet<Fact>,
@@ -367,6 +389,8 @@ pub fn add(
         return Ok(facts.insert(fact));
     };
     let Some((value, cell)) = fact.values.split_last_mut() else { return Ok(facts.insert(fact)) };
+
+    // Facts are sorted, so the fact of this cell, if any, is the first one after the bare key.
     let first = Fact { relation: fact.relation, values: (&*cell).into() };
     let known = facts.range(first..).next();
     let known = known
@@ -393,7 +417,7 @@ fn joined(
     }
     let mut all = BTreeSet::new();
     for fact in facts {
-        // The delivered facts together are too large. No rule caused that, so the first one is
+        // The delivered facts together are too large. No rule caused that, so the first rule is
         // reported.
         add(program, &mut all, fact)
             .map_err(|error| EvalError::RuntimeError { rule: RuleId(0), error })?;
@@ -447,26 +471,29 @@ fn some_fact_matches(
         Value(Value),
         Existential(u32),
     }
+
     let mut wanted = Vec::new();
     for term in &atom.terms {
         wanted.push(match term {
             NegatedTerm::Expr(expr) => {
-                Wanted::Value(scalar::evaluate(expr, &|v| value_of(binding, v))?)
+                Wanted::Value(scalar::evaluate(expr, &|variable| value_of(binding, variable))?)
             }
             NegatedTerm::Existential(number) => Wanted::Existential(*number),
         });
     }
+    if atom.time.is_some() {
+        return Ok(false);
+    }
+
+    // If every column has a value, only one fact can match.
     let value = |wanted: &Wanted| match wanted {
         Wanted::Value(value) => Some(*value),
         Wanted::Existential(_) => None,
     };
-    if atom.time.is_some() {
-        return Ok(false);
-    }
-    // If every column has a value, only one fact can match.
     if let Some(values) = wanted.iter().map(value).collect() {
         return Ok(facts.contains(&Fact { relation: atom.relation, values }));
     }
+
     let matches = |fact: &Fact| {
         let mut chosen = BTreeMap::new();
         wanted.len() == fact.values.len()
@@ -483,6 +510,7 @@ fn some_fact_matches(
 ///
 /// # Errors
 /// Returns an error if an expression fails.
+// RENAME: group_key
 pub fn key(rule: &Rule, binding: &Binding) -> Result<Key, RuntimeError> {
     let value = |variable| value_of(binding, variable);
     let addressee = match &rule.head.destination {
@@ -505,12 +533,12 @@ pub fn add_member(rule: &Rule, binding: &Binding, members: &mut Members) {
         HeadTerm::Aggregate(aggregate) => Some(aggregate),
         HeadTerm::Expr(_) => None,
     });
-    for (place, aggregate) in aggregates.enumerate() {
+    for (index, aggregate) in aggregates.enumerate() {
         let variables = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
-        if members.len() == place {
+        if members.len() == index {
             members.push(BTreeSet::new());
         }
-        members[place].insert(variables.map(|&variable| value_of(binding, variable)).collect());
+        members[index].insert(variables.map(|&variable| value_of(binding, variable)).collect());
     }
 }
 
@@ -519,18 +547,21 @@ pub fn add_member(rule: &Rule, binding: &Binding, members: &mut Members) {
 ///
 /// # Errors
 /// Returns an error if an aggregate fails. If several fail, returns the smallest error.
+// RENAME: row_of_group
 pub fn row(
     rule: &Rule,
     plain: &[Value],
     members: &[BTreeSet<Vec<Value>>],
 ) -> Result<Vec<Value>, RuntimeError> {
-    let (mut plain, mut members) = (plain.iter(), members.iter());
+    let mut plain = plain.iter();
+    let mut members = members.iter();
     let mut values = Vec::new();
     let mut errors = BTreeSet::new();
     for term in &rule.head.terms {
         match term {
             HeadTerm::Expr(_) => values.extend(plain.next().copied()),
             HeadTerm::Aggregate(aggregate) => {
+                // A tuple starts with the aggregated value. The rest only keeps equal values apart.
                 let tuples = members.next().into_iter().flatten();
                 let tuples: Vec<Value> = tuples.map(|tuple| tuple[0]).collect();
                 match scalar::aggregate(aggregate.function, tuples.into_iter()) {
@@ -542,5 +573,9 @@ pub fn row(
             }
         }
     }
-    errors.first().map_or(Ok(values), |&error| Err(error))
+
+    match errors.first() {
+        Some(&error) => Err(error),
+        None => Ok(values),
+    }
 }

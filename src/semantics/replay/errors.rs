@@ -15,7 +15,8 @@ pub struct ImpossibleStep {
     pub index: usize,
     /// The node that should take the step.
     pub node: NodeId,
-    /// The number of the local step.
+    /// The number of the local step, counted from 1. It is 0 if an observer rule fails in the
+    /// initial state.
     pub step: u64,
     /// The reason.
     pub why: Impossible,
@@ -32,6 +33,7 @@ impl ImpossibleStep {
                 program.show_node(self.node)
             ),
         };
+
         match &self.why {
             Impossible::NotInFlight { fact, wanted, in_flight } => {
                 let copies =
@@ -52,7 +54,8 @@ impl ImpossibleStep {
             Impossible::SeveralSenders { fact } => {
                 let fact = program.show_fact(self.node, fact);
                 format!(
-                    "{place} does not name the sender of {fact}, but several nodes have sent this message"
+                    "{place} does not name the sender of {fact}, but several nodes have sent \
+                     this message"
                 )
             }
             Impossible::NotOffered { fact } => {
@@ -67,7 +70,8 @@ impl ImpossibleStep {
             }
             Impossible::SeveralMessages => {
                 format!(
-                    "{place} delivers several messages, but the node receives one at a time (`serial`)"
+                    "{place} delivers several messages, but the node receives one at a time \
+                     (`serial`)"
                 )
             }
             Impossible::TooFarAhead { drift } => {
@@ -94,10 +98,10 @@ impl ImpossibleStep {
     pub fn failing_rule<'p>(&self, program: &'p Program) -> Option<&'p Rule> {
         match &self.why {
             Impossible::Eval(EvalError::RuntimeError { rule, .. }) => {
-                program.rules.get(rule.0 as usize)
+                program.rules.get(rule.index())
             }
             Impossible::Observe(EvalError::RuntimeError { rule, .. }) => {
-                program.observers.get(rule.0 as usize)
+                program.observers.get(rule.index())
             }
             _ => None,
         }
@@ -106,27 +110,31 @@ impl ImpossibleStep {
     /// Returns a diagnostic. An impossible delivery is a mistake in the schedule, a runtime error
     /// is a mistake in the program.
     pub fn diagnostic(&self, program: &Program) -> Diagnostic {
+        let error = |code| Diagnostic::new(code, self.describe(program));
         match &self.why {
-            Impossible::NotInFlight { .. } => Diagnostic::new(codes::IMPOSSIBLE_DELIVERY, self.describe(program))
-                .help("a message can be delivered only once, and only in a later step than the one that sends it"),
-            Impossible::OutOfOrder { .. } => Diagnostic::new(codes::OVERTAKING_DELIVERY, self.describe(program))
-                .help("deliver the earlier message first, or use `--network any`, which allows any order"),
-            Impossible::SeveralSenders { .. } => Diagnostic::new(codes::SENDER_NOT_NAMED, self.describe(program))
-                .help("name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`"),
-            Impossible::FaultBesideCrash => Diagnostic::new(codes::IMPOSSIBLE_STEP, self.describe(program))
-                .help("move the other fault to an earlier step; `crash{m(#b)}` says which messages the crash loses"),
+            Impossible::NotInFlight { .. } => error(codes::IMPOSSIBLE_DELIVERY).help(
+                "a message can be delivered only once, and only in a later step than the one \
+                 that sends it",
+            ),
+            Impossible::OutOfOrder { .. } => error(codes::OVERTAKING_DELIVERY).help(
+                "deliver the earlier message first, or use `--network any`, which allows any order",
+            ),
+            Impossible::SeveralSenders { .. } => error(codes::SENDER_NOT_NAMED).help(
+                "name the sender: `s{m(#s, a) from n1}`; in a witness file `\"from\": [\"n1\"]`",
+            ),
+            Impossible::FaultBesideCrash => error(codes::IMPOSSIBLE_STEP).help(
+                "move the other fault to an earlier step; `crash{m(#b)}` says which messages the \
+                 crash loses",
+            ),
             Impossible::NotOffered { .. }
             | Impossible::Crashed
             | Impossible::SeveralMessages
-            | Impossible::TooFarAhead { .. } => Diagnostic::new(codes::IMPOSSIBLE_STEP, self.describe(program))
+            | Impossible::TooFarAhead { .. } => error(codes::IMPOSSIBLE_STEP)
                 .help("take another step first, or change the schedule"),
-            Impossible::Eval(_) | Impossible::Observe(_) => {
-                let finding = Diagnostic::new(codes::SCHEDULE_LEADS_TO_FAULT, self.describe(program));
-                match self.failing_rule(program) {
-                    Some(rule) => finding.with(rule.span, "this rule"),
-                    None => finding,
-                }
-            }
+            Impossible::Eval(_) | Impossible::Observe(_) => match self.failing_rule(program) {
+                Some(rule) => error(codes::SCHEDULE_LEADS_TO_FAULT).with(rule.span, "this rule"),
+                None => error(codes::SCHEDULE_LEADS_TO_FAULT),
+            },
         }
     }
 }
@@ -225,7 +233,8 @@ impl LassoError {
                 "the schedule has no loop, so it is not an infinite run".to_string()
             }
             LassoError::EventDue { node, due, taken } => format!(
-                "the loop starts too early: {} has taken {taken} local steps, but it has an event at local step {due}",
+                "the loop starts too early: {} has taken {taken} local steps, but it has an \
+                 event at local step {due}",
                 program.show_node(*node)
             ),
             LassoError::StateDiffers { node, gained, lost } => {
@@ -236,10 +245,12 @@ impl LassoError {
                         .collect::<Vec<_>>()
                         .join(", ")
                 };
-                let change = match (gained.is_empty(), lost.is_empty()) {
-                    (false, true) => format!("gains {}", list(gained)),
-                    (true, _) => format!("loses {}", list(lost)),
-                    (false, false) => format!("gains {} and loses {}", list(gained), list(lost)),
+                let change = if gained.is_empty() {
+                    format!("loses {}", list(lost))
+                } else if lost.is_empty() {
+                    format!("gains {}", list(gained))
+                } else {
+                    format!("gains {} and loses {}", list(gained), list(lost))
                 };
                 format!(
                     "the loop cannot repeat, because {} {change} in it",
@@ -247,16 +258,19 @@ impl LassoError {
                 )
             }
             LassoError::BufferShrinks { message, start, end } => format!(
-                "the loop cannot repeat forever: it reduces the copies of {} in flight from {start} to {end}",
+                "the loop cannot repeat forever: it reduces the copies of {} in flight from \
+                 {start} to {end}",
                 show(message)
             ),
             LassoError::ChannelDiffers { from, to } => format!(
-                "the loop cannot repeat, because it changes which messages are in flight from {} to {}",
+                "the loop cannot repeat, because it changes which messages are in flight from {} \
+                 to {}",
                 program.show_node(*from),
                 program.show_node(*to)
             ),
             LassoError::ChannelStarved { from, to } => format!(
-                "the run is not fair: the loop never delivers the messages that are in flight from {} to {}",
+                "the run is not fair: the loop never delivers the messages that are in flight \
+                 from {} to {}",
                 program.show_node(*from),
                 program.show_node(*to)
             ),
@@ -267,12 +281,14 @@ impl LassoError {
                 )
             }
             LassoError::Drifts(first, second) => format!(
-                "the loop cannot repeat forever, because {} and {} take different numbers of steps in it (`drift`)",
+                "the loop cannot repeat forever, because {} and {} take different numbers of \
+                 steps in it (`drift`)",
                 program.show_node(*first),
                 program.show_node(*second)
             ),
             LassoError::FaultInLoop(node) => format!(
-                "the loop cannot repeat, because a step of {} in it has a fault; a run has finitely many faults",
+                "the loop cannot repeat, because a step of {} in it has a fault; a run has \
+                 finitely many faults",
                 program.show_node(*node)
             ),
             LassoError::Boots(node) => {
@@ -291,7 +307,8 @@ impl LassoError {
                 )
             }
             LassoError::Untimely(timer) => format!(
-                "the run is not `timely`: in the loop, {} fires in a busy system, and no `waiting` loop leaves it set",
+                "the run is not `timely`: in the loop, {} fires in a busy system, and no \
+                 `waiting` loop leaves it set",
                 show(timer)
             ),
             LassoError::Waiting(error) => {
@@ -300,7 +317,8 @@ impl LassoError {
             LassoError::FiresTimer => "no timer can fire".to_string(),
             LassoError::MessageStarved(message) => {
                 format!(
-                    "the run is not fair: {} is in flight forever, but the loop does not deliver it",
+                    "the run is not fair: {} is in flight forever, but the loop does not deliver \
+                     it",
                     show(message)
                 )
             }
@@ -322,6 +340,7 @@ pub enum ClaimError {
     /// The schedule is not a fair run.
     Lasso(LassoError),
     /// The fact becomes permanently true although the claim says that it does not, or the reverse.
+    // RENAME: WrongOutcome
     Otherwise {
         /// The fact.
         fact: LocatedFact,
@@ -348,15 +367,16 @@ pub enum ClaimError {
     NotDeclared(Property),
 }
 
+impl From<ImpossibleStep> for ClaimError {
+    fn from(step: ImpossibleStep) -> Self {
+        ClaimError::Impossible(step)
+    }
+}
+
 impl ClaimError {
     /// Returns the limit that ended the replay, if that is the reason.
     pub fn bound(&self) -> Option<Bound> {
-        match self {
-            ClaimError::Lasso(LassoError::Impossible(step)) | ClaimError::Impossible(step) => {
-                step.why.bound()
-            }
-            _ => None,
-        }
+        self.impossible()?.why.bound()
     }
 
     /// Describes the problem in one sentence without a full stop.
@@ -368,7 +388,8 @@ impl ClaimError {
                 let (claim, truth) =
                     if *claimed { ("does", "does not become") } else { ("does not", "becomes") };
                 format!(
-                    "in this fair run, {fact} {truth} permanently true; the claim is that it {claim}"
+                    "in this fair run, {fact} {truth} permanently true; the claim is that it \
+                     {claim}"
                 )
             }
             ClaimError::Impossible(step) => step.describe(program),
@@ -385,7 +406,8 @@ impl ClaimError {
                 )
             }
             ClaimError::FaultNotAllowed(node, fault) => {
-                let (node, fault) = (program.show_node(*node), fault.show(program));
+                let node = program.show_node(*node);
+                let fault = fault.show(program);
                 format!("the limits on faults do not allow `{fault}` in a step of {node}")
             }
             ClaimError::NotCompared(relation) => {
@@ -403,7 +425,8 @@ impl ClaimError {
             ClaimError::OtherChoice(fact) => {
                 let fact = program.show_fact(fact.node, &fact.fact);
                 format!(
-                    "the runs make different choices, which `choice` allows: only one of them has {fact}"
+                    "the runs make different choices, which `choice` allows: only one of them \
+                     has {fact}"
                 )
             }
             ClaimError::OtherInputs => {

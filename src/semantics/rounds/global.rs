@@ -25,15 +25,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A program translated for a single node. Relations keep their numbers, and new relations follow
 /// them.
 #[derive(Debug, Clone)]
+// RENAME: RoundProgram
 pub struct Global {
-    /// The rules for rounds that no atom names.
-    operational: Program,
-    /// The rules for each round that an atom names. In that round, the atom reads the current
-    /// facts.
-    named: BTreeMap<u64, Program>,
+    operational: RulesByRound,
     /// The observer rules, as deductive rules.
-    observing: Program,
-    observing_named: BTreeMap<u64, Program>,
+    observers: RulesByRound,
     /// For each relation of sent messages, the relation in which they arrive.
     sent: BTreeMap<RelationId, RelationId>,
     /// For each relation and named round, the relation that contains its facts from that round.
@@ -49,91 +45,71 @@ pub struct Global {
     /// The rounds in which observer rules are evaluated because an atom reads an observer relation
     /// of that round.
     pub observed_rounds: BTreeSet<u64>,
-    spans: Vec<Span>,
-    observer_spans: Vec<Span>,
+}
+
+#[derive(Debug, Clone)]
+struct RulesByRound {
+    /// The rules for rounds that no atom names.
+    ordinary: Program,
+    /// The rules for each round that an atom names. In that round, the atom reads the current
+    /// facts.
+    named: BTreeMap<u64, Program>,
+}
+
+impl RulesByRound {
+    fn in_round(&self, time: u64) -> &Program {
+        self.named.get(&time).unwrap_or(&self.ordinary)
+    }
 }
 
 /// The identifier of the single node.
+// RENAME: SINGLE_NODE
 pub const BIG_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
 
 impl Global {
     /// Translates a program. The time is linear in the size of the program, multiplied by the
     /// number of rounds that atoms name.
     pub fn new(program: &Program) -> Self {
-        let mut maker = Maker::new(program);
+        let mut translator = Translator::new(program);
         let mut operational: Vec<Rule> =
-            program.rules.iter().map(|rule| maker.of_one_node(rule)).collect();
-        operational.extend(program.synchronous.iter().map(|rule| maker.across(rule)));
-        let spans =
-            program.rules.iter().chain(&program.synchronous).map(|rule| rule.span).collect();
-        let observer_spans = program.observers.iter().map(|rule| rule.span).collect();
-        let timed = |rules: &[Rule]| -> BTreeSet<(RelationId, u64)> {
-            let positive = rules
-                .iter()
-                .flat_map(|rule| rule.positive.iter().map(|atom| (atom.relation, atom.time)));
-            let negative = rules
-                .iter()
-                .flat_map(|rule| rule.negative.iter().map(|atom| (atom.relation, atom.time)));
-            positive
-                .chain(negative)
-                .filter_map(|(relation, time)| Some((relation, time?)))
-                .collect()
-        };
-        let (reads, observer_reads) = (timed(&operational), timed(&program.observers));
-        for &(relation, time) in reads.union(&observer_reads) {
-            let name = format!("{}@{time}", program.relation(relation).name);
-            let copy = maker.relation(
-                name,
-                program.relation(relation).arity + 1,
-                program.relation(relation).lattice.clone(),
-            );
-            maker.copies.insert((relation, time), copy);
+            program.rules.iter().map(|rule| translator.translate_local(rule)).collect();
+        operational
+            .extend(program.synchronous.iter().map(|rule| translator.translate_across_nodes(rule)));
+
+        let observer_reads = round_reads(&program.observers);
+        for &(id, time) in round_reads(&operational).union(&observer_reads) {
+            let relation = program.relation(id);
+            let name = format!("{}@{time}", relation.name);
+            let copy = translator.add_relation(name, relation.arity + 1, relation.lattice.clone());
+            translator.copies.insert((id, time), copy);
         }
-        let observer = |relation: RelationId| program.relation(relation).observer;
         let observed_rounds = observer_reads
-            .iter()
-            .filter(|(relation, _)| observer(*relation))
-            .map(|&(_, t)| t)
+            .into_iter()
+            .filter(|&(relation, _)| program.relation(relation).observer)
+            .map(|(_, time)| time)
             .collect();
-        let of_rounds = |maker: &Maker<'_>,
-                         rules: &[Rule],
-                         strata: &[usize],
-                         reads: &BTreeSet<(RelationId, u64)>| {
-            let named: BTreeSet<u64> = reads.iter().map(|&(_, time)| time).collect();
-            let of = |time| maker.program(rules, strata, time);
-            (
-                of(None),
-                named.into_iter().map(|time| (time, of(Some(time)))).collect::<BTreeMap<_, _>>(),
-            )
-        };
-        let (main, named) = of_rounds(&maker, &operational, &program.strata, &reads);
-        let (observing, observing_named) =
-            of_rounds(&maker, &program.observers, &program.observer_strata, &observer_reads);
+
         Global {
-            operational: main,
-            named,
-            observing,
-            observing_named,
-            stepping: maker.stepping,
-            network: maker.network,
-            stopped: maker.stopped,
+            operational: translator.rules_by_round(&operational, &program.strata),
+            observers: translator.rules_by_round(&program.observers, &program.observer_strata),
+            stepping: translator.stepping,
+            network: translator.network,
+            stopped: translator.stopped,
             crash: crash(program),
             observed_rounds,
-            sent: maker.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),
-            copies: maker.copies,
-            spans,
-            observer_spans,
+            sent: translator.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),
+            copies: translator.copies,
         }
     }
 
     /// Returns the rules for a round.
     pub fn round(&self, time: u64) -> &Program {
-        self.named.get(&time).unwrap_or(&self.operational)
+        self.operational.in_round(time)
     }
 
     /// Returns the observer rules for a round.
     pub fn observing(&self, time: u64) -> &Program {
-        self.observing_named.get(&time).unwrap_or(&self.observing)
+        self.observers.in_round(time)
     }
 
     /// Returns the relation in which messages arrive, if `relation` contains sent messages.
@@ -149,13 +125,23 @@ impl Global {
 
     /// Returns the position of a rule in the source.
     pub fn span(&self, rule: RuleId) -> Span {
-        self.spans[rule.0 as usize]
+        self.operational.ordinary.rules[rule].span
     }
 
     /// Returns the position of an observer rule in the source.
     pub fn observer_span(&self, rule: RuleId) -> Span {
-        self.observer_spans[rule.0 as usize]
+        self.observers.ordinary.rules[rule].span
     }
+}
+
+/// Returns the relation and the round of each atom `r(…)@k` in some rules.
+fn round_reads(rules: &[Rule]) -> BTreeSet<(RelationId, u64)> {
+    let mut reads = BTreeSet::new();
+    for rule in rules {
+        reads.extend(rule.positive.iter().filter_map(|atom| Some((atom.relation, atom.time?))));
+        reads.extend(rule.negative.iter().filter_map(|atom| Some((atom.relation, atom.time?))));
+    }
+    reads
 }
 
 /// Finds Molly's relation `crash`: an observer relation that no rule derives, with two columns and
@@ -164,10 +150,10 @@ fn crash(program: &Program) -> Option<RelationId> {
     let id = program.relation_named("crash")?;
     let relation = program.relation(id);
     let derived = program.observers.iter().any(|rule| rule.head.relation == id);
-    (relation.observer && relation.arity == 2 && !derived).then_some(id)
+    if relation.observer && relation.arity == 2 && !derived { Some(id) } else { None }
 }
 
-struct Maker<'p> {
+struct Translator<'p> {
     program: &'p Program,
     relations: Vec<Relation>,
     /// For each relation in which messages arrive, the relation of sent messages.
@@ -178,127 +164,134 @@ struct Maker<'p> {
     stopped: RelationId,
 }
 
-impl<'p> Maker<'p> {
+impl<'p> Translator<'p> {
     fn new(program: &'p Program) -> Self {
-        let none = RelationId(0);
-        let mut maker = Maker {
+        let placeholder = RelationId(0);
+        let mut translator = Translator {
             program,
             relations: Vec::new(),
             sent: BTreeMap::new(),
             copies: BTreeMap::new(),
-            stepping: none,
-            network: none,
-            stopped: none,
+            stepping: placeholder,
+            network: placeholder,
+            stopped: placeholder,
         };
         for relation in &program.relations {
-            maker.relations.push(Relation {
+            translator.relations.push(Relation {
                 arity: relation.arity + 1,
                 builtin: false,
                 ..relation.clone()
             });
         }
-        [maker.stepping, maker.network, maker.stopped] = ["stepping", "network", "stopped"]
-            .map(|name| maker.relation(name.to_string(), 1, None));
-        maker
+
+        translator.stepping = translator.add_relation("stepping".to_string(), 1, None);
+        translator.network = translator.add_relation("network".to_string(), 1, None);
+        translator.stopped = translator.add_relation("stopped".to_string(), 1, None);
+        translator
     }
 
-    fn relation(&mut self, name: String, arity: usize, lattice: Option<Lattice>) -> RelationId {
+    fn add_relation(&mut self, name: String, arity: usize, lattice: Option<Lattice>) -> RelationId {
         let span = self
             .program
             .relations
             .first()
-            .map_or(Span::new(dedalus::source::FileId(0), 0, 0), |r| r.span);
+            .map_or(Span::new(dedalus::source::FileId(0), 0, 0), |first| first.span);
         self.relations.push(Relation { lattice, ..Relation::derived(name, arity, span) });
         RelationId(self.relations.len() as u32 - 1)
     }
 
-    fn sent(&mut self, arriving: RelationId) -> RelationId {
+    /// Returns the relation for sent messages of `arriving`, and adds it at its first use.
+    fn sent_relation(&mut self, arriving: RelationId) -> RelationId {
         if let Some(&sent) = self.sent.get(&arriving) {
             return sent;
         }
-        let of = self.program.relation(arriving);
-        let sent = self.relation(format!("sent {}", of.name), of.arity + 2, of.lattice.clone());
+        let message = self.program.relation(arriving);
+        let sent = self.add_relation(
+            format!("sent {}", message.name),
+            message.arity + 2,
+            message.lattice.clone(),
+        );
         self.sent.insert(arriving, sent);
         sent
     }
 
     /// Translates a rule whose atoms all have the same location.
-    fn of_one_node(&mut self, rule: &Rule) -> Rule {
-        let mut made = rule.clone();
+    fn translate_local(&mut self, rule: &Rule) -> Rule {
+        let mut translated = rule.clone();
         let location = match rule.location {
             Some(term @ (Term::Constant(_) | Term::Variable(_))) => term,
-            Some(Term::Anonymous) | None => Term::Variable(fresh(&mut made)),
+            Some(Term::Anonymous) | None => Term::Variable(fresh_variable(&mut translated)),
         };
-        let at = expr(location);
-        made.location = None;
-        for atom in &mut made.positive {
+        let here = expr(location);
+        translated.location = None;
+        for atom in &mut translated.positive {
             atom.terms.insert(0, location);
         }
-        for atom in &mut made.negative {
-            atom.terms.insert(0, NegatedTerm::Expr(at.clone()));
+        for atom in &mut translated.negative {
+            atom.terms.insert(0, NegatedTerm::Expr(here.clone()));
         }
+
         // Facts of a named round do not imply that the node takes a step now.
         if rule.kind != RuleKind::Deductive || rule.positive.iter().all(|atom| atom.time.is_some())
         {
-            guard(&mut made, self.stepping, location);
+            add_guard(&mut translated, self.stepping, location);
         }
         let destination = match &rule.head.destination {
-            Destination::Here => at.clone(),
+            Destination::Here => here.clone(),
             Destination::At(expr) => expr.clone(),
-            Destination::Everywhere => self.everywhere(&mut made),
+            Destination::Everywhere => self.everywhere(&mut translated),
         };
-        self.finish(made, at, destination)
+        self.finish(translated, here, destination)
     }
 
     /// Translates a rule whose atoms have their own locations. Its messages are sent from the
     /// location of the first body atom.
-    fn across(&mut self, rule: &Rule) -> Rule {
-        let mut made = rule.clone();
-        for at in 0..made.positive.len() {
-            if made.positive[at].terms.first() == Some(&Term::Anonymous) {
-                made.positive[at].terms[0] = Term::Variable(fresh(&mut made));
+    fn translate_across_nodes(&mut self, rule: &Rule) -> Rule {
+        let mut translated = rule.clone();
+        for index in 0..translated.positive.len() {
+            if translated.positive[index].terms.first() == Some(&Term::Anonymous) {
+                translated.positive[index].terms[0] =
+                    Term::Variable(fresh_variable(&mut translated));
             }
         }
-        let positive =
-            made.positive.iter().map(|atom| (atom.span, atom.terms.first().copied().map(expr)));
-        let negative = made.negative.iter().map(|atom| (atom.span, located(atom.terms.first())));
-        let mut atoms: Vec<_> = positive.chain(negative).collect();
-        atoms.sort_by_key(|(span, _)| (span.file, span.start));
-        // An atom with an existential location does not determine a node, so the next atom counts.
-        let sender = atoms.into_iter().find_map(|(_, place)| place);
+
+        let sender = first_location(&translated);
         let destination = match &rule.head.destination {
             Destination::At(expr) => expr.clone(),
             Destination::Here => sender.clone().unwrap_or(Expr::Constant(Value::Int(0))),
-            Destination::Everywhere => self.everywhere(&mut made),
+            Destination::Everywhere => self.everywhere(&mut translated),
         };
         let sender = sender.unwrap_or_else(|| destination.clone());
+
+        // Only a node that takes a step can send or carry facts, and a stopped node derives none.
         match &sender {
             Expr::Constant(value) if self.program.node_of(*value).is_none() => {
-                guard(&mut made, self.network, Term::Constant(*value));
+                add_guard(&mut translated, self.network, Term::Constant(*value));
             }
             Expr::Constant(value) if rule.kind != RuleKind::Deductive => {
-                guard(&mut made, self.stepping, Term::Constant(*value));
+                add_guard(&mut translated, self.stepping, Term::Constant(*value));
             }
             Expr::Variable(variable) if rule.kind != RuleKind::Deductive => {
-                guard(&mut made, self.stepping, Term::Variable(*variable));
+                add_guard(&mut translated, self.stepping, Term::Variable(*variable));
             }
             _ => {}
         }
         if rule.kind == RuleKind::Deductive {
             let terms = vec![NegatedTerm::Expr(destination.clone())];
-            made.negative.push(NegatedAtom {
+            translated.negative.push(NegatedAtom {
                 relation: self.stopped,
                 terms,
                 time: None,
                 span: rule.span,
             });
         }
-        self.finish(made, sender, destination)
+        self.finish(translated, sender, destination)
     }
 
+    /// Returns a new variable that ranges over all nodes.
     fn everywhere(&mut self, rule: &mut Rule) -> Expr {
-        let variable = fresh(rule);
-        guard(rule, self.network, Term::Variable(variable));
+        let variable = fresh_variable(rule);
+        add_guard(rule, self.network, Term::Variable(variable));
         Expr::Variable(variable)
     }
 
@@ -308,24 +301,39 @@ impl<'p> Maker<'p> {
         rule.head.terms.insert(0, HeadTerm::Expr(destination));
         if rule.kind == RuleKind::Async {
             rule.head.terms.insert(0, HeadTerm::Expr(sender));
-            rule.head.relation = self.sent(rule.head.relation);
+            rule.head.relation = self.sent_relation(rule.head.relation);
             rule.kind = RuleKind::Inductive;
         }
         rule
     }
 
+    fn rules_by_round(&self, rules: &[Rule], strata: &[usize]) -> RulesByRound {
+        let mut named = BTreeMap::new();
+        for (_, time) in round_reads(rules) {
+            named.entry(time).or_insert_with(|| self.program(rules, strata, Some(time)));
+        }
+        RulesByRound { ordinary: self.program(rules, strata, None), named }
+    }
+
     /// Returns the program for a round. Atoms that name the round `present` read the current facts.
     fn program(&self, rules: &[Rule], strata: &[usize], present: Option<u64>) -> Program {
         let mut rules = rules.to_vec();
-        let read = |relation: &mut RelationId, time: &mut Option<u64>| {
-            let copy =
-                time.take().filter(|&t| Some(t) != present).map(|t| self.copies[&(*relation, t)]);
-            *relation = copy.unwrap_or(*relation);
+        let redirect = |relation: &mut RelationId, time: Option<u64>| {
+            if time != present
+                && let Some(time) = time
+            {
+                *relation = self.copies[&(*relation, time)];
+            }
         };
         for rule in &mut rules {
-            rule.positive.iter_mut().for_each(|atom| read(&mut atom.relation, &mut atom.time));
-            rule.negative.iter_mut().for_each(|atom| read(&mut atom.relation, &mut atom.time));
+            for atom in &mut rule.positive {
+                redirect(&mut atom.relation, atom.time.take());
+            }
+            for atom in &mut rule.negative {
+                redirect(&mut atom.relation, atom.time.take());
+            }
         }
+
         let mut strata = strata.to_vec();
         strata.resize(self.relations.len(), 0);
         Program {
@@ -345,13 +353,13 @@ impl<'p> Maker<'p> {
     }
 }
 
-fn fresh(rule: &mut Rule) -> VariableId {
+fn fresh_variable(rule: &mut Rule) -> VariableId {
     rule.variables.push(format!("_location{}", rule.variables.len()));
     VariableId(rule.variables.len() as u32 - 1)
 }
 
 /// Adds a positive atom with one column to the body.
-fn guard(rule: &mut Rule, relation: RelationId, term: Term) {
+fn add_guard(rule: &mut Rule, relation: RelationId, term: Term) {
     rule.positive.push(Atom {
         relation,
         terms: vec![term],
@@ -369,9 +377,21 @@ fn expr(term: Term) -> Expr {
     }
 }
 
-fn located(term: Option<&NegatedTerm>) -> Option<Expr> {
-    match term {
-        Some(NegatedTerm::Expr(expr)) => Some(expr.clone()),
-        _ => None,
+/// Returns the location of the first atom in the source that has one. A negated atom whose location
+/// is existential does not determine a node.
+fn first_location(rule: &Rule) -> Option<Expr> {
+    let mut locations = Vec::new();
+    for atom in &rule.positive {
+        if let Some(&location) = atom.terms.first() {
+            locations.push((atom.span, expr(location)));
+        }
     }
+    for atom in &rule.negative {
+        if let Some(NegatedTerm::Expr(location)) = atom.terms.first() {
+            locations.push((atom.span, location.clone()));
+        }
+    }
+
+    let (_, first) = locations.into_iter().min_by_key(|(span, _)| (span.file, span.start))?;
+    Some(first)
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum CrashMode {
     /// From the round of the crash on, everything that the node sends to others is lost. It
-    /// continues to compute and to receive messages. The tool of the paper's authors does the same.
+    /// continues to compute and to receive messages. Molly does the same.
     #[default]
     LosesSends,
     /// From the round of the crash on, the node takes no steps. Observer rules see its last step.
@@ -24,7 +24,8 @@ impl CrashMode {
     }
 }
 
-/// The limits ⟨EOT, EFF, crashes⟩ of the paper.
+/// The limits ⟨EOT, EFF, crashes⟩ of Molly: the *end of time*, the *end of finite failures*, and
+/// the number of crashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Specification {
     /// The last round, whose outcome is judged (EOT). At least 1.
@@ -59,6 +60,7 @@ pub struct Crash {
 
 /// A single fault. Omissions are ordered before crashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: RoundFault
 pub enum Fault {
     /// Messages are lost.
     Omission(Omission),

@@ -8,9 +8,10 @@ use dedalus::schedule::ScheduledStep;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// What the `@async` rules derive in a step, by its meaning.
+/// What the `@async` rules derive in a step. Timers, their cancellation and the offers of `may` and
+/// `must` rules are all implemented as such rules, so this tells them apart from messages.
 #[derive(Debug, Default)]
-pub(super) struct Sent {
+pub(super) struct AsyncEffects {
     /// The messages for the network.
     pub messages: BTreeSet<LocatedFact>,
     /// The timers that are set.
@@ -21,7 +22,7 @@ pub(super) struct Sent {
     pub offers: Vec<Fact>,
 }
 
-impl Sent {
+impl AsyncEffects {
     /// Sorts out what a step of `node` sends.
     ///
     /// # Errors
@@ -30,19 +31,15 @@ impl Sent {
         program: &Program,
         node: NodeId,
         all: BTreeSet<LocatedFact>,
-    ) -> Result<Sent, EvalError> {
-        let mut sent = Sent { messages: all, ..Sent::default() };
-        let others: Vec<LocatedFact> = sent
-            .messages
-            .iter()
-            .filter(|message| !program.is_message(message.fact.relation))
-            .cloned()
-            .collect();
-        for message in others {
-            sent.messages.remove(&message);
-            let LocatedFact { node: to, fact } = message;
-            if program.is_timer(fact.relation) {
-                if let Some(rule) = program.misplacing_rule(fact.relation).filter(|_| to != node) {
+    ) -> Result<AsyncEffects, EvalError> {
+        let mut sent = AsyncEffects::default();
+        for LocatedFact { node: to, fact } in all {
+            if program.is_message(fact.relation) {
+                sent.messages.insert(LocatedFact { node: to, fact });
+            } else if program.is_timer(fact.relation) {
+                if to != node
+                    && let Some(rule) = program.misplacing_rule(fact.relation)
+                {
                     return Err(EvalError::RuntimeError {
                         rule,
                         error: RuntimeError::TimerElsewhere,
@@ -67,8 +64,10 @@ impl Sent {
         restarts: bool,
     ) -> BTreeSet<Fact> {
         let stays = |timer: &&Fact| {
-            !self.cancellations.iter().any(|cancellation| program.cancels(cancellation, timer))
-                && (!restarts || program.is_durable(timer.relation))
+            let is_cancelled =
+                self.cancellations.iter().any(|cancellation| program.cancels(cancellation, timer));
+            let is_erased = restarts && !program.is_durable(timer.relation);
+            !is_cancelled && !is_erased
         };
         waiting.iter().chain(&self.timers).filter(stays).cloned().collect()
     }
@@ -77,26 +76,24 @@ impl Sent {
 impl Simulation<'_> {
     /// Returns the timers that are set at a node.
     pub fn timers(&self, node: NodeId) -> BTreeSet<Fact> {
-        let of_relation = |&relation: &RelationId| {
-            let from = self
-                .buffer
-                .range(LocatedFact { node, fact: Fact { relation, values: [].into() } }..);
-            from.map(|(timer, _)| timer)
-                .take_while(move |timer| timer.node == node && timer.fact.relation == relation)
-        };
-        self.program
-            .environment
-            .timers
-            .iter()
-            .flat_map(of_relation)
-            .map(|timer| timer.fact.clone())
-            .collect()
+        let mut timers = BTreeSet::new();
+        for &relation in &self.program.environment.timers {
+            // The buffer is sorted, and a fact without values comes first in its relation.
+            let first = LocatedFact { node, fact: Fact { relation, values: [].into() } };
+            for (timer, _) in self.buffer.range(first..) {
+                if timer.node != node || timer.fact.relation != relation {
+                    break;
+                }
+                timers.insert(timer.fact.clone());
+            }
+        }
+        timers
     }
 
-    /// Returns the result of the next step of a node if it is idle, without taking it.
-    fn idle_step(&mut self, node: NodeId) -> Result<(BTreeSet<Fact>, Sent), EvalError> {
-        let StepResult { next, sent, .. } = self.outcome(node, self.idle_input(node))?;
-        Ok((next, Sent::new(self.program, node, sent)?))
+    /// Returns what the next step of a node would carry and send if it received nothing.
+    fn idle_step(&mut self, node: NodeId) -> Result<(BTreeSet<Fact>, AsyncEffects), EvalError> {
+        let StepResult { next, sent, .. } = self.evaluate_step(node, self.idle_input(node))?;
+        Ok((next, AsyncEffects::new(self.program, node, sent)?))
     }
 
     /// Returns the inputs that a node can take in its next step, as offers of `may` rules.
@@ -108,13 +105,14 @@ impl Simulation<'_> {
         if program.environment.inputs.is_empty() || self.has_crashed(node) {
             return Ok(Vec::new());
         }
-        let mut offers = self.idle_step(node)?.1.offers;
-        let is_left = |rule: usize| {
+
+        let (_, AsyncEffects { mut offers, .. }) = self.idle_step(node)?;
+        let is_below_limit = |rule: usize| {
             program.environment.inputs[rule]
                 .limit
                 .is_none_or(|limit| self.past.inputs[rule] < limit)
         };
-        offers.retain(|offer| program.input_rule(offer.relation).is_some_and(is_left));
+        offers.retain(|offer| program.input_rule(offer.relation).is_some_and(is_below_limit));
         Ok(offers)
     }
 
@@ -130,7 +128,7 @@ impl Simulation<'_> {
     }
 
     /// Checks the input of a step, if it has one.
-    pub(super) fn may_take_input(&mut self, step: &ScheduledStep) -> Result<(), Impossible> {
+    pub(super) fn check_input(&mut self, step: &ScheduledStep) -> Result<(), Impossible> {
         let Some(offer) = &step.input else { return Ok(()) };
         let is_offered = step.deliver.is_empty()
             && self.offers(step.node).map_err(Impossible::Eval)?.contains(offer);
@@ -146,21 +144,23 @@ impl Simulation<'_> {
     /// system is not quiet.
     pub fn is_quiet(&mut self) -> bool {
         let program = self.program;
-        self.buffer.keys().all(|message| program.is_timer(message.fact.relation))
-            && program.node_ids().all(|node| {
-                let timers = self.timers(node);
-                self.has_crashed(node)
-                    || self.is_past_events(node)
-                        && self.idle_step(node).is_ok_and(|(next, sent)| {
-                            next == *self.carried(node)
-                                && sent.messages.is_empty()
-                                && !sent
-                                    .offers
-                                    .iter()
-                                    .any(|offer| program.is_obligation(offer.relation))
-                                && sent.timers_after(program, &timers, false) == timers
-                        })
-            })
+        let has_only_timers =
+            self.buffer.keys().all(|message| program.is_timer(message.fact.relation));
+        has_only_timers
+            && program.node_ids().all(|node| self.has_crashed(node) || self.has_nothing_to_do(node))
+    }
+
+    fn has_nothing_to_do(&mut self, node: NodeId) -> bool {
+        if !self.is_past_events(node) {
+            return false;
+        }
+        let Ok((next, sent)) = self.idle_step(node) else { return false };
+
+        let timers = self.timers(node);
+        let keeps_timers = sent.timers_after(self.program, &timers, false) == timers;
+        let has_obligation =
+            sent.offers.iter().any(|offer| self.program.is_obligation(offer.relation));
+        next == *self.carried(node) && sent.messages.is_empty() && keeps_timers && !has_obligation
     }
 
     /// Returns the facts of the history relations.
@@ -183,10 +183,12 @@ impl Simulation<'_> {
         if self.program.environment.history.is_empty() {
             return Ok(None);
         }
+
         let mut crashed: Vec<bool> = self.nodes.iter().map(|state| state.crashed).collect();
-        crashed[step.node.0 as usize] = step.faults.iter().any(|fault| fault.is_crash());
-        let latest =
-            self.program.node_ids().map(|node| (node == step.node).then_some(derived)).collect();
+        crashed[step.node] = step.faults.iter().any(|fault| fault.is_crash());
+        let mut latest = vec![None; self.nodes.len()];
+        latest[step.node] = Some(derived);
+
         Snapshot { latest, crashed, history: &self.past.history }
             .history_after(&mut self.evaluator, step.node)
             .map(Some)
@@ -197,7 +199,7 @@ impl Simulation<'_> {
     /// # Errors
     /// Fails if that step does.
     pub fn idle_facts(&mut self, node: NodeId) -> Result<BTreeSet<Fact>, EvalError> {
-        Ok(self.outcome(node, self.idle_input(node))?.derived)
+        Ok(self.evaluate_step(node, self.idle_input(node))?.derived)
     }
 
     /// Returns the facts of a node that the current snapshot shows ([`snapshot::shown`]).
@@ -205,22 +207,21 @@ impl Simulation<'_> {
     /// # Errors
     /// Fails if an idle step of the node fails, either in place of its latest step or after it.
     pub fn shown(&mut self, node: NodeId) -> Result<Arc<BTreeSet<Fact>>, EvalError> {
-        let index = node.0 as usize;
-        if let Some(known) = &self.nodes[index].shown {
+        if let Some(known) = &self.nodes[node].shown {
             return Ok(known.clone());
         }
+
         let after = self.idle_facts(node)?;
-        let shown = match self.nodes[index].previous.clone() {
+        let shown = match self.nodes[node].previous.clone() {
             None => after,
             Some(previous) => {
-                let before = self.outcome(node, self.idle_input_from(node, &previous))?.derived;
-                snapshot::shown(
-                    self.program,
-                    [&before, self.latest(node).unwrap_or(&before), &after],
-                )
+                let before =
+                    self.evaluate_step(node, self.idle_input_from(node, &previous))?.derived;
+                let during = self.latest(node).unwrap_or(&before);
+                snapshot::shown(self.program, [&before, during, &after])
             }
         };
-        Ok(self.nodes[index].shown.insert(Arc::new(shown)).clone())
+        Ok(self.nodes[node].shown.insert(Arc::new(shown)).clone())
     }
 
     /// Returns all facts of the current global snapshot. See [`Snapshot::facts`].
