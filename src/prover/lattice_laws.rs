@@ -1,347 +1,407 @@
-//! Proves with Z3 that joins which a program declares are associative, commutative and idempotent
-//! for all values.
+//! Proves with Z3 that the joins which a program declares satisfy the *semilattice laws* for all
+//! values: they are total, idempotent, commutative and associative. A state-based CRDT needs this
+//! of its merge function (Shapiro et al. 2011, §2, <https://doi.org/10.1007/978-3-642-24550-3_29>).
 //!
 //! The resolver checks these laws on small values. That finds mistakes, but is no proof, so
-//! theorems do not use such types. If Z3 finds no counterexample among all values, they do.
+//! theorems rely on such a type only if Z3 finds no counterexample among all values.
 //!
-//! **Encoding.** A value is a tuple of fields. A field that merges as a `set` is an array of truth
-//! values. All other fields are real numbers. That is sufficient because clauses without arithmetic
-//! only compare such fields: each finite total order is a part of the real numbers. Constants are
+//! # Example
+//!
+//! ```dedalus
+//! lattice newest = (Time, Values: set);
+//! join newest((T, V), (U, W)) = (T, V) :- T > U;
+//! join newest((T, V), (U, W)) = (U, W) :- U > T;
+//! join newest((T, V), (T, W)) = (T, V | W);
+//! ```
+//!
+//! If a has `(1, {x})` and b has `(1, {y})`, both get `(1, {x, y})` by joining the other's value.
+//! If the last clause returned `(T, V)`, each would keep its own, which violates commutativity.
+//!
+//! # Encoding
+//!
+//! A value is a tuple of fields. A field that merges as a `set` is an array of truth values, and
+//! all other fields are real numbers. That is sufficient because clauses without arithmetic only
+//! compare such fields, and each finite total order embeds into the real numbers. Constants are
 //! numbered in their order. Arrays may be infinite sets, and real numbers are dense, so there are
 //! more values here than in programs. This can only prevent a proof.
 //!
-//! `bottom` stands for `{}`, which `|` ignores although it has a place in the order.
+//! A `max` or `min` field can also be ⊥, written `{}`, which `|` ignores although comparisons give
+//! it a place in the order. It is the real constant `bottom`, about which nothing else is known.
 //!
-//! Clauses that compute numbers, and fields with other types, are not supported. Then there is no
-//! proof. Neither is there one if a clause puts a field into a set, because theorems assume that a
-//! join creates no values that could nest forever.
+//! There is no proof for clauses that compute numbers, or for fields of other types. Neither is
+//! there one if a clause puts a field into a set, because theorems assume that a join creates no
+//! values that could nest forever. The functions below return `None` for all that is not supported.
 
 use crate::smt::script::{Answer, WORK, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::function::{Call, Function};
+use dedalus::function::Function;
 use dedalus::lattice::{Lattice, OwnLattice};
 use dedalus::program::clauses::Clauses;
 use dedalus::program::rule::Comparator;
-use dedalus::program::{Condition, Expr, HeadTerm, Pattern, Program, Rule, Term, Value};
+use dedalus::program::{
+    Condition, Expr, HeadTerm, Pattern, Program, Rule, Term, Value, VariableId,
+};
+use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::{Mutex, PoisonError};
 
-/// Tries to prove the laws of all declared joins that a program uses. Removes the warnings about
-/// those that are proved.
+const SET_SORT: &str = "(Array Real Bool)";
+const EMPTY_SET: &str = "((as const (Array Real Bool)) false)";
+
+/// Tries to prove the laws of all declared joins that a program uses. For each that is proved, it
+/// sets [`OwnLattice::proved`], and removes the warning that only small values were checked.
 pub fn prove(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
-    let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    for own in lattices.flat_map(Lattice::declared_joins).map(|own| &own.meaning) {
-        let Some(clauses) = clauses(&*own.join) else { continue };
-        if own.proved.get().is_none()
-            && script(own, clauses).is_some_and(|script| is_refuted(&script))
-        {
-            let _ = own.proved.set(());
-        }
-        if own.proved.get().is_some() {
-            let spans: BTreeSet<_> = clauses.iter().map(|clause| clause.head.span).collect();
-            let is_about = |finding: &Diagnostic| {
-                finding.primary.as_ref().is_some_and(|at| spans.contains(&at.span))
-            };
-            diagnostics
-                .retain(|finding| finding.code != codes::SMALL_VALUES_ONLY || !is_about(finding));
+    let column_types = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
+    for declared in column_types.flat_map(Lattice::declared_joins) {
+        let lattice = &declared.meaning;
+        let Some(clauses) = join_clauses(lattice) else { continue };
+        let is_proved = lattice.proved.get().is_some()
+            || violation_script(lattice, clauses).is_some_and(|script| script.is_unsatisfiable());
+        if is_proved {
+            let _ = lattice.proved.set(());
+            diagnostics.retain(|diagnostic| !warns_of_small_values(diagnostic, clauses));
         }
     }
 }
 
-fn clauses(join: &dyn Call) -> Option<&[Rule]> {
-    (join as &dyn Any).downcast_ref::<Clauses>()?.0.get().map(Vec::as_slice)
+fn join_clauses(lattice: &OwnLattice) -> Option<&[Rule]> {
+    let join: &dyn Any = &*lattice.join;
+    let Clauses(clauses) = join.downcast_ref()?;
+    clauses.get().map(Vec::as_slice)
 }
 
-/// Returns whether Z3 shows that a script has no model. A program is read again for each of its
-/// instances, so the answers are remembered.
-fn is_refuted((text, assertions): &(String, usize)) -> bool {
-    static KNOWN: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
-    if let Some(&known) = KNOWN.lock().unwrap_or_else(PoisonError::into_inner).get(text) {
-        return known;
-    }
-    let refuted =
-        satisfiable(text, *assertions, WORK / 10, &Budget::default()) == Answer::Unsatisfiable;
-    KNOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(text.clone(), refuted);
-    refuted
+/// Whether a diagnostic is the warning that these clauses were only checked on small values.
+fn warns_of_small_values(diagnostic: &Diagnostic, clauses: &[Rule]) -> bool {
+    let Some(label) = &diagnostic.primary else { return false };
+    diagnostic.code == codes::SMALL_VALUES_ONLY
+        && clauses.iter().any(|clause| clause.head.span == label.span)
 }
 
-/// A value in SMT-LIB.
-#[derive(Debug, Clone)]
-enum Symbolic {
-    Plain(String),
-    Set(String),
-    Tuple(Vec<Symbolic>),
+/// Returns a script that has a model if the join with these clauses violates a law.
+fn violation_script(lattice: &OwnLattice, clauses: &[Rule]) -> Option<Script> {
+    let mut script = Script::default();
+    script.text.push_str("(declare-const bottom Real)\n");
+    let mut encoder = JoinEncoder { lattice, clauses, ranks: rank_constants(clauses)?, script };
+    let a = encoder.declare_value()?;
+    let b = encoder.declare_value()?;
+    let c = encoder.declare_value()?;
+
+    let aa = encoder.join(&a, &a)?.value;
+    let Partial { value: ab, is_defined: is_total } = encoder.join(&a, &b)?;
+    let ba = encoder.join(&b, &a)?.value;
+    let bc = encoder.join(&b, &c)?.value;
+    let ab_c = encoder.join(&ab, &c)?.value;
+    let a_bc = encoder.join(&a, &bc)?.value;
+
+    let is_idempotent = equal(&aa, &a)?;
+    let is_commutative = equal(&ab, &ba)?;
+    let is_associative = equal(&ab_c, &a_bc)?;
+    let laws = format!("(and {is_total} {is_idempotent} {is_commutative} {is_associative})");
+    encoder.script.assert(&format!("(not {laws})"));
+    Some(encoder.script)
 }
 
-const SET: &str = "(Array Real Bool)";
-
-/// Returns a script that has a model if the join breaks a law, with the number of its assertions.
-/// Returns `None` if the clauses are not supported.
-fn script(own: &OwnLattice, clauses: &[Rule]) -> Option<(String, usize)> {
-    let mut writer = Writer {
-        clauses,
-        constants: constants(clauses)?,
-        text: String::new(),
-        fresh: 0,
-        assertions: 0,
-    };
-    writer.text.push_str("(declare-const bottom Real)\n");
-    let [a, b, c] = [writer.any(own)?, writer.any(own)?, writer.any(own)?];
-    let (twice, _) = writer.join(&a, &a)?;
-    let (ab, is_defined) = writer.join(&a, &b)?;
-    let (ba, _) = writer.join(&b, &a)?;
-    let (bc, _) = writer.join(&b, &c)?;
-    let (first, _) = writer.join(&ab, &c)?;
-    let (last, _) = writer.join(&a, &bc)?;
-    let laws = [is_defined, equal(&twice, &a)?, equal(&ab, &ba)?, equal(&first, &last)?];
-    writer.assert(&format!("(not (and {}))", laws.join(" ")));
-    Some((writer.text, writer.assertions))
-}
-
-/// Returns a number for each constant of the clauses, in their order.
-fn constants(clauses: &[Rule]) -> Option<BTreeMap<Value, usize>> {
-    let mut found = BTreeSet::new();
+/// Numbers the constants of the clauses in their order. Returns `None` if the clauses have
+/// arithmetic, for which the order alone is not enough.
+fn rank_constants(clauses: &[Rule]) -> Option<BTreeMap<Value, usize>> {
+    let mut constants = BTreeSet::new();
     for clause in clauses {
         for part in clause.exprs().flat_map(Expr::parts) {
             match part {
-                Expr::Constant(value) => _ = found.insert(*value),
+                Expr::Constant(value) => {
+                    constants.insert(*value);
+                }
                 Expr::Negate(_) | Expr::Binary(..) => return None,
-                _ => {}
+                Expr::Variable(_) | Expr::Apply(..) => {}
             }
         }
         for term in clause.positive.iter().flat_map(|atom| &atom.terms) {
             if let Term::Constant(value) = term {
-                found.insert(*value);
+                constants.insert(*value);
             }
         }
     }
-    Some(found.into_iter().zip(0..).collect())
+    Some(constants.into_iter().zip(0..).collect())
 }
 
-struct Writer<'a> {
-    clauses: &'a [Rule],
-    constants: BTreeMap<Value, usize>,
+/// Declarations and assertions in SMT-LIB.
+#[derive(Default)]
+struct Script {
     text: String,
-    fresh: usize,
-    assertions: usize,
+    variable_count: usize,
+    assertion_count: usize,
 }
 
-impl Writer<'_> {
-    fn assert(&mut self, condition: &str) {
-        let _ = writeln!(self.text, "(assert {condition})");
-        self.assertions += 1;
-    }
-
+impl Script {
+    /// Declares a new variable, and returns its name.
     fn declare(&mut self, sort: &str) -> String {
-        self.fresh += 1;
-        let name = format!("x{}", self.fresh);
+        self.variable_count += 1;
+        let name = format!("x{}", self.variable_count);
         let _ = writeln!(self.text, "(declare-const {name} {sort})");
         name
     }
 
-    /// Declares any value of a type.
-    fn any(&mut self, own: &OwnLattice) -> Option<Symbolic> {
-        let field = |field: &Option<Lattice>| match field {
-            None | Some(Lattice::Max | Lattice::Min) => Some(Symbolic::Plain(self.declare("Real"))),
-            Some(Lattice::Set) => Some(Symbolic::Set(self.declare(SET))),
-            Some(_) => None,
-        };
-        Some(Symbolic::Tuple(own.fields.iter().map(field).collect::<Option<Vec<_>>>()?))
+    fn assert(&mut self, formula: &str) {
+        self.assertion_count += 1;
+        let _ = writeln!(self.text, "(assert {formula})");
     }
 
-    /// Returns the join of two values, and the condition that some clause applies. The result has
-    /// names of its own, so that repeated joins stay short.
-    fn join(&mut self, a: &Symbolic, b: &Symbolic) -> Option<(Symbolic, String)> {
-        let mut applicable = Vec::new();
+    /// Returns whether Z3 shows that the script has no model. A program is read again for each of
+    /// its instances, so the answers are cached.
+    fn is_unsatisfiable(&self) -> bool {
+        static CACHE: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
+        let cache = || CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(&cached) = cache().get(&self.text) {
+            return cached;
+        }
+
+        let answer = satisfiable(&self.text, self.assertion_count, WORK / 10, &Budget::default());
+        let is_unsatisfiable = answer == Answer::Unsatisfiable;
+        cache().insert(self.text.clone(), is_unsatisfiable);
+        is_unsatisfiable
+    }
+}
+
+/// A value, as terms of SMT-LIB.
+#[derive(Debug, Clone)]
+enum Symbolic {
+    Real(String),
+    Set(String),
+    Tuple(Vec<Symbolic>),
+}
+
+/// The result of a partial function: a clause, or a whole join.
+struct Partial {
+    /// The formula that there is a result.
+    is_defined: String,
+    value: Symbolic,
+}
+
+/// Writes the script for one declared join.
+struct JoinEncoder<'e> {
+    lattice: &'e OwnLattice,
+    clauses: &'e [Rule],
+    /// The number that stands for each constant.
+    ranks: BTreeMap<Value, usize>,
+    script: Script,
+}
+
+impl JoinEncoder<'_> {
+    /// Declares an arbitrary value of the lattice.
+    fn declare_value(&mut self) -> Option<Symbolic> {
+        let mut fields = Vec::new();
+        for field_type in &self.lattice.fields {
+            fields.push(match field_type {
+                None | Some(Lattice::Max | Lattice::Min) => {
+                    Symbolic::Real(self.script.declare("Real"))
+                }
+                Some(Lattice::Set) => Symbolic::Set(self.script.declare(SET_SORT)),
+                Some(_) => return None,
+            });
+        }
+        Some(Symbolic::Tuple(fields))
+    }
+
+    /// Returns the join of two values, which is the result of the first clause that applies.
+    fn join(&mut self, left: &Symbolic, right: &Symbolic) -> Option<Partial> {
         let mut results = Vec::new();
         for clause in self.clauses {
-            let (condition, result) = self.apply(clause, [a, b])?;
-            applicable.push(condition);
-            results.push(result);
+            results.push(ClauseEncoder::new(&self.ranks).apply(clause, [left, right])?);
         }
-        let named = self.like(a)?;
-        let mut equation = "true".to_string();
-        for (condition, result) in applicable.iter().zip(&results).rev() {
-            equation = format!("(ite {condition} {} {equation})", equal(&named, result)?);
+
+        // The join gets variables of its own, so that nested joins stay short.
+        let value = self.declare_value()?;
+        let mut definition = "true".to_string();
+        for result in results.iter().rev() {
+            let is_result = equal(&value, &result.value)?;
+            definition = format!("(ite {} {is_result} {definition})", result.is_defined);
         }
-        self.assert(&equation);
-        Some((named, format!("(or false {})", applicable.join(" "))))
+        self.script.assert(&definition);
+
+        let cases = results.iter().map(|result| &result.is_defined).join(" ");
+        Some(Partial { is_defined: format!("(or false {cases})"), value })
+    }
+}
+
+/// Evaluates one clause of a join symbolically.
+struct ClauseEncoder<'e> {
+    ranks: &'e BTreeMap<Value, usize>,
+    bindings: BTreeMap<VariableId, Symbolic>,
+    /// The formulas that must be true for the clause to apply.
+    conditions: Vec<String>,
+}
+
+impl<'e> ClauseEncoder<'e> {
+    fn new(ranks: &'e BTreeMap<Value, usize>) -> Self {
+        ClauseEncoder { ranks, bindings: BTreeMap::new(), conditions: vec!["true".to_string()] }
     }
 
-    /// Declares a value with the fields of another.
-    fn like(&mut self, value: &Symbolic) -> Option<Symbolic> {
-        match value {
-            Symbolic::Plain(_) => Some(Symbolic::Plain(self.declare("Real"))),
-            Symbolic::Set(_) => Some(Symbolic::Set(self.declare(SET))),
-            Symbolic::Tuple(fields) => Some(Symbolic::Tuple(
-                fields.iter().map(|field| self.like(field)).collect::<Option<Vec<_>>>()?,
-            )),
-        }
-    }
-
-    /// Returns when a clause applies to two values, and its result.
-    fn apply(&self, clause: &Rule, values: [&Symbolic; 2]) -> Option<(String, Symbolic)> {
-        let mut known: Vec<Option<Symbolic>> = vec![None; clause.variables.len()];
-        let mut conditions = vec!["true".to_string()];
-        for (term, value) in clause.positive.first()?.terms.iter().zip(values) {
-            match term {
-                Term::Anonymous => {}
-                Term::Constant(constant) => {
-                    conditions.push(equal(&self.constant(*constant)?, value)?)
-                }
-                Term::Variable(variable) => match &known[variable.0 as usize] {
-                    Some(other) => conditions.push(equal(other, value)?),
-                    None => known[variable.0 as usize] = Some(value.clone()),
-                },
-            }
+    /// Applies a clause, which is stored as a rule: its first atom has the parameters, and its head
+    /// has the result.
+    fn apply(mut self, clause: &Rule, arguments: [&Symbolic; 2]) -> Option<Partial> {
+        for (parameter, argument) in clause.positive.first()?.terms.iter().zip(arguments) {
+            self.match_parameter(parameter, argument)?;
         }
         for condition in &clause.conditions {
-            match condition {
-                Condition::Member { pattern, value, each: false, .. } => {
-                    let value = self.value(value, &known)?;
-                    self.matches(pattern, &value, &mut known, &mut conditions)?;
-                }
-                Condition::Member { .. } => return None,
-                Condition::Bind { variable, value, .. } => {
-                    known[variable.0 as usize] = Some(self.value(value, &known)?);
-                }
-                Condition::Compare { comparator, left, right, .. } => {
-                    conditions.push(self.compare(*comparator, left, right, &known)?);
-                }
-            }
+            self.add_condition(condition)?;
         }
+
         let Some(HeadTerm::Expr(result)) = clause.head.terms.first() else { return None };
-        Some((format!("(and {})", conditions.join(" ")), self.value(result, &known)?))
+        let is_defined = format!("(and {})", self.conditions.join(" "));
+        Some(Partial { is_defined, value: self.evaluate(result)? })
     }
 
-    fn matches(
-        &self,
-        pattern: &Pattern,
-        value: &Symbolic,
-        known: &mut [Option<Symbolic>],
-        conditions: &mut Vec<String>,
-    ) -> Option<()> {
-        match (pattern, value) {
-            (Pattern::Any, _) => {}
-            (Pattern::Bind(variable), _) => known[variable.0 as usize] = Some(value.clone()),
-            (Pattern::Equal(expr), _) => conditions.push(equal(&self.value(expr, known)?, value)?),
-            (Pattern::Tuple(patterns), Symbolic::Tuple(fields))
-                if patterns.len() == fields.len() =>
-            {
+    fn bind(&mut self, variable: VariableId, value: Symbolic) {
+        self.bindings.insert(variable, value);
+    }
+
+    fn match_parameter(&mut self, parameter: &Term, argument: &Symbolic) -> Option<()> {
+        match *parameter {
+            Term::Anonymous => {}
+            Term::Constant(value) => self.conditions.push(equal(&self.constant(value)?, argument)?),
+            Term::Variable(variable) => match self.bindings.get(&variable) {
+                Some(bound) => self.conditions.push(equal(bound, argument)?),
+                None => self.bind(variable, argument.clone()),
+            },
+        }
+        Some(())
+    }
+
+    fn add_condition(&mut self, condition: &Condition) -> Option<()> {
+        match condition {
+            // Taking a tuple apart is supported, whereas iterating over a set is not.
+            Condition::Member { pattern, value, each: false, .. } => {
+                self.match_pattern(pattern, &self.evaluate(value)?)?;
+            }
+            Condition::Member { .. } => return None,
+            Condition::Bind { variable, value, .. } => self.bind(*variable, self.evaluate(value)?),
+            Condition::Compare { comparator, left, right, .. } => {
+                self.conditions.push(self.compare(*comparator, left, right)?);
+            }
+        }
+        Some(())
+    }
+
+    fn match_pattern(&mut self, pattern: &Pattern, value: &Symbolic) -> Option<()> {
+        match pattern {
+            Pattern::Any => {}
+            Pattern::Bind(variable) => self.bind(*variable, value.clone()),
+            Pattern::Equal(expr) => self.conditions.push(equal(&self.evaluate(expr)?, value)?),
+            Pattern::Tuple(patterns) => {
+                let Symbolic::Tuple(fields) = value else { return None };
+                if patterns.len() != fields.len() {
+                    return None;
+                }
                 for (pattern, field) in patterns.iter().zip(fields) {
-                    self.matches(pattern, field, known, conditions)?;
+                    self.match_pattern(pattern, field)?;
                 }
             }
-            (Pattern::Tuple(_), _) => return None,
         }
         Some(())
     }
 
     fn constant(&self, value: Value) -> Option<Symbolic> {
-        if value.elements() == Some(&[]) {
-            return Some(Symbolic::Set(format!("((as const {SET}) false)")));
-        }
-        value.compound().is_none().then(|| Symbolic::Plain(format!("{}.0", self.constants[&value])))
-    }
-
-    fn value(&self, expr: &Expr, known: &[Option<Symbolic>]) -> Option<Symbolic> {
-        let (function, parts) = match expr {
-            Expr::Constant(value) => return self.constant(*value),
-            Expr::Variable(variable) => return known[variable.0 as usize].clone(),
-            Expr::Negate(_) | Expr::Binary(..) => return None,
-            Expr::Apply(function, parts) => (function, parts),
-        };
-        if *function == Function::Set && expr.variables().next().is_some() {
-            return None;
-        }
-        let parts = parts.iter().map(|part| self.value(part, known)).collect::<Option<Vec<_>>>()?;
-        match (function, &parts[..]) {
-            (Function::Tuple, _) => Some(Symbolic::Tuple(parts)),
-            (Function::Set, _) => {
-                let mut set = format!("((as const {SET}) false)");
-                for part in &parts {
-                    let Symbolic::Plain(part) = part else { return None };
-                    set = format!("(store {set} {part} true)");
-                }
-                Some(Symbolic::Set(set))
-            }
-            (
-                Function::Max | Function::Min | Function::Join(Lattice::Max | Lattice::Min),
-                [Symbolic::Plain(a), Symbolic::Plain(b)],
-            ) => {
-                let order = if matches!(function, Function::Max | Function::Join(Lattice::Max)) {
-                    ">="
-                } else {
-                    "<="
-                };
-                let best = format!("(ite ({order} {a} {b}) {a} {b})");
-                let join = format!("(ite (= {a} bottom) {b} (ite (= {b} bottom) {a} {best}))");
-                Some(Symbolic::Plain(if matches!(function, Function::Join(_)) {
-                    join
-                } else {
-                    best
-                }))
-            }
-            (Function::Join(Lattice::Set), [Symbolic::Set(a), Symbolic::Set(b)]) => {
-                Some(Symbolic::Set(union(a, b)))
-            }
-            _ => None,
+        if value.compound().is_none() {
+            Some(Symbolic::Real(format!("{}.0", self.ranks[&value])))
+        } else if value.elements() == Some(&[]) {
+            Some(Symbolic::Set(EMPTY_SET.to_string()))
+        } else {
+            None
         }
     }
 
-    fn compare(
-        &self,
-        comparator: Comparator,
-        left: &Expr,
-        right: &Expr,
-        known: &[Option<Symbolic>],
-    ) -> Option<String> {
+    fn evaluate(&self, expr: &Expr) -> Option<Symbolic> {
+        match expr {
+            Expr::Constant(value) => self.constant(*value),
+            Expr::Variable(variable) => self.bindings.get(variable).cloned(),
+            Expr::Negate(_) | Expr::Binary(..) => None,
+            // A set of fields could nest forever.
+            Expr::Apply(Function::Set, _) if expr.variables().next().is_some() => None,
+            Expr::Apply(function, arguments) => {
+                let arguments = arguments.iter().map(|argument| self.evaluate(argument));
+                call(function, arguments.collect::<Option<_>>()?)
+            }
+        }
+    }
+
+    /// Returns the formula for a comparison.
+    fn compare(&self, comparator: Comparator, left: &Expr, right: &Expr) -> Option<String> {
         // The resolver writes `A >= B` for sets as a function, which is 1 if A contains B.
-        if let (
-            Comparator::Eq,
-            Expr::Apply(Function::Above(Lattice::Set), parts),
-            Expr::Constant(Value::Int(1)),
-        ) = (comparator, left, right)
+        if let Expr::Apply(Function::Above(Lattice::Set), sets) = left
+            && comparator == Comparator::Eq
+            && matches!(right, Expr::Constant(Value::Int(1)))
         {
-            let [Symbolic::Set(a), Symbolic::Set(b)] =
-                [self.value(&parts[0], known)?, self.value(&parts[1], known)?]
-            else {
-                return None;
-            };
-            return Some(format!("(= {} {a})", union(&a, &b)));
+            let Symbolic::Set(superset) = self.evaluate(&sets[0])? else { return None };
+            let Symbolic::Set(subset) = self.evaluate(&sets[1])? else { return None };
+            return Some(format!("(= {} {superset})", union(&superset, &subset)));
         }
-        let (left, right) = (self.value(left, known)?, self.value(right, known)?);
-        match (comparator, &left, &right) {
-            (Comparator::Eq, ..) => equal(&left, &right),
-            (Comparator::Ne, ..) => Some(format!("(not {})", equal(&left, &right)?)),
-            (_, Symbolic::Plain(left), Symbolic::Plain(right)) => {
-                let name = match comparator {
-                    Comparator::Lt => "<",
-                    Comparator::Le => "<=",
-                    Comparator::Gt => ">",
-                    _ => ">=",
-                };
-                Some(format!("({name} {left} {right})"))
-            }
-            _ => None,
-        }
+
+        let left = self.evaluate(left)?;
+        let right = self.evaluate(right)?;
+        let operator = match comparator {
+            Comparator::Eq => return equal(&left, &right),
+            Comparator::Ne => return Some(format!("(not {})", equal(&left, &right)?)),
+            Comparator::Lt => "<",
+            Comparator::Le => "<=",
+            Comparator::Gt => ">",
+            Comparator::Ge => ">=",
+        };
+        let Symbolic::Real(left) = left else { return None };
+        let Symbolic::Real(right) = right else { return None };
+        Some(format!("({operator} {left} {right})"))
     }
+}
+
+/// Applies a built-in function.
+fn call(function: &Function, arguments: Vec<Symbolic>) -> Option<Symbolic> {
+    use Symbolic::{Real, Set, Tuple};
+    Some(match (function, &arguments[..]) {
+        (Function::Tuple, _) => Tuple(arguments),
+        (Function::Set, elements) => Set(set_of(elements)?),
+        (Function::Max, [Real(a), Real(b)]) => Real(max(a, b)),
+        (Function::Min, [Real(a), Real(b)]) => Real(min(a, b)),
+        (Function::Join(Lattice::Max), [Real(a), Real(b)]) => Real(ignoring_bottom(max, a, b)),
+        (Function::Join(Lattice::Min), [Real(a), Real(b)]) => Real(ignoring_bottom(min, a, b)),
+        (Function::Join(Lattice::Set), [Set(a), Set(b)]) => Set(union(a, b)),
+        _ => return None,
+    })
+}
+
+fn max(a: &str, b: &str) -> String {
+    format!("(ite (>= {a} {b}) {a} {b})")
+}
+
+fn min(a: &str, b: &str) -> String {
+    format!("(ite (<= {a} {b}) {a} {b})")
+}
+
+/// Applies an operation with ⊥ as its neutral element.
+fn ignoring_bottom(operation: fn(&str, &str) -> String, a: &str, b: &str) -> String {
+    format!("(ite (= {a} bottom) {b} (ite (= {b} bottom) {a} {}))", operation(a, b))
+}
+
+fn set_of(elements: &[Symbolic]) -> Option<String> {
+    let mut set = EMPTY_SET.to_string();
+    for element in elements {
+        let Symbolic::Real(element) = element else { return None };
+        set = format!("(store {set} {element} true)");
+    }
+    Some(set)
 }
 
 fn union(a: &str, b: &str) -> String {
     format!("((_ map or) {a} {b})")
 }
 
-/// Returns the condition that two values are equal, or `None` if they are of different kinds.
+/// Returns the formula that two values are equal, or `None` if they are of different kinds.
 fn equal(a: &Symbolic, b: &Symbolic) -> Option<String> {
+    use Symbolic::{Real, Set, Tuple};
     match (a, b) {
-        (Symbolic::Plain(a), Symbolic::Plain(b)) | (Symbolic::Set(a), Symbolic::Set(b)) => {
-            Some(format!("(= {a} {b})"))
-        }
-        (Symbolic::Tuple(a), Symbolic::Tuple(b)) if a.len() == b.len() => {
+        (Real(a), Real(b)) | (Set(a), Set(b)) => Some(format!("(= {a} {b})")),
+        (Tuple(a), Tuple(b)) if a.len() == b.len() => {
             let fields = a.iter().zip(b).map(|(a, b)| equal(a, b)).collect::<Option<Vec<_>>>()?;
             Some(format!("(and true {})", fields.join(" ")))
         }
