@@ -1,378 +1,310 @@
-//! Reads a cube off a counterexample: the simplest one that the counterexample matches and no
-//! simulated state does.
+//! Generalizes a counterexample to a cube: the simplest one that the counterexample matches and no
+//! simulated state does. The result is only a guess, which a proof must still confirm.
 //!
-//! A cube has up to three facts of the counterexample as its atoms, and some of the comparisons and
-//! absences that are true of them. Each simulated match of a cube violates some of the other
-//! conditions, and one of those must be added. So the search is for a cheapest hitting set, whose
-//! sets are found on demand. Its result is only a guess, on which no proof depends.
+//! The positive atoms of the cube, its *skeleton*, are up to three facts of the counterexample,
+//! with a variable for each column. To these it adds some [*conditions*](conditions): comparisons
+//! and negated atoms that are true of those facts. If a simulated state matches the cube so far,
+//! this match violates some other conditions, and one of those must be added. So this is an
+//! *implicit hitting set* problem, whose sets are found on demand. Each literal has a *cost*, and
+//! iterative deepening finds the cheapest solution.
+//!
+//! For example, the facts `vote(#a, x)` and `vote(#a, y)` give the skeleton
+//! `vote(#N, V), vote(#M, W)`, with the conditions `N == M` and `V != W`. Any simulated vote
+//! matches both atoms at once, which calls for `V != W`. A state in which a and b vote differently
+//! then calls for `N == M`, and the resulting cube forbids that a node votes twice.
 
-use super::cubes::{Facts, Matcher, normalized};
+mod conditions;
+
+use super::cubes::{self, Facts, Matcher};
+use super::encoding::State;
 use crate::commutativity::is_role;
-use crate::smt::terms::Sort;
-use crate::translate::rules::{Rules, STAMP, Time};
-use dedalus::program::Comparator::*;
-use dedalus::program::Value;
-use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
+use crate::translate::rules::{Rules, Time};
+use conditions::Condition;
 use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
-/// The cost of an atom and of a negated one. Comparisons cost between 1 and 6.
-const ATOM: usize = 4;
-const ABSENCE: usize = 5;
+/// The cost of an atom, of one that reads a view instead of stored facts, and of a negated one.
+const ATOM_COST: usize = 4;
+const VIEW_COST: usize = 6;
+const NEGATION_COST: usize = 5;
 
 /// The cost of saying that a node has a role, or lacks it. Most proofs need such type invariants,
 /// and they are easy to prove.
-const ROLE: usize = 2;
+const ROLE_COST: usize = 2;
 
-/// Only this many facts of a counterexample are combined, and a negated atom has at most this many
-/// forms.
+/// The maximum cost of a cube that supports the goal, or supports a cube that the goal uses.
+pub const MAX_COST_NEAR_GOAL: usize = 20;
+
+/// Skeletons are drawn from this many facts of a counterexample.
 const MAX_FACTS: usize = 24;
-const MAX_FORMS: usize = 64;
+const MAX_ATOMS: usize = 3;
 
-/// The maximum number of rows to look at for one cube.
+/// The maximum effort for one cube. A *visit* is the effort of looking at one row, and other
+/// operations are charged an estimate in the same unit.
 const MAX_VISITS: u64 = 24_000_000;
+const VISITS_PER_WORK: u64 = 32;
 
-/// Returns what a cube may cost that helps to prove another one, or else the goal. A simple cube
-/// that needs a complicated one is probably false, in states that the simulation has missed.
-pub fn max_cost(helped: Option<&Cube>) -> usize {
-    helped.map_or(20, |cube| (ATOM * cube.present.len() + ABSENCE * cube.absent.len() + 6).max(17))
+/// Returns the maximum cost of a cube that helps to prove `supported`. A simple cube that needs a
+/// complicated one is probably false, in states that the simulation has missed.
+pub fn max_cost_to_support(supported: &Cube) -> usize {
+    const SLACK: usize = 6;
+    const ALWAYS_ALLOWED: usize = 17;
+    let atoms = ATOM_COST * supported.present.len() + NEGATION_COST * supported.absent.len();
+    (atoms + SLACK).max(ALWAYS_ALLOWED)
 }
 
-/// A counterexample.
-pub struct Model {
+/// A state of a counterexample, which a cube should exclude.
+pub struct BadState<'o> {
     pub facts: Facts,
-    /// The tables whose missing facts may be what makes it one.
-    pub missed: BTreeSet<Table>,
+    /// The tables whose missing facts may be what makes it a counterexample.
+    pub absence_matters: BTreeSet<Table>,
+    /// Its copies, if it is the reordered state of the obligation instead of the reachable one.
+    pub reordered: Option<&'o State>,
 }
 
-/// Some facts of a counterexample, and what is known about the cubes that have them as atoms.
-struct Frame {
-    /// The index of the counterexample.
-    model: usize,
-    /// Each column has a variable of its own, whose value is in `values`.
+/// A fact of a [`BadState`].
+#[derive(Clone, Copy)]
+struct BadFact<'b> {
+    table: Table,
+    values: &'b [i64],
+}
+
+/// Some facts of a bad state, and what is known about the cubes that have them as positive atoms.
+struct Skeleton<'b> {
+    state: &'b BadState<'b>,
+    /// Each column has a variable of its own.
     atoms: Cube,
-    values: Vec<i64>,
+    /// The values of these variables in the bad state.
+    binding: Vec<i64>,
     cost: usize,
-    /// Each condition with its cost, as a cube with one literal. They are computed when the frame
-    /// is first tried.
-    conditions: Option<Vec<(usize, Cube)>>,
-    /// For some simulated matches, the conditions that they violate.
-    violated: Vec<Vec<usize>>,
+    /// Whether `conditions` is filled in, which happens when the skeleton is first tried.
+    is_prepared: bool,
+    /// The conditions that are true in the bad state, the cheapest first.
+    conditions: Vec<Condition>,
+    /// For some simulated matches, the sorted indices of the conditions that they violate. A cube
+    /// needs a condition from each of these sets. The smallest set comes first.
+    sets_to_hit: Vec<Vec<usize>>,
 }
 
-struct Search<'s> {
-    rules: &'s Rules,
+impl<'b> Skeleton<'b> {
+    fn new(rules: &Rules, state: &'b BadState<'b>, facts: &[BadFact<'_>]) -> Self {
+        let mut atoms = Cube::default();
+        let mut binding = Vec::new();
+        for fact in facts {
+            let variables = binding.len()..binding.len() + fact.values.len();
+            atoms.present.push((fact.table, variables.map(Operand::Variable).collect()));
+            binding.extend(fact.values);
+        }
+        Skeleton {
+            state,
+            cost: cost_of_atoms(rules, &atoms),
+            atoms,
+            binding,
+            is_prepared: false,
+            conditions: Vec::new(),
+            sets_to_hit: Vec::new(),
+        }
+    }
+
+    /// Returns the cube with the conditions that have these indices.
+    fn cube_with(&self, chosen: &[usize]) -> Cube {
+        let mut cube = self.atoms.clone();
+        for &index in chosen {
+            let literal = &self.conditions[index].literal;
+            cube.tests.extend_from_slice(&literal.tests);
+            cube.absent.extend_from_slice(&literal.absent);
+        }
+        cube
+    }
+}
+
+fn cost_of_atoms(rules: &Rules, atoms: &Cube) -> usize {
+    let mut cost = 0;
+    let mut has_role = false;
+    for (aspect, predicate) in cubes::tables(atoms) {
+        // Only the first role is cheap, or roles would pad known cubes into many useless variants.
+        if is_role(rules, predicate) && !has_role {
+            has_role = true;
+            cost += ROLE_COST;
+        } else if aspect == Aspect::Kept && !rules.has_state(predicate) {
+            cost += VIEW_COST;
+        } else {
+            cost += ATOM_COST;
+        }
+    }
+    cost
+}
+
+fn skeletons<'b>(rules: &Rules, state: &'b BadState<'b>) -> Vec<Skeleton<'b>> {
+    let facts = state.facts.rows.iter().rev().flat_map(|(&table, rows)| {
+        rows.iter().map(move |row| BadFact { table, values: &row.values })
+    });
+    let mut subsets = vec![Vec::new()];
+    for fact in facts.take(MAX_FACTS) {
+        let extensible = subsets.iter().filter(|subset| subset.len() < MAX_ATOMS);
+        let extended: Vec<_> = extensible.map(|subset| [&subset[..], &[fact]].concat()).collect();
+        subsets.extend(extended);
+    }
+
+    // There would be too many triples if unrelated facts were combined.
+    subsets.retain(|subset| match subset[..] {
+        [] => false,
+        [first, second, third] => are_connected(rules, [first, second, third]),
+        _ => true,
+    });
+    subsets.iter().map(|subset| Skeleton::new(rules, state, subset)).collect()
+}
+
+/// Whether each of three facts shares a value with another one, in columns of the same class.
+fn are_connected(rules: &Rules, facts: [BadFact<'_>; 3]) -> bool {
+    let [a, b, c] = &facts.map(|fact| {
+        let classes = rules.columns(fact.table).into_iter().map(|(class, _)| class);
+        BTreeSet::from_iter(classes.zip(fact.values))
+    });
+    let pairs = [(a, b), (b, c), (c, a)];
+    pairs.iter().filter(|(left, right)| !left.is_disjoint(right)).count() >= 2
+}
+
+/// A branch of the search for a hitting set, as indices of conditions.
+#[derive(Default)]
+struct Selection {
+    chosen: Vec<usize>,
+    /// Earlier branches have covered all cubes with one of these.
+    exhausted: Vec<usize>,
+}
+
+/// The search for one cube.
+pub struct Generalizer<'g> {
+    rules: &'g Rules,
     /// The simulated states. One that has refuted a cube moves to the front, since it will probably
     /// refute more.
-    samples: Vec<&'s Facts>,
-    is_wanted: &'s dyn Fn(usize, &Cube) -> bool,
+    samples: Vec<&'g Facts>,
+    is_wanted: &'g dyn Fn(&Cube, &BadState<'_>) -> bool,
     visits: u64,
 }
 
-/// Returns the cheapest wanted cube for one of the `models`, with the index of that one. Also
-/// returns the work that this took.
-pub fn generalize(
-    rules: &Rules,
-    models: &[Model],
-    samples: Vec<&Facts>,
-    is_wanted: &dyn Fn(usize, &Cube) -> bool,
-    max_cost: usize,
-    budget: &Budget,
-) -> (Option<(usize, Cube)>, u64) {
-    /// Looking at this many rows is one unit of work.
-    const VISITS: u64 = 32;
-    let mut frames: Vec<Frame> =
-        models.iter().enumerate().flat_map(|(at, model)| frames(rules, at, &model.facts)).collect();
-    let mut search = Search { rules, samples, is_wanted, visits: 0 };
-    for cost in ATOM..=max_cost {
-        for frame in frames.iter_mut().filter(|frame| frame.cost <= cost) {
-            if search.visits > MAX_VISITS || budget.check().is_err() {
-                break;
-            }
-            let conditions = frame
-                .conditions
-                .take()
-                .unwrap_or_else(|| search.conditions(frame, &models[frame.model]));
-            if let Some(cube) = search.extend(
-                frame,
-                &conditions,
-                &mut Vec::new(),
-                &mut Vec::new(),
-                cost - frame.cost,
-            ) {
-                return (Some((frame.model, cube)), search.visits / VISITS);
-            }
-            frame.conditions = Some(conditions);
-        }
-    }
-    (None, search.visits / VISITS)
-}
-
-fn frames(rules: &Rules, model: usize, facts: &Facts) -> Vec<Frame> {
-    let rows = facts
-        .rows
-        .iter()
-        .rev()
-        .flat_map(|(table, rows)| rows.iter().map(|row| (*table, &row.values)));
-    let mut subsets = vec![Vec::new()];
-    for fact in rows.take(MAX_FACTS) {
-        let larger: Vec<_> = subsets
-            .iter()
-            .filter(|subset| subset.len() < 3)
-            .map(|subset| [&subset[..], &[fact]].concat())
-            .collect();
-        subsets.extend(larger);
-    }
-    let frame = |subset: Vec<(Table, &Vec<i64>)>| {
-        let mut frame = Frame {
-            model,
-            atoms: Cube::default(),
-            values: Vec::new(),
-            cost: 0,
-            conditions: None,
-            violated: Vec::new(),
-        };
-        for (table, values) in subset {
-            frame
-                .atoms
-                .present
-                .push((table, (frame.values.len()..).take(values.len()).map(Variable).collect()));
-            frame.values.extend(values);
-            let is_view = table.0 == Aspect::Kept && !rules.has_state(table.1);
-            // Further roles cost as much as other atoms, or they would pad known cubes into many
-            // useless variants.
-            let roles =
-                frame.atoms.present.iter().filter(|(table, _)| is_role(rules, table.1)).count();
-            frame.cost += if is_role(rules, table.1) && roles == 1 {
-                ROLE
-            } else {
-                ATOM + 2 * usize::from(is_view)
-            };
-        }
-        frame
-    };
-    // Of three facts, each must share a value with another one, or there would be too many.
-    let values = |(table, row): &(Table, &Vec<i64>)| {
-        rules
-            .columns(*table)
-            .into_iter()
-            .map(|(class, _)| class)
-            .zip(row.to_vec())
-            .collect::<BTreeSet<_>>()
-    };
-    let links = |subset: &[_]| {
-        (0..3)
-            .filter(|&at| !values(&subset[at]).is_disjoint(&values(&subset[(at + 1) % 3])))
-            .count()
-    };
-    subsets
-        .into_iter()
-        .skip(1)
-        .filter(|subset| subset.len() < 3 || links(subset) >= 2)
-        .map(frame)
-        .collect()
-}
-
-impl Search<'_> {
-    /// Returns the comparisons of columns with each other and with constants, each with its cost. A
-    /// column has a class and a sort.
-    fn comparisons(&self, columns: &[(usize, Sort)]) -> Vec<(usize, Cube)> {
-        let rules = self.rules;
-        let of_class = |class: usize| {
-            columns
-                .iter()
-                .enumerate()
-                .filter(move |(_, column)| column.0 == class)
-                .map(|(at, _)| at)
-        };
-        let constants = |class: usize| {
-            rules.constants.iter().filter(move |one| one.class == class).map(|one| one.value)
-        };
-        let mut tests = Vec::new();
-        for (one, (class, sort)) in columns.iter().enumerate() {
-            for other in of_class(*class).filter(|&other| other != one) {
-                // An equation between numbers usually stands for an inequality, and other orders
-                // are rarely of interest.
-                let order = if rules.numbers.contains(class) || rules.compounds.contains_key(class)
-                {
-                    1
-                } else if *class == STAMP || *class == rules.node_class {
-                    2
-                } else {
-                    5
-                };
-                let mut forms = Vec::from_iter((other < one).then_some((1, Ne, Variable(other))));
-                forms.extend(
-                    [(order, Le, Variable(other)), (order, Lt, Variable(other))]
-                        .iter()
-                        .filter(|_| *sort == Sort::Int),
-                );
-                forms.extend((other < one).then_some((1, Eq, Variable(other))));
-                forms.extend(
-                    [Ne, Gt, Eq]
-                        .map(|comparator| (4, comparator, Plus(other, 1)))
-                        .iter()
-                        .filter(|_| rules.numbers.contains(class)),
-                );
-                tests.extend(
-                    forms.into_iter().map(|(cost, comparator, right)| {
-                        (cost, (comparator, Variable(one), right))
-                    }),
-                );
-            }
-            for value in constants(*class) {
-                let forms = if value.integer().is_some() {
-                    &[(5, Le), (5, Lt), (6, Ne), (6, Gt), (6, Eq)][..]
-                } else {
-                    &[(2, Ne), (2, Eq)]
-                };
-                tests.extend(forms.iter().map(|&(cost, comparator)| {
-                    (cost, (comparator, Variable(one), Constant(value)))
-                }));
-            }
-            for &(_, divisor) in rules.divisors.iter().filter(|pair| pair.0 == *class) {
-                let forms = [Ne, Eq].into_iter().flat_map(|comparator| {
-                    [0, 1].map(|rest| {
-                        (comparator, Remainder(one, divisor), Constant(Value::Int(rest)))
-                    })
-                });
-                tests.extend(forms.map(|test| (2, test)));
-            }
-        }
-        tests
-            .into_iter()
-            .map(|(cost, test)| (cost, Cube { tests: vec![test], ..Cube::default() }))
-            .collect()
+impl<'g> Generalizer<'g> {
+    /// Prepares a search for a cube that none of the `samples` matches, and that `is_wanted`
+    /// accepts for the bad state that it comes from.
+    pub fn new(
+        rules: &'g Rules,
+        samples: Vec<&'g Facts>,
+        is_wanted: &'g dyn Fn(&Cube, &BadState<'_>) -> bool,
+    ) -> Self {
+        Generalizer { rules, samples, is_wanted, visits: 0 }
     }
 
-    /// Returns the conditions that are true of the facts of a frame. Of two with the same cost, the
-    /// weaker one comes first.
-    fn conditions(
+    /// Returns the effort so far, in the prover's units of work.
+    pub fn work(&self) -> u64 {
+        self.visits / VISITS_PER_WORK
+    }
+
+    /// Returns the cheapest cube that excludes one of the `states`, along with that state.
+    pub fn cheapest_cube<'b>(
         &mut self,
-        frame: &Frame,
-        Model { facts: model, missed }: &Model,
-    ) -> Vec<(usize, Cube)> {
-        let rules = self.rules;
-        let columns: Vec<(usize, Sort)> =
-            frame.atoms.present.iter().flat_map(|(table, _)| rules.columns(*table)).collect();
-        let of_class = |class: usize| {
-            columns
-                .iter()
-                .enumerate()
-                .filter(move |(_, column)| column.0 == class)
-                .map(|(at, _)| at)
-        };
-        let constants = |class: usize| {
-            rules.constants.iter().filter(move |one| one.class == class).map(|one| one.value)
-        };
-        let mut all = self.comparisons(&columns);
-        let mut unused = columns.len()..;
-        for &table in model.rows.keys() {
-            let mut rows = vec![Vec::<Operand>::new()];
-            for (at, (class, _)) in rules.columns(table).into_iter().enumerate() {
-                let symbols =
-                    constants(class).filter(|value| value.integer().is_none()).map(Constant);
-                let is_data = at < rules.predicates[table.1].sorts.len() && class != STAMP;
-                let options: Vec<Operand> = of_class(class)
-                    .map(Variable)
-                    .chain(symbols)
-                    .filter(|_| is_data)
-                    .chain(unused.next().map(Variable))
-                    .collect();
-                rows = rows
-                    .iter()
-                    .flat_map(|row| options.iter().map(|option| [&row[..], &[*option]].concat()))
-                    .collect();
-                rows.drain(..rows.len().saturating_sub(MAX_FORMS));
-            }
-            for row in rows {
-                // Each `_` makes the invariant weaker.
-                let data = row.iter().zip(&rules.predicates[table.1].classes);
-                let loose = data
-                    .filter(|(operand, class)| {
-                        operand.variable() >= Some(columns.len())
-                            && of_class(**class).next().is_some()
-                    })
-                    .count();
-                let cost = ABSENCE + loose + if missed.contains(&table) { 0 } else { 4 };
-                let cost = if is_role(rules, table.1) && loose == 0 { ROLE } else { cost };
-                all.push((cost, Cube { absent: vec![(table, row)], ..Cube::default() }));
+        states: &'b [BadState<'b>],
+        max_cost: usize,
+        budget: &Budget,
+    ) -> Option<(Cube, &'b BadState<'b>)> {
+        let mut skeletons: Vec<Skeleton<'b>> =
+            states.iter().flat_map(|state| skeletons(self.rules, state)).collect();
+        for cost in ATOM_COST..=max_cost {
+            for skeleton in skeletons.iter_mut().filter(|skeleton| skeleton.cost <= cost) {
+                if self.visits > MAX_VISITS || budget.check().is_err() {
+                    return None;
+                }
+                if !skeleton.is_prepared {
+                    self.prepare(skeleton);
+                }
+                let cost_left = cost - skeleton.cost;
+                if let Some(cube) = self.extend(skeleton, &mut Selection::default(), cost_left) {
+                    return Some((cube, skeleton.state));
+                }
             }
         }
-        self.visits += 32 * all.len() as u64;
-        all.retain(|(_, condition)| model.satisfies(condition, &frame.values));
-        all.sort_by_key(|(cost, _)| *cost);
-        all
+        None
     }
 
-    /// Adds conditions that cost exactly `left` to the chosen ones, so that no sample matches. It
-    /// avoids those in `tried`.
+    fn prepare(&mut self, skeleton: &mut Skeleton<'_>) {
+        let mut conditions = conditions::candidates(self.rules, &skeleton.atoms, skeleton.state);
+        self.visits += 32 * conditions.len() as u64;
+
+        let facts = &skeleton.state.facts;
+        conditions.retain(|condition| facts.satisfies(&condition.literal, &skeleton.binding));
+        conditions.sort_by_key(|condition| condition.cost);
+        skeleton.conditions = conditions;
+        skeleton.is_prepared = true;
+    }
+
+    /// Adds conditions that cost exactly `cost_left` to a selection, so that no sample matches.
     fn extend(
         &mut self,
-        frame: &mut Frame,
-        conditions: &[(usize, Cube)],
-        chosen: &mut Vec<usize>,
-        tried: &mut Vec<usize>,
-        left: usize,
+        skeleton: &mut Skeleton<'_>,
+        selection: &mut Selection,
+        cost_left: usize,
     ) -> Option<Cube> {
-        self.visits += 4 + frame.violated.len() as u64;
-        let known = frame
-            .violated
-            .iter()
-            .find(|violated| chosen.iter().all(|one| violated.binary_search(one).is_err()));
-        let options = match known {
-            _ if self.visits > MAX_VISITS => return None,
-            Some(violated) => violated.clone(),
-            None if left > 0 => return None,
-            None => return self.test(frame, conditions, chosen),
-        };
-        let tried_before = tried.len();
-        for option in options.into_iter().take_while(|&option| conditions[option].0 <= left) {
-            if !tried.contains(&option) {
-                chosen.push(option);
-                if let Some(cube) =
-                    self.extend(frame, conditions, chosen, tried, left - conditions[option].0)
-                {
-                    return Some(cube);
-                }
-                tried.extend(chosen.pop());
-            }
+        self.visits += 4 + skeleton.sets_to_hit.len() as u64;
+        if self.visits > MAX_VISITS {
+            return None;
         }
-        tried.truncate(tried_before);
+
+        let is_hit =
+            |set: &[usize]| selection.chosen.iter().any(|index| set.binary_search(index).is_ok());
+        let Some(missed_set) = skeleton.sets_to_hit.iter().find(|set| !is_hit(set)).cloned() else {
+            // A cheaper cube belongs to an earlier iteration.
+            return if cost_left == 0 { self.try_cube(skeleton, &selection.chosen) } else { None };
+        };
+
+        let exhausted_before = selection.exhausted.len();
+        for index in missed_set {
+            let cost = skeleton.conditions[index].cost;
+            if cost > cost_left {
+                break;
+            }
+            if selection.exhausted.contains(&index) {
+                continue;
+            }
+            selection.chosen.push(index);
+            if let Some(cube) = self.extend(skeleton, selection, cost_left - cost) {
+                return Some(cube);
+            }
+            selection.chosen.pop();
+            selection.exhausted.push(index);
+        }
+        selection.exhausted.truncate(exhausted_before);
         None
     }
 
-    /// Returns the cube with the chosen conditions if it is wanted and no sample matches it.
-    /// Otherwise, notes such a match.
-    fn test(
-        &mut self,
-        frame: &mut Frame,
-        conditions: &[(usize, Cube)],
-        chosen: &[usize],
-    ) -> Option<Cube> {
-        let mut cube = frame.atoms.clone();
-        cube.tests.extend(chosen.iter().flat_map(|&at| &conditions[at].1.tests));
-        cube.absent.extend(chosen.iter().flat_map(|&at| conditions[at].1.absent.clone()));
+    /// Returns the cube with the chosen conditions, if it is wanted and no sample matches it.
+    fn try_cube(&mut self, skeleton: &mut Skeleton<'_>, chosen: &[usize]) -> Option<Cube> {
+        let cube = skeleton.cube_with(chosen);
         let mut matcher = Matcher::new(&cube);
-        let found = self.samples.iter().position(|sample| matcher.matches(sample));
+        let matching = self.samples.iter().position(|sample| matcher.matches(sample));
         self.visits += 64 + matcher.visits;
-        let Some(at) = found else {
-            // Static facts that no sample combines are still allowed.
-            let changes =
-                cube.atoms().any(|((_, at), _)| self.rules.predicates[*at].time != Time::Static);
-            return Some(normalized(cube))
-                .filter(|cube| changes && (self.is_wanted)(frame.model, cube));
-        };
-        self.samples[..=at].rotate_right(1);
-        self.visits += 4 * conditions.len() as u64;
-        let violated: Vec<usize> = (0..conditions.len())
-            .filter(|&at| !self.samples[0].satisfies(&conditions[at].1, &matcher.binding))
-            .collect();
-        frame.violated.insert(
-            frame.violated.partition_point(|known| known.len() <= violated.len()),
-            violated,
-        );
-        None
+        if let Some(index) = matching {
+            self.learn_from_match(skeleton, self.samples[index], &matcher.binding);
+            self.samples[..=index].rotate_right(1);
+            return None;
+        }
+
+        // An instance may combine static facts in ways that no sample does.
+        let is_static =
+            |(_, predicate): Table| self.rules.predicates[predicate].time == Time::Static;
+        if cubes::tables(&cube).all(is_static) {
+            return None;
+        }
+        let cube = cubes::normalized(cube);
+        if (self.is_wanted)(&cube, skeleton.state) { Some(cube) } else { None }
+    }
+
+    /// Notes that each cube with this skeleton needs a condition that a simulated match violates.
+    fn learn_from_match(&mut self, skeleton: &mut Skeleton<'_>, sample: &Facts, binding: &[i64]) {
+        self.visits += 4 * skeleton.conditions.len() as u64;
+        let is_violated = |condition: &Condition| !sample.satisfies(&condition.literal, binding);
+        let violated: Vec<usize> = skeleton.conditions.iter().positions(is_violated).collect();
+        let position = skeleton.sets_to_hit.partition_point(|set| set.len() <= violated.len());
+        skeleton.sets_to_hit.insert(position, violated);
     }
 }

@@ -1,314 +1,325 @@
-//! The search for an invariant, which asks the solver and guesses cubes. The check of a certificate
-//! needs none of it.
+//! The search for an inductive invariant, which alternates between asking the solver and guessing
+//! cubes. The check of a certificate needs none of it.
 
-use super::{Induction, Obligation, Part, Proof};
-use crate::counterexample;
-use crate::induction::cubes::{Facts, Matcher, is_writable};
-use crate::induction::encoding::State;
-use crate::induction::generalize::{Model, generalize, max_cost};
-use crate::induction::system::{AFTER, BEFORE, START};
+use super::cubes::{Column, Facts, Matcher};
+use super::encoding::State;
+use super::failure::Failure;
+use super::generalize::{self, BadState, Generalizer};
+use super::system::{AFTER, START};
+use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::Batch;
-use crate::smt::instantiation::{Effort, Picture, Refutation, Refuted};
-use crate::smt::terms::{Sort, Source, Term};
-use crate::translate::rules::{Literal, STAMP};
+use crate::smt::instantiation::{Effort, Picture, Refuted};
+use crate::smt::terms::{Source, Term};
+use crate::translate::rules::{Literal, Rules, STAMP};
 use dedalus::program::cube::{Aspect, Cube, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A part is given up after this many counterexamples.
 const MAX_COUNTEREXAMPLES: usize = 40;
 
-/// The work that most queries need at most, and the maximum for a query about one step.
+/// The work that is enough for most queries.
 const QUICK_WORK: u64 = 200_000;
+
+/// The maximum work for a query about one step.
 pub const MAX_WORK: u64 = 3_000_000;
 
-/// A counterexample to an obligation, the parts that it satisfies, and the number of a cube that
-/// would exclude it.
-struct Failure {
+/// The number of values of each class in a small counterexample, apart from constants.
+const FEW_VALUES: usize = 3;
+
+/// An obligation that the solver did not refute.
+struct OpenObligation {
     obligation: Obligation,
-    picture: Picture,
-    assumed: BTreeSet<Part>,
-    guess: Option<usize>,
+    /// The counterexample, unless the solver ran out of work.
+    picture: Option<Picture>,
+}
+
+/// Which numbers a small counterexample may have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SmallNumbers {
+    /// Only a few different ones, as for all other values.
+    Few,
+    /// Those from 0 to 9, which are easy to read.
+    SingleDigit,
 }
 
 impl Induction<'_, '_> {
-    /// Returns whether a part is proved, along with all that it needs. If not, notes a
-    /// counterexample in the story.
-    pub(super) fn establish(&mut self, root: Part) -> bool {
-        let limit = self.prover.work + self.allowance;
-        let mut failures = BTreeMap::<Part, usize>::new();
-        let mut stories = Vec::new();
-        let mut needed = BTreeSet::<Part>::new();
-        let goal = self.cube(root).and_then(|cube| Some((Aspect::Kept, cube.present.first()?.0.1)));
+    /// Tries to prove a part, along with all cubes that it turns out to need, and returns whether
+    /// that succeeded. If not, [`Self::story`] gets the most helpful counterexample.
+    pub(super) fn establish(&mut self, root: ProofPart) -> bool {
+        let work_limit = self.prover.work + self.allowance;
+        let mut attempted = BTreeSet::new();
+        let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
+        let mut failures = Vec::new();
+
         while !self.dropped.contains(&root) && !self.prover.is_spent() {
-            let Some(part) =
-                self.support(vec![root]).into_iter().find(|part| !self.proofs.contains_key(part))
-            else {
-                return true;
-            };
-            needed.insert(part);
-            let Some((obligation, picture)) = self.counterexample(part) else { continue };
-            *failures.entry(part).or_default() += 1;
-            let cube = self.cube(part);
-            let may_guess = failures[&part] <= MAX_COUNTEREXAMPLES && self.prover.work < limit;
-            // The first cubes were not guessed, so the simulation may well refute them.
-            let may_guess = may_guess
-                && !cube.as_ref().is_some_and(|cube| failures[&part] == 1 && self.is_sampled(cube));
-            let is_deep = part != root && !self.proofs[&root].1.contains(&part);
-            let max_cost = max_cost(cube.as_ref().filter(|_| is_deep));
+            let Some(part) = self.first_unproved(root) else { return true };
+            attempted.insert(part);
+            let Some(open) = self.prove_part(part) else { continue };
+            let failure_count = failure_counts.entry(part).or_default();
+            *failure_count += 1;
+
             let assumed = self.outline.parts.clone();
-            let guess = picture
-                .as_ref()
-                .filter(|_| may_guess)
-                .and_then(|picture| self.guess(&obligation, picture, max_cost));
-            if let (Part::Reached(_), None, true) = (part, guess, may_guess && part != root) {
-                self.presume_reachable(obligation.clone());
+            let guess = if self.deserves_guess(part, *failure_count, work_limit) {
+                self.strengthen_invariant(root, part, &open)
+            } else {
+                None
+            };
+            if self.is_worth_reporting(root, part, guess) {
+                let picture = open.picture.unwrap_or_default();
+                failures.push(Failure { obligation: open.obligation, picture, assumed, guess });
             }
-            // That the next idle step would violate the goal explains nothing, so that cube's
-            // counterexample is shown instead.
-            let is_next =
-                |at: usize| self.outline.cubes[&at].atoms().map(|(table, _)| *table).eq(goal);
-            if (part == root || matches!(part, Part::Reached(at) if is_next(at)))
-                && !guess.is_some_and(is_next)
-            {
-                stories.push(Failure {
-                    obligation,
-                    picture: picture.unwrap_or_default(),
-                    guess,
-                    assumed,
-                });
-            }
-            if guess.is_none() && self.allowance > 0 && self.prover.work >= limit {
-                break;
-            } else if guess.is_none() {
+
+            if guess.is_none() {
+                let has_spent_allowance = self.allowance > 0 && self.prover.work >= work_limit;
+                if has_spent_allowance {
+                    break;
+                }
                 self.drop_part(part);
             }
         }
-        // The best guess to suggest is one that the proof has needed in vain, and of those the one
-        // that says the most.
-        let is_missing = |part: Part| {
-            needed.contains(&part)
-                && !self.support(vec![part]).iter().all(|part| self.proofs.contains_key(part))
-        };
-        let rank = |at: usize| {
-            let missing = Some(&self.outline.cubes[&at]).filter(|_| is_missing(Part::Reached(at)));
-            missing.map_or(0, |cube| 2 + cube.present.len().min(2))
-        };
-        stories.reverse();
-        stories.sort_by_key(|failure| failure.guess.map_or(1, rank));
-        let plausible = stories
-            .iter()
-            .rposition(|failure| failure.guess.is_none_or(|at| self.is_plausible(at)));
-        if let Some(at) = plausible {
-            self.tell(stories.swap_remove(at));
-        } else if let Some(failure) = stories.pop() {
-            self.tell(Failure { guess: None, ..failure });
-        }
+
+        self.report_best_failure(failures, &attempted);
         false
     }
 
-    /// Whether a guess is worth the user's time: it is no variant of a lemma that the program has,
-    /// and it also survives runs that it was not fitted to.
-    fn is_plausible(&mut self, at: usize) -> bool {
-        let cube = self.outline.cubes[&at].clone();
-        let tables = |cube: &Cube| cube.atoms().map(|(table, _)| *table).collect::<BTreeSet<_>>();
-        let is_variant = self.prover.rules.hints.iter().any(|hint| tables(hint) == tables(&cube));
-        let mut matcher = Matcher::new(&cube);
-        !is_variant
-            && is_writable(&cube, &self.system.encoding.program)
-            && !self
-                .prover
-                .sampled_states(Batch::HeldOut)
-                .iter()
-                .any(|state| matcher.visits < 8 * MAX_WORK && matcher.matches(state))
+    /// Returns the nearest part without a proof among `root` and those that it rests on.
+    pub(super) fn first_unproved(&self, root: ProofPart) -> Option<ProofPart> {
+        self.with_dependencies(vec![root]).into_iter().find(|part| !self.proofs.contains_key(part))
     }
 
-    /// Notes a failure in the story, with a smaller counterexample if there is one that the same
-    /// guess excludes.
-    fn tell(&mut self, Failure { obligation, picture, guess, assumed }: Failure) {
-        let mut shown = obligation.clone();
-        if let Some(at) = guess {
-            let state = obligation
-                .reordered
-                .as_ref()
-                .filter(|state| self.is_local(&self.outline.cubes[&at], state));
-            let body = self.body(&mut shown.encoding, at, BEFORE, state);
-            shown.encoding.given.extend(body);
+    /// Proves a part from the current invariant, or returns its first obligation that stays open.
+    fn prove_part(&mut self, part: ProofPart) -> Option<OpenObligation> {
+        let assumed: Vec<ProofPart> = self.outline.parts.iter().copied().collect();
+        let mut proof = PartProof::default();
+        if let ProofPart::Reordered(number) = part {
+            // The base case: reordering starts from a reachable state.
+            proof.needs.insert(ProofPart::Reached(number));
         }
-        let current = std::mem::replace(&mut self.outline.parts, assumed);
-        let small = (self.allowance > 0).then(|| self.small_counterexample(shown, true)).flatten();
-        self.outline.parts = current;
-        let candidate = guess.map(|at| self.outline.cubes[&at].clone());
-        let pictures = small.into_iter().chain([picture]);
-        let told = pictures.map(|picture| {
-            counterexample::of_step(self, &obligation, &picture, candidate.as_ref())
-        });
-        self.story =
-            told.min_by_key(|story| (story.is_reached != Some(true), story.lines.is_empty()));
-    }
 
-    /// Whether a simulated state is found that matches a cube.
-    pub fn is_sampled(&mut self, cube: &Cube) -> bool {
-        let mut matcher = Matcher::new(cube);
-        self.prover
-            .sampled_states(Batch::Training)
-            .iter()
-            .any(|state| matcher.visits < MAX_WORK && matcher.matches(state))
-    }
-
-    /// No cube excludes the counterexample to an obligation, so later guesses treat the state after
-    /// its step like a simulated one.
-    fn presume_reachable(&mut self, mut obligation: Obligation) {
-        let version = if obligation.aspects.is_empty() { START } else { AFTER };
-        let after = |table: Table| Some((table, self.system.tables[&table][version]?));
-        let copies: BTreeMap<Table, usize> =
-            self.readable(self.aspects, None).into_keys().filter_map(after).collect();
-        obligation.encoding.shown.extend(copies.values());
-        if let Err(Some(picture)) = self.decide(&obligation) {
-            self.presumed.push(Facts::in_model(&obligation.encoding.rules, &copies, &picture));
-        }
-    }
-
-    /// Returns a counterexample with only three values of each kind, if there is one. Otherwise the
-    /// solver invents a new value wherever it can. With `is_shown`, numbers have a single digit.
-    fn small_counterexample(
-        &mut self,
-        mut obligation: Obligation,
-        is_shown: bool,
-    ) -> Option<Picture> {
-        let copies =
-            [None, obligation.reordered.as_ref()].map(|state| self.readable(self.aspects, state));
-        let encoding = &mut obligation.encoding;
-        let rules = encoding.program.clone();
-        let is_small = |(value, (class, sort)): (&Term, (usize, Sort))| {
-            let named =
-                rules.constants.iter().filter(|one| one.class == class).map(|one| one.term.clone());
-            let few =
-                (0..3).map(|at| Term::apply(format!("few!{class}!{at}"), Vec::new(), sort.clone()));
-            match class == STAMP || rules.numbers.contains(&class) {
-                true if is_shown => Term::all([
-                    Term::integer(0).at_most(value.clone()),
-                    value.clone().at_most(Term::integer(9)),
-                ]),
-                _ => Term::any(few.chain(named).map(|one| one.equals(value.clone()))),
-            }
-        };
-        for (table, copy) in copies
-            .iter()
-            .flatten()
-            .filter(|(table, _)| table.0 != Aspect::Kept || rules.has_state(table.1))
-        {
-            let row = encoding.row(*copy);
-            let is_small =
-                Literal::Test(Term::all(row.iter().zip(rules.columns(*table)).map(is_small)));
-            encoding.forbid(Source::Goal, vec![encoding.has(Some(copy), &row), !is_small]);
-        }
-        if let Refuted::Saturated(picture) = self.solve(&obligation, MAX_WORK / 6) {
-            Some(picture)
-        } else {
-            None
-        }
-    }
-
-    /// Refutes an obligation, or returns a counterexample if the solver finds one. A large model is
-    /// a sign that it is unfolding causes forever, so a small one is tried before the query gets
-    /// more work.
-    fn decide(&mut self, obligation: &Obligation) -> Result<Refutation, Option<Picture>> {
-        let mut outcome = self.solve(obligation, QUICK_WORK);
-        if let Refuted::Exhausted(_) = outcome {
-            let small = self.small_counterexample(obligation.clone(), false);
-            // A query that reorders updates encodes several steps instead of one.
-            let steps = if obligation.reordered.is_some() { 4 } else { 1 };
-            outcome =
-                small.map_or_else(|| self.solve(obligation, steps * MAX_WORK), Refuted::Saturated);
-        }
-        match outcome {
-            Refuted::Unsatisfiable(refutation) => Ok(refutation),
-            Refuted::Saturated(picture) => Err(Some(picture)),
-            Refuted::Exhausted(_) => Err(None),
-        }
-    }
-
-    fn solve(&mut self, obligation: &Obligation, work: u64) -> Refuted {
-        let effort = Effort { depth: u32::MAX, work: self.prover.limits.query.min(work) };
-        self.prover.refute(vec![(self.axioms(obligation), 1)], effort)
-    }
-
-    fn drop_part(&mut self, part: Part) {
-        self.dropped.insert(part);
-        self.outline.parts.remove(&part);
-        self.proofs.retain(|_, (_, needs)| !needs.contains(&part));
-        if let Part::Reached(at) = part {
-            self.drop_part(Part::Reordered(at));
-        }
-    }
-
-    /// Proves a part from the current invariant, or returns the obligation that fails, with a model
-    /// if the solver has one.
-    fn counterexample(&mut self, part: Part) -> Option<(Obligation, Option<Picture>)> {
-        let assumed: Vec<Part> = self.outline.parts.iter().copied().collect();
-
-        let (mut queries, mut needs) = Proof::default();
-        if let Part::Reordered(at) = part {
-            needs.insert(Part::Reached(at));
-        }
         for obligation in self.obligations(part) {
             let mut refutation = match self.decide(&obligation) {
-                Ok(refutation) => refutation,
-                Err(picture) => return Some((obligation, picture)),
+                Refuted::Unsatisfiable(refutation) => refutation,
+                Refuted::Saturated(picture) => {
+                    return Some(OpenObligation { obligation, picture: Some(picture) });
+                }
+                Refuted::Exhausted(_) => return Some(OpenObligation { obligation, picture: None }),
             };
+
+            // Only the cubes in the unsatisfiable core need proofs of their own.
             self.prover.work += refutation.trim(MAX_WORK, self.prover.budget);
-            needs.extend(refutation.sources().into_iter().filter_map(|source| {
-                if let Source::Invariant(at) = source { Some(assumed[at]) } else { None }
-            }));
-            queries.push((obligation.title, refutation));
+            for source in refutation.sources() {
+                if let Source::Invariant(index) = source {
+                    proof.needs.insert(assumed[index]);
+                }
+            }
+            proof.queries.push((obligation.title, refutation));
         }
-        self.proofs.insert(part, (queries, needs));
+        self.proofs.insert(part, proof);
         None
     }
 
-    /// Adds a cube that excludes a counterexample, and returns its number.
-    fn guess(
+    /// Gives up a part, and withdraws the proofs that assumed it.
+    fn drop_part(&mut self, part: ProofPart) {
+        self.dropped.insert(part);
+        self.outline.parts.remove(&part);
+        self.proofs.retain(|_, proof| !proof.needs.contains(&part));
+        if let ProofPart::Reached(number) = part {
+            self.drop_part(ProofPart::Reordered(number));
+        }
+    }
+
+    /// Whether to look for a further cube on behalf of a part that has failed this often.
+    fn deserves_guess(&mut self, part: ProofPart, failure_count: usize, work_limit: u64) -> bool {
+        if failure_count > MAX_COUNTEREXAMPLES || self.prover.work >= work_limit {
+            return false;
+        }
+        // The initial cubes were not fitted to the simulated states, which may well refute them.
+        if failure_count == 1
+            && let Some(cube) = self.cube_of(part).cloned()
+        {
+            return !self.is_sampled(&cube);
+        }
+        true
+    }
+
+    /// Whether a bounded search finds a simulated state that matches a cube.
+    pub fn is_sampled(&mut self, cube: &Cube) -> bool {
+        Matcher::new(cube).matches_any(&self.prover.sampled_states(Batch::Training), MAX_WORK)
+    }
+
+    /// Tries to add a cube that excludes the counterexample to `part`, which `root` rests on.
+    /// Returns the number of that cube.
+    fn strengthen_invariant(
+        &mut self,
+        root: ProofPart,
+        part: ProofPart,
+        open: &OpenObligation,
+    ) -> Option<usize> {
+        let is_near_root = part == root || self.proofs[&root].needs.contains(&part);
+        let max_cost = match self.cube_of(part) {
+            Some(cube) if !is_near_root => generalize::max_cost_to_support(cube),
+            _ => generalize::MAX_COST_NEAR_GOAL,
+        };
+        if let Some(picture) = &open.picture
+            && let Some(number) = self.guess_cube(&open.obligation, picture, max_cost)
+        {
+            return Some(number);
+        }
+
+        if part.is_reached() && part != root {
+            self.presume_reachable(open.obligation.clone());
+        }
+        None
+    }
+
+    /// Generalizes a counterexample to a new cube of the invariant, and returns its number.
+    fn guess_cube(
         &mut self,
         obligation: &Obligation,
         picture: &Picture,
         max_cost: usize,
     ) -> Option<usize> {
-        let samples = (!obligation.aspects.is_empty())
-            .then(|| self.prover.sampled_states(Batch::Training))?;
-        let states: Vec<Option<&State>> =
-            [None].into_iter().chain(obligation.reordered.as_ref().map(Some)).collect();
-        let negated = obligation.encoding.negated();
-        let model = |&state: &Option<&State>| {
-            let copies = self.readable(obligation.aspects, state);
-            let missed = copies
+        // The first state is reachable, so no invariant excludes it.
+        if obligation.is_about_first_state() {
+            return None;
+        }
+        let simulated = self.prover.sampled_states(Batch::Training);
+        let samples = self.presumed_reachable.iter().chain(&*simulated).collect();
+        let bad_states = self.bad_states(obligation, picture);
+
+        let is_wanted = |cube: &Cube, state: &BadState<'_>| match state.reordered {
+            None => self.is_new(cube, ProofPart::Reached),
+            Some(state) => self.is_new(cube, ProofPart::Reordered) && self.is_local(cube, state),
+        };
+        let mut generalizer = Generalizer::new(&self.system.encoding.program, samples, &is_wanted);
+        let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.prover.budget);
+        self.prover.work += generalizer.work();
+        let (cube, excluded) = cheapest?;
+
+        let unused_number = self.outline.cubes.keys().last().map_or(0, |last| last + 1);
+        let number = self.number_of(&cube).unwrap_or(unused_number);
+        self.outline.cubes.insert(number, cube);
+        self.outline.parts.insert(ProofPart::Reached(number));
+        if excluded.reordered.is_some() {
+            self.outline.parts.insert(ProofPart::Reordered(number));
+        }
+        Some(number)
+    }
+
+    /// Whether this kind of part about a cube is neither assumed already nor given up.
+    fn is_new(&self, cube: &Cube, kind: fn(usize) -> ProofPart) -> bool {
+        let Some(number) = self.number_of(cube) else { return true };
+        let part = kind(number);
+        !self.outline.parts.contains(&part) && !self.dropped.contains(&part)
+    }
+
+    /// Returns the reachable state of a counterexample, and its reordered state if it has one.
+    /// Excluding either of them excludes the counterexample.
+    fn bad_states<'o>(&self, obligation: &'o Obligation, picture: &Picture) -> Vec<BadState<'o>> {
+        let negated = obligation.encoding.negatively_read();
+        let read_state = |reordered: Option<&'o State>| {
+            let copies = self.readable(obligation.aspects, reordered);
+            let absence_matters = copies
                 .iter()
-                .filter(|(table, copy)| negated.contains(copy) || table.0 == Aspect::Happened)
+                .filter(|((aspect, _), copy)| negated.contains(copy) || *aspect == Aspect::Happened)
                 .map(|(table, _)| *table)
                 .collect();
-            Model { facts: Facts::in_model(&obligation.encoding.rules, &copies, picture), missed }
+            let facts = Facts::in_model(&obligation.encoding.rules, &copies, picture);
+            BadState { facts, absence_matters, reordered }
         };
-        let models: Vec<Model> = states.iter().map(model).collect();
-        let is_new = |model: usize, cube: &Cube| {
-            let part = self.number(cube).map([Part::Reached, Part::Reordered][model]);
-            part.is_none_or(|part| {
-                !self.outline.parts.contains(&part) && !self.dropped.contains(&part)
-            }) && states[model].is_none_or(|state| self.is_local(cube, state))
-        };
-        let (found, work) = generalize(
-            &self.system.encoding.program,
-            &models,
-            self.presumed.iter().chain(&*samples).collect(),
-            &is_new,
-            max_cost,
-            self.prover.budget,
-        );
-        self.prover.work += work;
-        let (model, cube) = found?;
-        let at = self
-            .number(&cube)
-            .unwrap_or_else(|| self.outline.cubes.keys().last().map_or(0, |last| last + 1));
-        self.outline.cubes.insert(at, cube);
-        self.outline.parts.extend(&[Part::Reached(at), Part::Reordered(at)][..=model]);
-        Some(at)
+
+        let mut states = vec![read_state(None)];
+        if let Some(reordered) = &obligation.reordered {
+            states.push(read_state(Some(reordered)));
+        }
+        states
     }
+
+    /// Makes later guesses treat the state that violates an obligation like a simulated one. No
+    /// cube excludes the way to it, so it is probably reachable.
+    fn presume_reachable(&mut self, mut obligation: Obligation) {
+        let version = if obligation.is_about_first_state() { START } else { AFTER };
+        let copies: BTreeMap<Table, usize> = self
+            .readable(self.aspects, None)
+            .into_keys()
+            .filter_map(|table| Some((table, self.system.copy_of(table, version)?)))
+            .collect();
+
+        obligation.encoding.also_reported.extend(copies.values());
+        if let Refuted::Saturated(picture) = self.decide(&obligation) {
+            let state = Facts::in_model(&obligation.encoding.rules, &copies, &picture);
+            self.presumed_reachable.push(state);
+        }
+    }
+
+    /// Refutes an obligation or finds a counterexample, unless the work runs out.
+    fn decide(&mut self, obligation: &Obligation) -> Refuted {
+        let quick_answer = self.solve(obligation, QUICK_WORK);
+        if !matches!(quick_answer, Refuted::Exhausted(_)) {
+            return quick_answer;
+        }
+
+        // The solver may be unfolding causes forever, so try a small model before it gets more
+        // work.
+        if let Some(picture) = self.small_counterexample(obligation.clone(), SmallNumbers::Few) {
+            return Refuted::Saturated(picture);
+        }
+
+        // A query that reorders updates encodes several steps instead of one.
+        let steps = if obligation.reordered.is_some() { 4 } else { 1 };
+        self.solve(obligation, steps * MAX_WORK)
+    }
+
+    /// Looks for a counterexample whose states have only a few values of each class. Without this
+    /// restriction, the solver invents a new value wherever it can.
+    pub(super) fn small_counterexample(
+        &mut self,
+        mut obligation: Obligation,
+        numbers: SmallNumbers,
+    ) -> Option<Picture> {
+        let reachable = self.readable(self.aspects, None);
+        let reordered = self.readable(self.aspects, obligation.reordered.as_ref());
+        let encoding = &mut obligation.encoding;
+        let rules = encoding.program.clone();
+
+        for ((aspect, predicate), copy) in reachable.into_iter().chain(reordered) {
+            let is_view = aspect == Aspect::Kept && !rules.has_state(predicate);
+            if is_view {
+                continue;
+            }
+            let row = encoding.row(copy);
+            let columns = row.iter().zip(rules.columns((aspect, predicate)));
+            let bounds = columns.map(|(value, column)| is_small(&rules, value, column, numbers));
+            let is_large = !Literal::Test(Term::all(bounds));
+            encoding.forbid(Source::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
+        }
+
+        match self.solve(&obligation, MAX_WORK / 6) {
+            Refuted::Saturated(picture) => Some(picture),
+            Refuted::Unsatisfiable(_) | Refuted::Exhausted(_) => None,
+        }
+    }
+
+    fn solve(&mut self, obligation: &Obligation, max_work: u64) -> Refuted {
+        let effort = Effort { depth: u32::MAX, work: self.prover.limits.query.min(max_work) };
+        self.prover.refute(vec![(self.axioms(obligation), 1)], effort)
+    }
+}
+
+/// Returns the formula that a value of a column may occur in a small counterexample.
+fn is_small(rules: &Rules, value: &Term, (class, sort): Column, numbers: SmallNumbers) -> Term {
+    let is_number = class == STAMP || rules.numbers.contains(&class);
+    if is_number && numbers == SmallNumbers::SingleDigit {
+        return Term::all([
+            Term::integer(0).at_most(value.clone()),
+            value.clone().at_most(Term::integer(9)),
+        ]);
+    }
+
+    let mut allowed: Vec<Term> = (0..FEW_VALUES)
+        .map(|index| Term::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
+        .collect();
+    let constants = rules.constants.iter().filter(|constant| constant.class == class);
+    allowed.extend(constants.map(|constant| constant.term.clone()));
+    Term::any(allowed.into_iter().map(|allowed| allowed.equals(value.clone())))
 }

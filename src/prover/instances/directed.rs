@@ -1,12 +1,13 @@
 //! Instances whose inputs have the numbers that certain rules need.
 //!
 //! Suppose that `heavy(W) :- weight(W);` feeds a rule with the condition `2 * W > 101`, which the
-//! solver passes with `heavy(51)`. The columns of `heavy` and `weight` are in the same
+//! solver satisfies with `heavy(51)`. The columns of `heavy` and `weight` are in the same
 //! [class](crate::translate::sorts), so an instance with `weight(51)` is likely to have runs that
 //! fire the rule.
 
-use super::{Generator, Input, Instance};
-use dedalus::program::{Fact, RelationId, Value};
+use super::inputs::{Domain, classes_from_end};
+use super::{Generator, Instance};
+use dedalus::program::{Fact, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -14,6 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of seeds that are tried, since the assumptions may exclude the numbers.
 const TRIES: u64 = 32;
+
+/// The probability that a value is replaced by one of the numbers for its class.
+const REPLACEMENT_RATE: f64 = 0.8;
 
 /// Integers for some classes of columns.
 type Numbers = BTreeMap<usize, Vec<Value>>;
@@ -25,17 +29,19 @@ impl Generator {
         &self,
         solutions: &BTreeSet<BTreeSet<Fact>>,
     ) -> impl Iterator<Item = Instance> {
-        let mut all: BTreeSet<Numbers> =
+        let mut candidates: Vec<Numbers> =
             solutions.iter().map(|facts| self.numbers_for_inputs(facts)).collect();
-        all.remove(&Numbers::new());
-        let all = Vec::from_iter(all);
+        candidates.retain(|numbers| !numbers.is_empty());
+        candidates.sort();
+        candidates.dedup();
 
         (0..TRIES).filter_map(move |seed| {
+            // The solutions take turns in having priority. The others fill in the remaining
+            // classes, because one comparison may guard another.
+            let mut numbers = candidates.iter().cycle().nth(seed as usize)?.clone();
             let random = &mut ChaCha8Rng::seed_from_u64(seed);
-            // One rule comes first in turn. The other classes get numbers too, because one
-            // comparison may guard another.
-            let mut numbers = all.iter().cycle().nth(seed as usize)?.clone();
-            for (class, values) in all.sample(random, all.len()).flatten() {
+            let shuffled = candidates.sample(random, candidates.len());
+            for (class, values) in shuffled.flatten() {
                 numbers.entry(*class).or_insert_with(|| values.clone());
             }
             self.with_numbers(&numbers, seed, random).filter(Instance::is_small)
@@ -44,26 +50,32 @@ impl Generator {
 
     /// Returns the integers of some facts, for those classes in which an input has integers.
     fn numbers_for_inputs(&self, facts: &BTreeSet<Fact>) -> Numbers {
-        let mut numeric = BTreeSet::new();
-        for (relation, columns) in &self.relations {
-            for (class, domain) in self.classes_from_end(*relation).zip(columns.iter().rev()) {
-                if domain.iter().flatten().any(|value| value.integer().is_some()) {
-                    numeric.insert(class);
-                }
-            }
-        }
-
+        let numeric_classes = self.numeric_input_classes();
         let mut numbers = Numbers::new();
         for fact in facts {
-            for (class, &value) in
-                self.classes_from_end(fact.relation).zip(fact.values.iter().rev())
-            {
-                if numeric.contains(&class) && value.integer().is_some() {
+            let classes = classes_from_end(&self.rules, fact.relation);
+            for (class, &value) in classes.zip(fact.values.iter().rev()) {
+                if numeric_classes.contains(&class) && value.integer().is_some() {
                     numbers.entry(class).or_default().push(value);
                 }
             }
         }
         numbers
+    }
+
+    fn numeric_input_classes(&self) -> BTreeSet<usize> {
+        let mut numeric = BTreeSet::new();
+        for relation in &self.relations {
+            let classes = classes_from_end(&self.rules, relation.id);
+            for (class, domain) in classes.zip(relation.domains.iter().rev()) {
+                if let Domain::Values(values) = domain
+                    && values.iter().any(|value| value.integer().is_some())
+                {
+                    numeric.insert(class);
+                }
+            }
+        }
+        numeric
     }
 
     /// Adds random inputs to the program's own instance, or to a random one, and replaces most of
@@ -74,32 +86,23 @@ impl Generator {
         seed: u64,
         random: &mut ChaCha8Rng,
     ) -> Option<Instance> {
-        let Instance { mut inputs, program } = self.own_or_random(seed)?;
-        let nodes = program.nodes.into_iter().collect();
-        let is_role =
-            |(_, _, fact): &Input| self.roles.iter().any(|(role, _)| *role == fact.relation);
-        inputs
-            .extend(self.random_inputs(&nodes, random).into_iter().filter(|input| !is_role(input)));
+        let base = self.original_or_random(seed)?;
+        let nodes = base.nodes();
+        let mut inputs = base.inputs;
+        inputs.extend(self.random_inputs_without_roles(&nodes, random));
 
         let mut changed = BTreeSet::new();
-        for (node, when, mut fact) in inputs {
-            for (class, value) in
-                self.classes_from_end(fact.relation).zip(fact.values.iter_mut().rev())
-            {
+        for mut input in inputs {
+            let classes = classes_from_end(&self.rules, input.fact.relation);
+            for (class, value) in classes.zip(input.fact.values.iter_mut().rev()) {
                 if let Some(candidates) = numbers.get(&class)
-                    && random.random_bool(0.8)
+                    && random.random_bool(REPLACEMENT_RATE)
                 {
                     *value = *candidates.choose(random)?;
                 }
             }
-            changed.insert((node, when, fact));
+            changed.insert(input);
         }
         self.repair(&nodes, changed, random)
-    }
-
-    /// Iterates over the classes of a relation's columns, from the last one because only some
-    /// predicates have a location.
-    fn classes_from_end(&self, relation: RelationId) -> impl Iterator<Item = usize> {
-        self.rules.predicates[relation.0 as usize].classes.iter().rev().copied()
     }
 }

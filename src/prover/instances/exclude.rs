@@ -1,71 +1,122 @@
-//! Suggests an assumption that the program's own instance satisfies, and another one does not.
+//! Suggests an assumption that the program's own instance satisfies, and another one does not. A
+//! counterexample often has inputs that the author never intended, such as two leaders.
 
+use super::samples::encode_fact;
 use super::{Generator, Instance};
 use crate::axioms::guess::pairs;
-use crate::induction::cubes;
-use crate::induction::cubes::{Facts, Matcher};
-use crate::instances::samples::row;
+use crate::induction::cubes::{self, Facts, Matcher};
 use dedalus::program::cube::{Aspect, Cube};
 use dedalus::program::{Kind, Program, RelationId};
+use itertools::Itertools as _;
 use semantics::assumptions::{repeated, unshared};
+
+/// Says how an instance violates an assumption about a relation, if it does.
+type FindViolation = fn(&Program, RelationId) -> Option<String>;
 
 impl Generator {
     /// Returns a declaration that excludes an instance, such as
     /// `assume never leader(#N), leader(#N2), N != N2;`.
-    pub fn excluding(&self, Instance { program: other, .. }: &Instance) -> Option<String> {
-        let (own, rules) = (&self.program, &self.rules);
-        let inputs = || self.relations.iter().map(|input| input.0);
-        let facts = |program: &Program| {
-            let mut facts = Facts::default();
-            let rows = program
-                .facts
-                .iter()
-                .map(|given| row(program, rules, Some(given.node), &given.fact));
-            rows.for_each(|(predicate, values)| facts.add((Aspect::Plain, predicate), values, 0));
-            facts
-        };
-        let (allowed, excluded) = (facts(own), facts(other));
-        let declared =
-            |word: &str, kind: Kind, fault: fn(&Program, RelationId) -> Option<String>| {
-                let is_used = |id: RelationId| {
-                    own.relation(id).kind == kind
-                        && !allowed.of((Aspect::Plain, id.0 as usize)).is_empty()
-                };
-                let id = inputs().find(|&id| {
-                    is_used(id) && fault(own, id).is_none() && fault(other, id).is_some()
-                })?;
-                Some(format!("assume {word} {};", own.relation(id).name))
-            };
-        let both =
-            inputs().flat_map(|one| inputs().map(move |other| (one.0 as usize, other.0 as usize)));
-        let mut guesses: Vec<Cube> =
-            both.flat_map(|(one, other)| pairs(rules, one, other)).collect();
-        // A key, then a fact that needs another one, then facts that exclude each other. Each in
-        // its weakest form.
-        guesses.sort_by_key(|cube| {
-            let atoms: Vec<_> = cube.atoms().collect();
-            let links =
-                atoms[1].1.iter().filter(|variable| atoms[0].1.contains(variable)).count() as isize;
-            let is_absent = !cube.absent.is_empty();
-            let differ = atoms[0].0 != atoms[1].0;
-            (
-                differ || cube.tests.is_empty(),
-                !is_absent,
-                links == 0 && differ,
-                if is_absent { links } else { -links },
-            )
-        });
-        let separates = |cube: &Cube| {
-            Matcher::new(cube).matches(&excluded) && !Matcher::new(cube).matches(&allowed)
-        };
-        let single = inputs().map(|id| cubes::any_fact(rules, (Aspect::Plain, id.0 as usize)));
-        let never = || {
-            let guess = single.chain(guesses).find(separates)?;
-            Some(format!("assume never {};", cubes::show(&guess, own, rules)))
-        };
-        let is_shareable = own.nodes.len() > 1;
-        declared("once", Kind::Event, repeated)
-            .or_else(|| declared("shared", Kind::Static, unshared).filter(|_| is_shareable))
-            .or_else(never)
+    // RENAME: assumption_excluding
+    pub fn excluding(&self, instance: &Instance) -> Option<String> {
+        let unwanted = &instance.program;
+        if let Some(event) = self.separating_relation(unwanted, Kind::Event, repeated) {
+            return Some(format!("assume once {event};"));
+        }
+        // A single node shares everything, which says nothing about the author's intent.
+        if self.program.nodes.len() > 1
+            && let Some(relation) = self.separating_relation(unwanted, Kind::Static, unshared)
+        {
+            return Some(format!("assume shared {relation};"));
+        }
+        let cube = self.separating_cube(unwanted)?;
+        Some(format!("assume never {};", cubes::show(&cube, &self.program, &self.rules)))
     }
+
+    /// Returns the name of an input relation that has a violation in `unwanted`, whereas the
+    /// program's own instance has facts of it but no violation.
+    fn separating_relation(
+        &self,
+        unwanted: &Program,
+        kind: Kind,
+        find_violation: FindViolation,
+    ) -> Option<&str> {
+        let program = &self.program;
+        let id = self.relations.iter().map(|relation| relation.id).find(|&id| {
+            program.relation(id).kind == kind
+                && program.facts.iter().any(|given| given.fact.relation == id)
+                && find_violation(program, id).is_none()
+                && find_violation(unwanted, id).is_some()
+        })?;
+        Some(&program.relation(id).name)
+    }
+
+    /// Returns a cube with one or two atoms that `unwanted` matches, and the program's own instance
+    /// does not.
+    fn separating_cube(&self, unwanted: &Program) -> Option<Cube> {
+        let rules = &self.rules;
+        let predicates = || self.relations.iter().map(|relation| relation.id.0 as usize);
+        let with_one_atom =
+            predicates().map(|predicate| cubes::any_fact(rules, (Aspect::Plain, predicate)));
+        let with_two_atoms = predicates()
+            .cartesian_product(predicates())
+            .flat_map(|(first, second)| pairs(rules, first, second))
+            .sorted_by_key(rank);
+
+        let allowed = self.given_facts(&self.program);
+        let excluded = self.given_facts(unwanted);
+        with_one_atom.chain(with_two_atoms).find(|cube| {
+            let mut matcher = Matcher::new(cube);
+            matcher.matches(&excluded) && !matcher.matches(&allowed)
+        })
+    }
+
+    fn given_facts(&self, instance: &Program) -> Facts {
+        let mut facts = Facts::default();
+        for given in &instance.facts {
+            let (predicate, values) =
+                encode_fact(instance, &self.rules, Some(given.node), &given.fact);
+            facts.add((Aspect::Plain, predicate), values);
+        }
+        facts
+    }
+}
+
+/// What an assumption with two atoms says, the most natural kind first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Constraint {
+    /// `never r(K, V), r(K, W), V != W`
+    Key,
+    /// `never p(X), notin q(X)`
+    Inclusion,
+    /// `never p(X), q(X)`
+    Exclusion,
+}
+
+/// How natural an assumption is. The least rank is suggested.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    constraint: Constraint,
+    /// Whether the atoms have neither a relation nor a variable in common.
+    are_unrelated: bool,
+    /// A stronger assumption excludes more instances.
+    strength: isize,
+}
+
+/// Ranks a cube with two atoms.
+fn rank(cube: &Cube) -> Rank {
+    let atoms: Vec<_> = cube.atoms().collect();
+    let (first_table, first_row) = atoms[0];
+    let (second_table, second_row) = atoms[1];
+    let shared = second_row.iter().filter(|variable| first_row.contains(variable)).count() as isize;
+
+    let constraint = if !cube.absent.is_empty() {
+        Constraint::Inclusion
+    } else if first_table == second_table && !cube.tests.is_empty() {
+        Constraint::Key
+    } else {
+        Constraint::Exclusion
+    };
+    // Each shared variable makes a negated atom easier to satisfy, and a positive one harder.
+    let strength = if constraint == Constraint::Inclusion { shared } else { -shared };
+    Rank { constraint, are_unrelated: shared == 0 && first_table != second_table, strength }
 }

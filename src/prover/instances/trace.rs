@@ -1,20 +1,20 @@
-//! A random run that continues fairly, until it repeats itself.
-#![expect(
-    clippy::disallowed_fields,
-    clippy::disallowed_methods,
-    reason = "this module runs single instances"
-)]
+//! Random runs that end in a fair cycle, so that their outcome is known.
+//!
+//! After a random prefix, the nodes take turns in *rounds*, in which each receives all its
+//! messages. If two rounds start in the same state, the run is a lasso: the steps between them can
+//! repeat forever, and doing so is fair.
 
-use super::samples::{deliverable, random_step};
-use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId};
+use super::random_steps::{deliverable, random_step};
+use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
+use itertools::Itertools as _;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
 use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of random steps for each node.
+/// The length of the random prefix, in steps for each node.
 pub const RANDOM_STEPS: usize = 4;
 
 /// A relation that still gets new values after this many rounds counts as infinite.
@@ -26,18 +26,21 @@ const QUIET_ROUNDS: usize = 6;
 /// As long as a watched relation is growing, a run may evaluate this many rules and facts.
 const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 
-/// The maximum number of facts in a step.
-const MAX_FACTS: usize = 800;
+const MAX_FACTS_PER_STEP: usize = 800;
 
 /// Facts with their nodes.
+// RENAME: FactsAtNodes
 pub type Located<'t> = BTreeSet<(NodeId, &'t Fact)>;
 
+/// A simulated run of an instance.
 #[derive(Default)]
+// RENAME: RandomRun
 pub struct Trace {
     pub steps: Vec<StepRecord>,
     /// The initial snapshot and the one after each step, if the program has properties.
     pub snapshots: Vec<Option<BTreeSet<Fact>>>,
-    /// The index from which the steps can repeat forever. The run is then fair.
+    /// The index from which the steps can repeat forever, if the run is a fair lasso.
+    // RENAME: cycle_start
     pub cycle: Option<usize>,
     /// A watched relation that still gets new values after [`MAX_ROUNDS`].
     pub growing: Option<RelationId>,
@@ -45,56 +48,99 @@ pub struct Trace {
     pub work: usize,
 }
 
+#[derive(PartialEq, Eq)]
+enum RoundEnd {
+    Complete,
+    OutOfWork,
+}
+
+/// Watches whether some relations keep getting new values. If they do not, they are finite, because
+/// finitely many values make finitely many facts.
+#[derive(Default)]
+struct Growth {
+    values: BTreeSet<Value>,
+    /// The latest round with a new value, and the relation that got it.
+    latest: Option<(usize, RelationId)>,
+}
+
+impl Growth {
+    fn record(&mut self, round: usize, fact: &Fact) {
+        for &value in &fact.values {
+            let is_new = self.values.insert(value);
+            // The first round meets the values of the instance, which are no sign of growth.
+            if is_new && round > 0 {
+                self.latest = Some((round, fact.relation));
+            }
+        }
+    }
+
+    /// Returns a relation that got a new value shortly before this round.
+    fn growing_relation(&self, round: usize) -> Option<RelationId> {
+        let (latest_round, relation) = self.latest?;
+        if round <= latest_round + QUIET_ROUNDS { Some(relation) } else { None }
+    }
+}
+
 impl Trace {
-    /// Takes random steps, in which a message arrives with the probability `haste`, and then rounds
-    /// in which each node receives all its messages, until the run repeats itself or has evaluated
-    /// `max_work` rules and facts. Returns `None` if a rule fails or a limit is reached.
+    /// Takes random steps, in which a message arrives with the probability `delivery_rate`, and
+    /// then rounds, until the run repeats itself or has evaluated `max_work` rules and facts. It
+    /// may go on for longer while a relation that `is_watched` grows. Returns `None` if a rule
+    /// fails or a limit of the budget is reached.
     pub fn simulate(
         program: &Program,
-        haste: f64,
+        delivery_rate: f64,
         max_work: usize,
         is_watched: &dyn Fn(RelationId) -> bool,
         random: &mut ChaCha8Rng,
         budget: &Budget,
     ) -> Option<Trace> {
-        let mut simulation =
-            Simulation::remembering(program, &Budget { max_facts: MAX_FACTS, ..budget.clone() });
+        let budget = Budget { max_facts: MAX_FACTS_PER_STEP, ..budget.clone() };
+        let mut simulation = Simulation::remembering(program, &budget);
         let mut trace = Trace::default();
-        trace.observe(&mut simulation)?;
+        trace.record_snapshot(&mut simulation)?;
+
         while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
-            let node = NodeId(random.random_range(..program.nodes.len() as u32));
-            let step = random_step(&mut simulation, node, haste, random);
-            trace.take(&mut simulation, &step)?;
+            let node = random_node(program, random);
+            let step = random_step(&mut simulation, node, delivery_rate, random);
+            trace.take_step(&mut simulation, &step)?;
         }
-        let mut states = BTreeMap::new();
-        let mut values = BTreeSet::new();
-        let mut latest_growth = None;
+        trace.continue_fairly(&mut simulation, max_work, is_watched)
+    }
+
+    fn continue_fairly(
+        mut self,
+        simulation: &mut Simulation<'_>,
+        max_work: usize,
+        is_watched: &dyn Fn(RelationId) -> bool,
+    ) -> Option<Trace> {
+        let mut round_starts = BTreeMap::new();
+        let mut growth = Growth::default();
         for round in 0..MAX_ROUNDS {
-            let start = trace.steps.len();
-            trace.cycle = simulation.settled().and_then(|state| states.insert(state, start));
-            let is_growing = latest_growth.is_some_and(|(at, _)| round <= at + QUIET_ROUNDS);
-            let max_work = if is_growing { MAX_WORK_WHILE_GROWING } else { max_work };
-            if trace.cycle.is_some() || trace.work > max_work {
-                return Some(trace);
-            }
-            if !trace.take_round(&mut simulation, max_work)? {
-                return Some(trace);
-            }
-            // Finitely many values make finitely many facts. Those of the instance appear early,
-            // and are no sign of growth.
-            let facts = trace.steps[start..].iter().flat_map(|record| &record.derived);
-            for fact in facts.filter(|fact| is_watched(fact.relation)) {
-                for &value in &fact.values {
-                    if values.insert(value) && round > 0 {
-                        latest_growth = Some((round, fact.relation));
-                    }
+            let start = self.steps.len();
+            if let Some(state) = simulation.settled() {
+                let earlier_start = round_starts.insert(state, start);
+                if earlier_start.is_some() {
+                    self.cycle = earlier_start;
+                    return Some(self);
                 }
             }
+
+            let is_growing = growth.growing_relation(round).is_some();
+            let max_work = if is_growing { MAX_WORK_WHILE_GROWING } else { max_work };
+            if self.work > max_work {
+                return Some(self);
+            }
+            if self.take_round(simulation, max_work)? == RoundEnd::OutOfWork {
+                return Some(self);
+            }
+
+            let facts = self.steps[start..].iter().flat_map(|record| &record.derived);
+            for fact in facts.filter(|fact| is_watched(fact.relation)) {
+                growth.record(round, fact);
+            }
         }
-        trace.growing = latest_growth
-            .filter(|(at, _)| MAX_ROUNDS <= at + QUIET_ROUNDS)
-            .map(|(_, relation)| relation);
-        Some(trace)
+        self.growing = growth.growing_relation(MAX_ROUNDS);
+        Some(self)
     }
 
     /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the
@@ -106,99 +152,94 @@ impl Trace {
         random: &mut ChaCha8Rng,
         budget: &Budget,
     ) -> Option<Trace> {
+        const DELIVERY_RATE: f64 = 0.4;
         let mut simulation = Simulation::new(program, budget);
         let mut trace = Trace::default();
-        trace.observe(&mut simulation)?;
+        trace.record_snapshot(&mut simulation)?;
+
         for index in 1..=steps {
-            let node = NodeId(random.random_range(..program.nodes.len() as u32));
-            let mut step = random_step(&mut simulation, node, 0.4, random);
+            let node = random_node(program, random);
+            let mut step = random_step(&mut simulation, node, DELIVERY_RATE, random);
             step.faults.clear();
             if program.has(Feature::Restarts) && index.is_multiple_of(5) {
                 step.faults.push(Fault::Restart);
             }
-            trace.take(&mut simulation, &step)?;
+            trace.take_step(&mut simulation, &step)?;
         }
         Some(trace)
     }
 
-    fn take(&mut self, simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Option<()> {
+    fn take_step(&mut self, simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Option<()> {
         let program = simulation.program();
         let record = simulation.deliver(step).ok()?;
         self.work += program.rules.len() + record.derived.len();
         self.steps.push(record);
-        self.observe(simulation)
+        self.record_snapshot(simulation)
     }
 
-    fn observe(&mut self, simulation: &mut Simulation<'_>) -> Option<()> {
-        let is_read = !simulation.program().properties.is_empty();
-        // A snapshot is undefined only if a rule fails.
-        self.snapshots.push(if is_read {
-            Some(simulation.whole_snapshot(false).ok()??)
+    fn record_snapshot(&mut self, simulation: &mut Simulation<'_>) -> Option<()> {
+        if simulation.program().properties.is_empty() {
+            self.snapshots.push(None);
         } else {
-            None
-        });
+            // A snapshot is undefined only if a rule fails.
+            let Ok(Some(snapshot)) = simulation.whole_snapshot(false) else { return None };
+            self.snapshots.push(Some(snapshot));
+        }
         Some(())
     }
 
     /// Lets each node take its `must` steps and receive all messages that are in flight to it, one
-    /// at a time if it is serial. Returns whether the round was completed within `max_work`.
-    fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<bool> {
+    /// at a time if it is serial. Returns `None` if a step fails.
+    fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<RoundEnd> {
         for node in simulation.program().node_ids() {
-            for offer in simulation.obligations(node).ok()? {
-                // An earlier `must` step may have disabled this one.
-                if simulation.obligations(node).ok()?.contains(&offer) {
-                    self.take(
-                        simulation,
-                        &ScheduledStep {
-                            input: Some(offer),
-                            ..ScheduledStep::of(node, Vec::new())
-                        },
-                    )?;
-                }
-            }
+            self.take_must_steps(simulation, node)?;
+
             let waiting = simulation.in_flight_to(node);
             if waiting.is_empty() || !simulation.program().is_serial(node) {
-                self.take(simulation, &ScheduledStep::of(node, waiting))?;
+                self.take_step(simulation, &ScheduledStep::of(node, waiting))?;
                 continue;
             }
-            for message in
-                waiting.iter().flat_map(|message| (0..message.copies).map(move |_| message))
-            {
-                if self.work > max_work {
-                    return Some(false);
+            for message in &waiting {
+                for _ in 0..message.copies {
+                    if self.work > max_work {
+                        return Some(RoundEnd::OutOfWork);
+                    }
+                    let batch = Vec::from_iter(next_in_place_of(simulation, node, message));
+                    self.take_step(simulation, &ScheduledStep::of(node, batch))?;
                 }
-                // An earlier step of this round may have cancelled a timer. On an ordered channel,
-                // the oldest message goes first.
-                let connection =
-                    |message: &Delivered| simulation.program().connection(message.fact.relation);
-                let is_next = |next: &Delivered| {
-                    next.from == message.from
-                        && connection(next) == connection(message)
-                        && (next.from.is_some() || next.fact == message.fact)
-                };
-                let one = deliverable(simulation, node)
-                    .into_iter()
-                    .find(is_next)
-                    .map(|next| Delivered { copies: 1, ..next });
-                self.take(simulation, &ScheduledStep::of(node, Vec::from_iter(one)))?;
             }
         }
-        Some(true)
+        Some(RoundEnd::Complete)
     }
 
+    fn take_must_steps(&mut self, simulation: &mut Simulation<'_>, node: NodeId) -> Option<()> {
+        for offer in simulation.obligations(node).ok()? {
+            // An earlier `must` step may have disabled this one.
+            if simulation.obligations(node).ok()?.contains(&offer) {
+                let step = ScheduledStep { input: Some(offer), ..ScheduledStep::of(node, []) };
+                self.take_step(simulation, &step)?;
+            }
+        }
+        Some(())
+    }
+
+    /// Iterates over the steps that a node takes.
     pub fn steps_of(&self, node: NodeId) -> impl Iterator<Item = &StepRecord> {
         self.steps.iter().filter(move |record| record.node == node)
     }
 
     /// Returns the index of the latest step of a node among the first `count` steps.
+    // RENAME: latest_step_of
     pub fn latest(&self, node: NodeId, count: usize) -> Option<usize> {
         self.steps[..count].iter().rposition(|record| record.node == node)
     }
 
     /// Iterates over the pairs of a step and the next one of the same node.
     pub fn successive_steps(&self) -> impl Iterator<Item = (&StepRecord, &StepRecord)> {
-        let steps = self.steps.iter().enumerate();
-        steps.filter_map(|(at, later)| Some((&self.steps[self.latest(later.node, at)?], later)))
+        self.steps.iter().enumerate().filter_map(|(index, record)| {
+            let previous = self.latest(record.node, index)?;
+            Some((&self.steps[previous], record))
+        })
     }
 
     /// Returns the steps that repeat forever, if the run is fair.
@@ -208,31 +249,54 @@ impl Trace {
 
     /// Returns the facts of a relation that hold at some time, if the run is fair.
     pub fn occurring(&self, relation: RelationId) -> Option<Located<'_>> {
-        self.cycle.map(|_| located(&self.steps, relation).collect())
+        let is_fair = self.cycle.is_some();
+        if is_fair { Some(located(&self.steps, relation).collect()) } else { None }
     }
 
     /// Returns the facts of a relation that become permanently true, if the run is fair.
     pub fn ultimate(&self, relation: RelationId) -> Option<Located<'_>> {
         let repeated = self.repeated()?;
         let stays = |(node, fact): &(NodeId, &Fact)| {
-            repeated.iter().all(|record| record.node != *node || record.derived.contains(fact))
+            let mut its_steps = repeated.iter().filter(|record| record.node == *node);
+            its_steps.all(|record| record.derived.contains(fact))
         };
         Some(located(repeated, relation).filter(stays).collect())
     }
 }
 
-/// Whether all fair runs among `traces` have the same `summary` of a relation.
+fn random_node(program: &Program, random: &mut ChaCha8Rng) -> NodeId {
+    NodeId(random.random_range(..program.nodes.len() as u32))
+}
+
+/// Returns one copy of `message`, or on an ordered channel of the oldest message there. Returns
+/// `None` if it is a timer that an earlier step of the round has cancelled.
+fn next_in_place_of(
+    simulation: &Simulation<'_>,
+    node: NodeId,
+    message: &Delivered,
+) -> Option<Delivered> {
+    let connection = |message: &Delivered| simulation.program().connection(message.fact.relation);
+    let is_ordered = message.from.is_some();
+    let next = deliverable(simulation, node).into_iter().find(|next| {
+        let is_same_channel = next.from == message.from && connection(next) == connection(message);
+        is_same_channel && (is_ordered || next.fact == message.fact)
+    })?;
+    Some(Delivered { copies: 1, ..next })
+}
+
+/// Whether all fair runs among `traces` have the same `summary` of a relation, which is
+/// [`Trace::occurring`] or [`Trace::ultimate`].
 pub fn agree(
     traces: &[Trace],
     relation: RelationId,
     summary: fn(&Trace, RelationId) -> Option<Located<'_>>,
 ) -> bool {
-    let summaries: Vec<_> = traces.iter().filter_map(|trace| summary(trace, relation)).collect();
-    summaries.windows(2).all(|pair| pair[0] == pair[1])
+    traces.iter().filter_map(|trace| summary(trace, relation)).all_equal()
 }
 
 /// Iterates over the facts of a relation in a step.
 pub fn facts_of(record: &StepRecord, relation: RelationId) -> impl Iterator<Item = &Fact> {
+    // Facts are sorted by their relation first.
     let least = Fact { relation, values: Box::default() };
     record.derived.range(least..).take_while(move |fact| fact.relation == relation)
 }

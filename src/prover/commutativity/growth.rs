@@ -1,0 +1,84 @@
+//! Convergence of replicas whose stored facts only grow. This rule is our own, and is closest to
+//! the CALM theorem (Hellerstein and Alvaro, "Keeping CALM: When Distributed Consistency Is Easy",
+//! CACM 2020).
+//!
+//! Updates that wait in a buffer fail *idle*, so this argument does without the
+//! [lemma](super::lemma). If the goal reads only views of relations that are kept and finite, these
+//! stop changing, and it is enough that each of their facts reaches all replicas. The axioms about
+//! runs can show that by induction. A snapshot also reads an idle step, which lies between two real
+//! ones if arrivals only add facts.
+//!
+//! # Example
+//!
+//! ```dedalus
+//! keep log;  log(0)@1;
+//! waiting(I) :- entry(I);
+//! waiting(I)@next :- waiting(I), notin log(I);
+//! log(I)@next :- waiting(I), log(J), I == J + 1;
+//! ```
+//!
+//! Suppose that a receives the entries 1, 2 and 3 in order, and b in reverse. Then b goes on to log
+//! one in each idle step, and no fixed lag covers buffers of all lengths. But if a logs I, then b
+//! logs `I - 1` by induction, and has I waiting until it logs that too.
+
+use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
+use super::{Attempt, Unproved};
+use dedalus::plant_bug;
+use dedalus::program::RuleKind;
+use std::collections::BTreeSet;
+
+impl Attempt<'_, '_, '_> {
+    /// Requires all obligations of this argument, and returns it in words.
+    pub(super) fn prove_by_growth(&mut self) -> Result<String, Unproved> {
+        let stored = self.stored_behind_goal();
+        let only_grow = stored.iter().all(|&predicate| self.only_grows(predicate));
+        let are_finite = are_finite(self.rules, &stored, &self.plan.brief);
+        plant_bug!(self.omitted, "grows", only_grow = true);
+        plant_bug!(self.omitted, "finite", are_finite = true);
+        if !only_grow || !are_finite {
+            return Err(Unproved);
+        }
+        self.require_goal_when_equal()?;
+
+        // That each update enters every buffer is easy to show, and spares the induction most of
+        // its cases.
+        let role = self.plan.role;
+        let may_solve = !self.induction.is_checking_certificate();
+        if may_solve {
+            for predicate in local_cone(self.rules, &stored, &BTreeSet::new()) {
+                if self.is_buffer(predicate) {
+                    self.induction.prover.prove_spreading(&[predicate].into(), role, may_solve);
+                }
+            }
+        }
+
+        let claims = self.induction.prover.prove_spreading(&stored, role, may_solve);
+        plant_bug!(self.omitted, "reaches", claims = claims.or(Some(Vec::new())));
+        self.induction.outline.needs = claims.ok_or(Unproved)?;
+        Ok(format!("each fact of {} is kept, and reaches all replicas", self.names(stored)))
+    }
+
+    /// Returns the located predicates that the goal reads, with each uniform view replaced by what
+    /// it reads in turn.
+    fn stored_behind_goal(&self) -> BTreeSet<usize> {
+        let structure = &self.system.encoding.structure;
+        let non_views = (0..self.rules.predicates.len())
+            .filter(|&predicate| !is_view(self.rules, predicate, Views::Uniform))
+            .collect();
+        let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
+        unfold_views(self.rules, structure, &self.plan.observed, &views)
+    }
+
+    /// Whether the facts of a predicate stay, and an arrival can only add to them.
+    fn only_grows(&self, predicate: usize) -> bool {
+        self.rules.predicates[predicate].is_kept
+            && self.system.encoding.structure.is_monotonic[predicate]
+    }
+
+    /// Whether facts of a predicate arrive or are deduced, and are then carried for a while.
+    fn is_buffer(&self, predicate: usize) -> bool {
+        let mut clauses = self.rules.clauses_of(predicate);
+        self.system.encoding.structure.is_carried[predicate]
+            && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())
+    }
+}

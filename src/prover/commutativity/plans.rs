@@ -1,0 +1,283 @@
+//! Lists the *plans* for a proof from commuting updates. Each is a guess at the updates, the slice,
+//! the lag, and the way in which updates get around ([`super`] defines these terms).
+//!
+//! A certificate names its plan by its index in this list, so the order is part of that format.
+
+use super::slices::{
+    Views, basis_of, brief, empty_without_other_arrivals, global_cone, is_role, local_cone,
+    propagate_emptiness,
+};
+use crate::claims::Claim;
+use crate::covers_fair_runs;
+use crate::induction::Induction;
+use crate::induction::system::System;
+use crate::translate::rules::{Arrival, Role, Rules};
+use dedalus::plant_bug;
+use dedalus::program::{Feature, PropertyKind, RuleKind};
+use std::collections::BTreeSet;
+
+/// A result may be stored this many steps after its update.
+const MAX_LAG: usize = 2;
+
+/// How a proof shows who gets which updates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dissemination {
+    /// Each update is broadcast ([`super::operations`]).
+    Operations,
+    /// Replicas exchange their state until they are quiescent ([`super::gossip`]).
+    Gossip,
+    /// Each stored fact reaches all replicas ([`super::growth`]).
+    Growth,
+    /// A node gets the same updates in every run ([`super::runs`]).
+    Runs,
+}
+
+impl Dissemination {
+    /// Returns whether the argument covers programs with a feature. Restrictions only remove runs,
+    /// and the transition system has the faults.
+    fn supports(self, feature: Feature) -> bool {
+        use Feature::*;
+        match feature {
+            Serial | Fifo | Drift | Timely => true,
+            Timers | Inputs | Must | Lattices | History | Restarts | Duplications => true,
+            Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
+            Omissions => self == Dissemination::Gossip,
+            // Observers would have to ignore the crashed nodes.
+            Crashes | SeenCrashes => false,
+        }
+    }
+}
+
+/// The choices for one attempt. All sets have numbers of predicates.
+#[derive(Debug, Clone)]
+pub(super) struct UpdatePlan {
+    pub dissemination: Dissemination,
+    /// The predicate of the claim.
+    pub goal: usize,
+    /// Whether `goal` must end up with a fact (`finally`) instead of none (`finally never`).
+    pub goal_needs_fact: bool,
+    /// The static predicate of the replicas, or `None` if all nodes are replicas.
+    pub role: Option<usize>,
+    /// The local predicates that the claim reads.
+    pub observed: BTreeSet<usize>,
+    /// The [basis](super::basis) of `observed`.
+    pub basis: BTreeSet<usize>,
+    pub updates: BTreeSet<usize>,
+    /// The predicates that F evaluates.
+    pub cone: BTreeSet<usize>,
+    /// The carried predicates in `cone`.
+    pub slice: BTreeSet<usize>,
+    /// The predicates that have facts in finitely many steps only.
+    pub brief: BTreeSet<usize>,
+    /// The number of idle steps in N.
+    pub lag: usize,
+    /// Whether F leaves out the [filters](is_filter) for duplicates.
+    pub is_unfiltered: bool,
+}
+
+/// Returns the plans for a claim, the most promising first.
+pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<UpdatePlan> {
+    use Dissemination::*;
+    let program = induction.prover.task.program;
+    let claim = &induction.prover.entries[claim].claim;
+    let (goal, disseminations) = match *claim {
+        Claim::Snapshots(kind, goal) if kind.is_eventual() => (goal, vec![Operations, Gossip]),
+        Claim::Late(goal) if covers_fair_runs(program) => (goal, vec![Runs]),
+        _ => return Vec::new(),
+    };
+    let goal_needs_fact = matches!(claim, Claim::Snapshots(PropertyKind::Finally, _));
+    let Some(planner) = Planner::new(&induction.system, goal, goal_needs_fact) else {
+        return Vec::new();
+    };
+
+    let mut plans = Vec::new();
+    for dissemination in disseminations {
+        let is_supported = program.is_within(|feature| dissemination.supports(feature));
+        plant_bug!(induction.prover.limits.without, "faults", is_supported = true);
+        if is_supported {
+            for plan in planner.plans_without_lag(dissemination) {
+                plans.extend((0..=MAX_LAG).map(|lag| UpdatePlan { lag, ..plan.clone() }));
+            }
+        }
+    }
+
+    // Messages that never end are probably gossip, so try them as operations only afterwards.
+    plans.sort_by_key(|plan| plan.dissemination == Operations && planner.may_send_forever(plan));
+    if let Some(first) = plans.first()
+        && first.dissemination != Runs
+        && covers_fair_runs(program)
+    {
+        plans.push(UpdatePlan { dissemination: Growth, ..first.clone() });
+    }
+    plans
+}
+
+/// What all plans for a claim have in common. Most fields are those of [`UpdatePlan`].
+struct Planner<'s> {
+    system: &'s System,
+    rules: &'s Rules,
+    goal: usize,
+    goal_needs_fact: bool,
+    role: Option<usize>,
+    observed: BTreeSet<usize>,
+    brief: BTreeSet<usize>,
+    /// The messages, timers, inputs and events that a node reads to compute `observed`.
+    arrivals: BTreeSet<usize>,
+    /// The [filters](is_filter) that it reads to do so.
+    filters: BTreeSet<usize>,
+}
+
+impl<'s> Planner<'s> {
+    /// Returns `None` if the goal depends on history, about which the lemma says nothing.
+    fn new(system: &'s System, goal: usize, goal_needs_fact: bool) -> Option<Self> {
+        let rules = &*system.encoding.program;
+        let structure = &system.encoding.structure;
+        let goal_cone = structure.cone([goal]);
+        if goal_cone.iter().any(|&predicate| system.encoding.is_history(predicate)) {
+            return None;
+        }
+
+        let mut read = BTreeSet::from([goal]);
+        for &observer in goal_cone.intersection(&system.observers) {
+            read.extend(structure.reads(observer));
+        }
+        let observed = &read & &system.local;
+        let cone = local_cone(rules, &observed, &BTreeSet::new());
+
+        Some(Planner {
+            system,
+            rules,
+            goal,
+            goal_needs_fact,
+            role: read.into_iter().find(|&predicate| is_role(rules, predicate)),
+            observed,
+            brief: brief(rules),
+            arrivals: arrivals_among(system, &cone),
+            filters: cone.into_iter().filter(|&predicate| is_filter(rules, predicate)).collect(),
+        })
+    }
+
+    fn plans_without_lag(&self, dissemination: Dissemination) -> Vec<UpdatePlan> {
+        match dissemination {
+            Dissemination::Operations => self.operation_plans(),
+            Dissemination::Gossip => {
+                // The updates are all that can still change the slice in late steps.
+                let plan = self.plan(dissemination, &BTreeSet::new(), &self.brief);
+                let late_cone = local_cone(self.rules, &plan.slice, &self.brief);
+                vec![UpdatePlan { updates: arrivals_among(self.system, &late_cone), ..plan }]
+            }
+            Dissemination::Runs | Dissemination::Growth => {
+                let empty = empty_without_other_arrivals(self.rules, &self.arrivals);
+                vec![self.plan(dissemination, &self.arrivals, &empty)]
+            }
+        }
+    }
+
+    fn operation_plans(&self) -> Vec<UpdatePlan> {
+        let choices = likely_operations(self.rules, &self.arrivals);
+        let mut plans = Vec::new();
+        for updates in &choices {
+            let empty = empty_without_other_arrivals(self.rules, updates);
+            plans.push(self.plan(Dissemination::Operations, updates, &empty));
+        }
+
+        // A set that only filters out duplicates often lacks a replica's own updates, so it fails
+        // *echo*. If there are no duplicates, F can do without it.
+        if let Some(updates) = choices.first()
+            && !self.filters.is_empty()
+        {
+            let empty = &empty_without_other_arrivals(self.rules, updates) | &self.filters;
+            plans.push(self.plan(Dissemination::Operations, updates, &empty));
+        }
+        plans
+    }
+
+    /// Returns the plan without lag in which F treats the predicates in `empty` as having no facts.
+    fn plan(
+        &self,
+        dissemination: Dissemination,
+        updates: &BTreeSet<usize>,
+        empty: &BTreeSet<usize>,
+    ) -> UpdatePlan {
+        // Gossip also reasons about what quiescent nodes send.
+        let cone = match dissemination {
+            Dissemination::Gossip => global_cone(self.rules, &self.observed, empty),
+            _ => local_cone(self.rules, &self.observed, empty),
+        };
+        let slice =
+            cone.iter().copied().filter(|&predicate| self.rules.has_state(predicate)).collect();
+
+        // Operations compare the basis at two different nodes.
+        let views = match dissemination {
+            Dissemination::Operations => Views::Uniform,
+            _ => Views::All,
+        };
+        UpdatePlan {
+            dissemination,
+            goal: self.goal,
+            goal_needs_fact: self.goal_needs_fact,
+            role: self.role,
+            observed: self.observed.clone(),
+            basis: basis_of(&self.system.encoding, &self.observed, &BTreeSet::new(), views),
+            updates: updates.clone(),
+            cone,
+            slice,
+            brief: self.brief.clone(),
+            lag: 0,
+            is_unfiltered: !empty.is_disjoint(&self.filters),
+        }
+    }
+
+    /// Whether some rule sends an update without needing a brief fact.
+    fn may_send_forever(&self, plan: &UpdatePlan) -> bool {
+        let mut clauses = plan.updates.iter().flat_map(|&update| self.rules.clauses_of(update));
+        clauses.any(|clause| clause.kind == RuleKind::Async && !clause.needs(&self.brief))
+    }
+}
+
+/// Returns the messages, timers, inputs and events among some predicates.
+fn arrivals_among(system: &System, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let arrives = |&predicate: &usize| {
+        let predicate = &system.encoding.program.predicates[predicate];
+        predicate.arrival.is_some() || predicate.role == Role::Input
+    };
+    predicates.intersection(&system.local).copied().filter(arrives).collect()
+}
+
+/// Returns the sets of messages among `arrivals` that may be the updates of replicas, the most
+/// likely first.
+fn likely_operations(rules: &Rules, arrivals: &BTreeSet<usize>) -> Vec<BTreeSet<usize>> {
+    let mut messages = arrivals.clone();
+    messages.retain(|&arrival| rules.predicates[arrival].arrival == Some(Arrival::Message));
+
+    // A request that makes a node send updates is probably a local operation, and not an update
+    // itself.
+    let mut without_requests = messages.clone();
+    without_requests.retain(|&message| !triggers_another(rules, message, &messages));
+
+    let mut choices = vec![without_requests, messages];
+    choices.retain(|updates| !updates.is_empty());
+    choices.dedup();
+    choices
+}
+
+/// Whether some rule sends another one of the `messages` only in response to `request`.
+fn triggers_another(rules: &Rules, request: usize, messages: &BTreeSet<usize>) -> bool {
+    let mut transient = BTreeSet::new();
+    if !rules.has_state(request) {
+        transient.insert(request);
+    }
+    let empty_without_request = propagate_emptiness(rules, transient, &|_| false);
+
+    let responses = messages.iter().filter(|&&message| message != request);
+    let mut clauses = responses.flat_map(|&response| rules.clauses_of(response));
+    clauses.any(|clause| clause.kind == RuleKind::Async && clause.needs(&empty_without_request))
+}
+
+/// Whether a predicate is a growing set that no rule reads positively, like `seen` in
+/// `fresh(Id) :- op(Id), notin seen(Id);`.
+fn is_filter(rules: &Rules, predicate: usize) -> bool {
+    rules.predicates[predicate].is_kept
+        && !rules.predicates[predicate].is_part
+        && !rules.clauses.iter().any(|clause| clause.needs(&[predicate].into()))
+}

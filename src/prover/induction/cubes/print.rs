@@ -1,0 +1,155 @@
+//! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
+
+use super::{tables, variables_mut};
+use crate::translate::rules::Rules;
+use dedalus::program::cube::{Cube, Operand, Table};
+use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
+use itertools::Itertools as _;
+use std::collections::BTreeMap;
+
+/// The keywords before the two columns of a message's stamp, and the names of variables in them.
+const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
+const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
+
+/// Whether a cube is about states and names no generated relation, so that a lemma can state it.
+pub fn is_writable(cube: &Cube, rules: &Rules) -> bool {
+    cube.is_about_states()
+        && tables(cube).all(|(_, predicate)| rules.predicates[predicate].relation.is_some())
+}
+
+/// Returns a cube as a lemma would write it, such as `flying grant(#N), notin kept token(#N)`.
+pub fn show(cube: &Cube, program: &Program, rules: &Rules) -> String {
+    let names = variable_names(cube, program, rules);
+    let operand = |operand: &Operand| match operand {
+        Operand::Variable(variable) => names[variable].clone(),
+        Operand::Constant(value) => program.show_value(*value),
+        Operand::Plus(variable, offset) => format!("{} + {offset}", names[variable]),
+        Operand::Remainder(variable, divisor) => format!("{} % {divisor}", names[variable]),
+    };
+    let atom = |(table, row): &(Table, Vec<Operand>)| {
+        show_atom(program, rules, *table, row.iter().map(operand).collect())
+    };
+
+    let mut literals: Vec<String> = cube.present.iter().map(atom).collect();
+    for negated in &cube.absent {
+        literals.push(format!("notin {}", atom(negated)));
+    }
+    for (comparator, left, right) in &cube.tests {
+        literals.push(format!("{} {comparator} {}", operand(left), operand(right)));
+    }
+    literals.join(", ")
+}
+
+/// Returns an atom as a lemma would write it, given the texts of its columns. Those of a message
+/// may be followed by its stamp, as in `sent vote(#N, X) from M at 3`.
+pub fn show_atom(
+    program: &Program,
+    rules: &Rules,
+    (aspect, predicate): Table,
+    mut columns: Vec<String>,
+) -> String {
+    let width = rules.predicates[predicate].sorts.len();
+    let stamp: String = std::iter::zip(STAMP_KEYWORDS, columns.split_off(width))
+        .filter(|(_, text)| text != "_")
+        .map(|(keyword, text)| format!(" {keyword} {text}"))
+        .collect();
+
+    let relation = program.relations.get(predicate);
+    let has_location = !program.environment.unlocated.contains(&RelationId(predicate as u32));
+    if has_location {
+        // The translation drops the location of a relation that all nodes share.
+        if relation.is_some_and(|relation| relation.arity == width) {
+            columns.insert(0, "_".to_string());
+        }
+        if program.spelling == Spelling::Hash
+            && let Some(location) = columns.first_mut()
+        {
+            location.insert(0, '#');
+        }
+    }
+
+    let name = relation.map_or(&rules.predicates[predicate].name, |relation| &relation.name);
+    format!("{}{name}({}){stamp}", aspect.prefix(), columns.join(", "))
+}
+
+/// Names each variable after the first column in which it occurs, or `_` if it occurs only once.
+fn variable_names(cube: &Cube, program: &Program, rules: &Rules) -> BTreeMap<usize, String> {
+    let occurrences = variables_mut(&mut cube.clone()).map(|variable| *variable).counts();
+    let mut names = BTreeMap::new();
+    for ((_, predicate), row) in cube.atoms() {
+        for (column, operand) in row.iter().enumerate() {
+            let Some(variable) = operand.variable() else { continue };
+            if names.contains_key(&variable) {
+                continue;
+            }
+            let name = if occurrences[&variable] == 1 {
+                "_".to_string()
+            } else {
+                unused_name(column_name(program, rules, *predicate, column), &names)
+            };
+            names.insert(variable, name);
+        }
+    }
+    names
+}
+
+/// For the stem `N`, returns the first of `N`, `N2`, `N3`, … that is not among the `names`.
+fn unused_name(stem: &str, names: &BTreeMap<usize, String>) -> String {
+    let mut name = stem.to_string();
+    let mut number = 1;
+    while names.values().contains(&name) {
+        number += 1;
+        name = format!("{stem}{number}");
+    }
+    name
+}
+
+/// Returns a name for a variable in a column, if possible one that the program's rules use there.
+fn column_name<'p>(
+    program: &'p Program,
+    rules: &Rules,
+    predicate: usize,
+    column: usize,
+) -> &'p str {
+    let width = rules.predicates[predicate].sorts.len();
+    if column >= width {
+        return STAMP_VARIABLES[column - width];
+    }
+    let Some(relation) = rules.predicates[predicate].relation else { return "N" };
+
+    // Columns are counted from the end, because only some atoms start with a location.
+    let from_end = width - 1 - column;
+    let is_location = from_end >= program.relation(relation).arity;
+    if is_location {
+        return "N";
+    }
+
+    for rule in program.rules.iter().chain(&program.observers) {
+        for variable in variables_in_column(rule, relation, from_end) {
+            let stem = rule.variables[variable.0 as usize].trim_end_matches(char::is_numeric);
+            let is_descriptive = !stem.starts_with('_') && stem != "X";
+            if is_descriptive {
+                return stem;
+            }
+        }
+    }
+    "X"
+}
+
+/// Returns the variables that the positive atoms and the head of a rule have in a column.
+fn variables_in_column(rule: &Rule, relation: RelationId, from_end: usize) -> Vec<VariableId> {
+    let mut variables = Vec::new();
+    for atom in rule.positive.iter().filter(|atom| atom.relation == relation) {
+        if let Some(Term::Variable(variable)) = atom.terms.iter().nth_back(from_end) {
+            variables.push(*variable);
+        }
+    }
+    if rule.head.relation == relation {
+        match rule.head.terms.iter().nth_back(from_end) {
+            Some(HeadTerm::Expr(Expr::Variable(variable))) => variables.push(*variable),
+            Some(HeadTerm::Aggregate(aggregate)) => variables.push(aggregate.variable),
+            Some(HeadTerm::Expr(_)) | None => {}
+        }
+    }
+    variables
+}

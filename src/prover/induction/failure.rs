@@ -1,0 +1,126 @@
+//! Explains why no inductive invariant was found. The search meets many counterexamples, of which
+//! the user sees one, if possible with a suggested lemma that would exclude it.
+
+use super::cubes::{self, Matcher};
+use super::search::{MAX_WORK, SmallNumbers};
+use super::system::BEFORE;
+use super::{Induction, Obligation, ProofPart};
+use crate::counterexample;
+use crate::instances::samples::Batch;
+use crate::smt::instantiation::Picture;
+use dedalus::program::cube::{Aspect, Cube};
+use std::collections::BTreeSet;
+
+/// A counterexample to an obligation.
+pub(super) struct Failure {
+    pub obligation: Obligation,
+    /// The model of the solver, which is empty if the work ran out.
+    pub picture: Picture,
+    /// The invariant at that time, which the counterexample satisfies.
+    pub assumed: BTreeSet<ProofPart>,
+    /// The number of a cube that would exclude it.
+    pub guess: Option<usize>,
+}
+
+/// How much a failure tells the user, in ascending order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Relevance {
+    /// Its guess was proved, or was never needed.
+    Resolved,
+    /// No cube was found that excludes it.
+    NoGuess,
+    /// Its guess was needed, but could not be proved. One that relates several atoms says the most.
+    UnprovedGuess { atoms: usize },
+}
+
+impl Induction<'_, '_> {
+    /// Whether a counterexample to `part`, which the cube `guess` excludes, helps to explain why
+    /// `root` has no proof.
+    ///
+    /// For the goal `never bad`, the search may guess the cube `kept bad()`, which only says that
+    /// the next idle step would violate the goal. That explains nothing, so the counterexamples to
+    /// this cube are reported instead.
+    pub(super) fn is_worth_reporting(
+        &self,
+        root: ProofPart,
+        part: ProofPart,
+        guess: Option<usize>,
+    ) -> bool {
+        let goal_atom = self.cube_of(root).and_then(|cube| cube.present.first());
+        let kept_goal = goal_atom.map(|&((_, predicate), _)| (Aspect::Kept, predicate));
+        let restates_goal = |number| cubes::tables(&self.outline.cubes[&number]).eq(kept_goal);
+
+        let is_about_goal =
+            part == root || matches!(part, ProofPart::Reached(number) if restates_goal(number));
+        is_about_goal && !guess.is_some_and(restates_goal)
+    }
+
+    /// Puts the most relevant failure into [`Self::story`], or the earliest of several. `attempted`
+    /// has the parts that the search has tried to prove.
+    pub(super) fn report_best_failure(
+        &mut self,
+        mut failures: Vec<Failure>,
+        attempted: &BTreeSet<ProofPart>,
+    ) {
+        failures.sort_by_key(|failure| std::cmp::Reverse(self.relevance(failure, attempted)));
+        let first_plausible = failures
+            .iter()
+            .position(|failure| failure.guess.is_none_or(|number| self.is_plausible(number)));
+        if let Some(index) = first_plausible {
+            self.report(failures.swap_remove(index));
+        } else if let Some(failure) = failures.into_iter().next() {
+            self.report(Failure { guess: None, ..failure });
+        }
+    }
+
+    fn relevance(&self, failure: &Failure, attempted: &BTreeSet<ProofPart>) -> Relevance {
+        let Some(number) = failure.guess else { return Relevance::NoGuess };
+        let part = ProofPart::Reached(number);
+        if attempted.contains(&part) && self.first_unproved(part).is_some() {
+            Relevance::UnprovedGuess { atoms: self.outline.cubes[&number].present.len().min(2) }
+        } else {
+            Relevance::Resolved
+        }
+    }
+
+    /// Whether a guess is worth the user's time: a lemma can state it, the program has no similar
+    /// lemma yet, and it also survives runs that it was not fitted to.
+    fn is_plausible(&mut self, number: usize) -> bool {
+        let cube = &self.outline.cubes[&number];
+        let tables = |cube: &Cube| BTreeSet::from_iter(cubes::tables(cube));
+        let resembles_hint =
+            self.prover.rules.hints.iter().any(|hint| tables(hint) == tables(cube));
+        if resembles_hint || !cubes::is_writable(cube, &self.system.encoding.program) {
+            return false;
+        }
+        !Matcher::new(cube).matches_any(&self.prover.sampled_states(Batch::HeldOut), 8 * MAX_WORK)
+    }
+
+    fn report(&mut self, failure: Failure) {
+        let smaller = if self.allowance > 0 { self.shrink(&failure) } else { None };
+        let candidate = failure.guess.map(|number| self.outline.cubes[&number].clone());
+        let stories = smaller.iter().chain([&failure.picture]).map(|picture| {
+            counterexample::of_step(self, &failure.obligation, picture, candidate.as_ref())
+        });
+
+        // Prefer a state that a simulation reaches, then one that has something to show, and then
+        // the smaller one.
+        self.story =
+            stories.min_by_key(|story| (story.is_reached != Some(true), story.lines.is_empty()));
+    }
+
+    /// Looks for a small counterexample to the same obligation that the same guess excludes.
+    fn shrink(&mut self, failure: &Failure) -> Option<Picture> {
+        let mut query = failure.obligation.clone();
+        if let Some(number) = failure.guess {
+            let reordered = self.reordered_state_for(number, &failure.obligation);
+            let matches_guess = self.encode_cube(&mut query.encoding, number, BEFORE, reordered);
+            query.encoding.given.extend(matches_guess);
+        }
+
+        let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
+        let smaller = self.small_counterexample(query, SmallNumbers::SingleDigit);
+        self.outline.parts = current;
+        smaller
+    }
+}

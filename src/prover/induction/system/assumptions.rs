@@ -1,0 +1,145 @@
+//! Turns the assumptions that depend on time into constraints of the transition system:
+//! `assume once`, the keys of events, `serial` and `fifo`. Each becomes a list of *violations*,
+//! which are bodies that must have no match.
+
+use super::{AFTER, BEFORE, System, Version};
+use crate::induction::encoding::{equal, truth};
+use crate::smt::terms::{Source, Term};
+use crate::translate::rules::{Literal, Statement};
+use dedalus::program::cube::{Aspect, Table};
+use dedalus::program::{Program, RelationId};
+
+impl System {
+    pub(super) fn add_assumptions(&mut self, program: &Program) {
+        let rules = self.encoding.program.clone();
+        for (number, (_, statement)) in rules.assumptions.iter().enumerate() {
+            let violations = match statement {
+                Statement::Once(event) => {
+                    vec![self.happens_again(*event, BEFORE), self.happens_again(*event, AFTER)]
+                }
+                Statement::Key(input, columns) if !self.encoding.is_static(*input) => {
+                    vec![self.violates_key(*input, columns)]
+                }
+                Statement::Serial(None) => self.serial_violations(&[truth(true)]),
+                Statement::Serial(Some((roles, nodes))) => {
+                    self.serial_violations(&self.actor_is_among(roles, nodes))
+                }
+                Statement::Fifo => self.fifo_violations(program),
+                _ => continue,
+            };
+            for body in violations {
+                self.encoding.forbid(Source::Assumption(number), body);
+            }
+
+            // The original would mean something else now that all predicates are static. It becomes
+            // trivial instead of being removed, so that the other assumptions keep their numbers.
+            let (_, original) = &mut self.encoding.rules.assumptions[number];
+            *original = Statement::Never(vec![truth(false)]);
+        }
+    }
+
+    /// Returns the literal that a table has a row, which is `false` if the system lacks the table.
+    fn has_row(&self, table: Table, version: Version, row: &[Term]) -> Literal {
+        let copy = self.tables.get(&table).and_then(|copies| copies[version]);
+        self.encoding.has(copy.as_ref(), row)
+    }
+
+    /// Returns the body in which a node's next step has an event that has already happened.
+    fn happens_again(&self, event: usize, version: Version) -> Vec<Literal> {
+        let row = self.encoding.row(event);
+        vec![
+            self.has_row((Aspect::Kept, event), version, &row),
+            self.has_row((Aspect::Happened, event), version, &row),
+        ]
+    }
+
+    /// Returns the body in which a node's next step has two different events with the same key.
+    fn violates_key(&self, event: usize, key: &[usize]) -> Vec<Literal> {
+        let first = self.encoding.row(event);
+        let mut second = self.stamped_row(event, "Y");
+        for &column in key {
+            second[column] = first[column].clone();
+        }
+        vec![
+            self.has_row((Aspect::Kept, event), BEFORE, &first),
+            self.has_row((Aspect::Kept, event), BEFORE, &second),
+            !Literal::Test(Term::equal_rows(&first, &second)),
+        ]
+    }
+
+    /// Returns literals of which one is true if the actor has one of the roles or is one of the
+    /// nodes.
+    fn actor_is_among(&self, roles: &[usize], nodes: &[Term]) -> Vec<Literal> {
+        let actor = std::slice::from_ref(&self.actor);
+        let has_role = roles.iter().map(|role| self.encoding.has(Some(role), actor));
+        has_role.chain(nodes.iter().map(|node| equal(node, &self.actor))).collect()
+    }
+
+    /// Returns the messages and timers of which each delivery is one row. A message that merges can
+    /// have several, so it is not constrained.
+    fn single_row_deliveries(&self) -> Vec<usize> {
+        let predicates = &self.encoding.program.predicates;
+        self.delivered.keys().copied().filter(|&predicate| !predicates[predicate].is_part).collect()
+    }
+
+    /// Returns the bodies in which the actor receives a second message or timer, although one of
+    /// the `serial_cases` is true.
+    fn serial_violations(&mut self, serial_cases: &[Literal]) -> Vec<Vec<Literal>> {
+        let mut violations = Vec::new();
+        for predicate in self.single_row_deliveries() {
+            let stamped = self.stamped_row(predicate, "X");
+            let is_delivered = self.is_delivered(predicate, &stamped);
+            let is_second = !self.is_only_arrival(predicate, &stamped);
+            for is_serial in serial_cases {
+                violations.push(vec![is_delivered.clone(), is_second.clone(), is_serial.clone()]);
+            }
+        }
+        violations
+    }
+
+    fn fifo_violations(&self, program: &Program) -> Vec<Vec<Literal>> {
+        let connection = |message: usize| program.connection(RelationId(message as u32));
+        let messages = self.single_row_deliveries();
+        let mut violations = Vec::new();
+        for &older in &messages {
+            for &newer in &messages {
+                if connection(older).is_some() && connection(newer) == connection(older) {
+                    violations.push(self.overtakes(newer, older));
+                }
+            }
+        }
+        violations
+    }
+
+    /// Returns the body in which a message arrives, and an older one on the same channel is still
+    /// in flight afterwards.
+    fn overtakes(&self, newer: usize, older: usize) -> Vec<Literal> {
+        let newer_row = self.stamped_row(newer, "X");
+        let older_row = self.stamped_row(older, "Y");
+        let newer_envelope = Envelope::new(&newer_row);
+        let older_envelope = Envelope::new(&older_row);
+        vec![
+            self.is_delivered(newer, &newer_row),
+            self.has_row((Aspect::Flying, older), AFTER, &older_row),
+            equal(&newer_envelope.addressee, &older_envelope.addressee),
+            equal(&newer_envelope.sender, &older_envelope.sender),
+            Literal::Test(older_envelope.sent_at.less(newer_envelope.sent_at)),
+        ]
+    }
+}
+
+/// The columns of a stamped message apart from its payload.
+struct Envelope {
+    addressee: Term,
+    sender: Term,
+    sent_at: Term,
+}
+
+impl Envelope {
+    fn new(stamped: &[Term]) -> Envelope {
+        let [addressee, .., sender, sent_at] = stamped else {
+            unreachable!("internal error: a message without a stamp")
+        };
+        Envelope { addressee: addressee.clone(), sender: sender.clone(), sent_at: sent_at.clone() }
+    }
+}

@@ -1,0 +1,227 @@
+//! The messages, timers and inputs of the transition system.
+//!
+//! A message in flight has two further columns, its *stamp*: the sender, and the position of the
+//! sending step in the run. If a sends `vote(#b)` twice, these are thus two rows, and `fifo` is a
+//! constraint on their stamps.
+//!
+//! Unless the program has omissions, a lost message counts as one that stays in flight, which is
+//! why a proof covers omissions if it does not use `fifo`.
+
+use super::{AFTER, BEFORE, System};
+use crate::axioms::now;
+use crate::induction::encoding::{Definition, State, anywhere, equal, insert_copy};
+use crate::smt::terms::{Sort, Source, Term};
+use crate::translate::rules::{Arrival, Clause, Literal, Role, Time};
+use dedalus::program::cube::Aspect;
+use dedalus::program::{Feature, Program, RelationId, RuleKind};
+
+/// Returns the literal that the step takes a `may` or `must` input, and so receives no message.
+fn takes_input() -> Literal {
+    Literal::Test(Term::apply("takes-an-input", Vec::new(), Sort::Bool))
+}
+
+impl System {
+    /// Returns the variables `{letter}.0`, `{letter}.1`, … for the columns of a predicate, and for
+    /// its stamp if it is a message. With the letter `X`, this extends the row of the encoding.
+    pub fn stamped_row(&self, predicate: usize, letter: &str) -> Vec<Term> {
+        let columns = self.encoding.program.columns((Aspect::Flying, predicate));
+        columns
+            .into_iter()
+            .enumerate()
+            .map(|(index, (_, sort))| Term::variable(format!("{letter}.{index}"), sort))
+            .collect()
+    }
+
+    /// Adds what has happened, and what was sent, set or offered, before the step.
+    pub(super) fn add_past(&mut self) {
+        self.past = self.state(Aspect::Happened, BEFORE);
+        for predicate in self.local.clone() {
+            self.add_past_facts(predicate, RuleKind::Async);
+        }
+    }
+
+    /// Adds the facts that rules of one kind have derived so far: any subset of those that could
+    /// have had a [cause](Self::past_cause).
+    fn add_past_facts(&mut self, predicate: usize, kind: RuleKind) {
+        let rules = self.encoding.program.clone();
+        let mut causes = Vec::new();
+        for clause in rules.clauses_of(predicate).filter(|clause| clause.kind == kind) {
+            for read in clause.body.iter().filter_map(Literal::atom).map(|atom| atom.predicate) {
+                let is_local = rules.predicates[read].time == Time::Local;
+                if is_local && self.is_derived_event(read) && !self.past.contains_key(&read) {
+                    self.add_past_facts(read, RuleKind::Deductive);
+                }
+            }
+            causes.push(self.past_cause(clause));
+        }
+
+        let past = self.encoding.define(predicate, Role::Subset, causes);
+        insert_copy(&mut self.past, predicate, past);
+        if rules.predicates[predicate].arrival == Some(Arrival::Message) {
+            self.set_copy((Aspect::Sent, predicate), BEFORE, past);
+        }
+    }
+
+    /// Returns what is still known if a clause has fired in an earlier step. For example, after
+    /// `m(#P, X)@async :- put(X), peer(P), notin done();`, the static fact `peer(P)` holds and the
+    /// event `put(X)` has happened, whereas `done()` may have changed.
+    fn past_cause(&self, clause: &Clause) -> Definition {
+        let encoding = &self.encoding;
+        let predicates = &encoding.program.predicates;
+        let mut clause = clause.clone();
+        clause.body.retain(|literal| match literal {
+            Literal::Positive(atom) => {
+                encoding.is_static(atom.predicate)
+                    || predicates[atom.predicate].role == Role::Input
+                    || self.is_derived_event(atom.predicate)
+            }
+            Literal::Negative(atom) => encoding.is_static(atom.predicate),
+            Literal::Test(_) | Literal::Match(..) => true,
+        });
+
+        let sender = anywhere(&encoding.program);
+        let (mut head, mut body) = encoding.instantiate(&clause, &sender, &self.past);
+        body.push(encoding.is_node(&head[0]));
+
+        if predicates[clause.head.predicate].arrival == Some(Arrival::Message) {
+            // The stamp is from an earlier step, and only one node took that step.
+            let sent_at = Term::variable("At_", Sort::Int);
+            let actor_then = Term::apply("actor-at", vec![sent_at.clone()], sender.sort());
+            body.push(Literal::Test(sent_at.clone().less(now())));
+            body.push(equal(&sender, &actor_then));
+            head.extend([sender, sent_at]);
+        }
+        (head, body)
+    }
+
+    /// Whether a predicate is an event that only deductive rules derive, without recursion.
+    fn is_derived_event(&self, predicate: usize) -> bool {
+        let rules = &self.encoding.program;
+        let declaration = &rules.predicates[predicate];
+        declaration.is_event
+            && declaration.role == Role::Derived
+            && declaration.arrival.is_none()
+            && !rules.has_state(predicate)
+            && !self.encoding.structure.is_recursive[predicate]
+    }
+
+    /// Adds what the actor receives in its step, along with these `events`.
+    pub(super) fn add_batch(&mut self, events: &State) {
+        for predicate in self.local.clone() {
+            let declaration = &self.encoding.program.predicates[predicate];
+            let arriving = match declaration.arrival {
+                Some(Arrival::Offer) => self.choose_input(predicate),
+                Some(Arrival::Message | Arrival::Timer) => self.choose_deliveries(predicate),
+                None if declaration.role == Role::Arbitrary => self.arbitrary_facts(predicate),
+                None => events.get(&predicate).copied(),
+            };
+            insert_copy(&mut self.batch, predicate, arriving);
+        }
+    }
+
+    /// Returns a copy with at most one input, which the actor's idle step enables.
+    fn choose_input(&mut self, predicate: usize) -> Option<usize> {
+        let row = self.encoding.row(predicate);
+        let mut body =
+            vec![equal(&row[0], &self.actor), takes_input(), self.is_only_arrival(predicate, &row)];
+        if let Some(enabled) = self.encoding.program.predicates[predicate].enabled {
+            body.push(self.had(self.idle(enabled), &row));
+        }
+        self.encoding.subset(predicate, &row, body)
+    }
+
+    /// Lets any past messages or timers be in flight, and any of those arrive at the actor. Returns
+    /// a copy with the latter, without their stamps.
+    fn choose_deliveries(&mut self, predicate: usize) -> Option<usize> {
+        let row = self.encoding.row(predicate);
+        let stamped = self.stamped_row(predicate, "X");
+
+        let was_sent = self.encoding.has(self.past.get(&predicate), &stamped);
+        let flying = self.encoding.subset(predicate, &stamped, vec![was_sent]);
+        self.set_copy((Aspect::Flying, predicate), BEFORE, flying);
+
+        let was_flying = self.had((Aspect::Flying, predicate), &stamped);
+        let may_arrive = vec![equal(&row[0], &self.actor), !takes_input(), was_flying];
+        let delivered = self.encoding.subset(predicate, &stamped, may_arrive);
+        insert_copy(&mut self.delivered, predicate, delivered);
+
+        self.encoding.select(predicate, &row, vec![self.is_delivered(predicate, &stamped)])
+    }
+
+    /// Returns the literal that a timer, or a message with its stamp, arrives in the step.
+    pub fn is_delivered(&self, predicate: usize, stamped: &[Term]) -> Literal {
+        self.encoding.has(self.delivered.get(&predicate), stamped)
+    }
+
+    /// Returns a test that only one row of one predicate can pass, because it compares both with
+    /// constants.
+    pub(super) fn is_only_arrival(&mut self, predicate: usize, row: &[Term]) -> Literal {
+        let only_predicate = Term::apply("only-arrival", Vec::new(), Sort::Int);
+        let only_row = self.encoding.fresh_constants(row);
+        Literal::Test(Term::all([
+            only_predicate.equals(Term::integer(predicate as i64)),
+            Term::equal_rows(row, &only_row),
+        ]))
+    }
+
+    /// Adds the tables `flying` and `sent` of a message after the step.
+    pub(super) fn update_messages(&mut self, program: &Program, message: usize) {
+        let row = self.encoding.row(message);
+        let stamped = self.stamped_row(message, "X");
+        let was_sent = self.had((Aspect::Sent, message), &stamped);
+        let was_flying = self.had((Aspect::Flying, message), &stamped);
+        let is_delivered = self.is_delivered(message, &stamped);
+        let encoding = &mut self.encoding;
+
+        let stamped_now = [&row[..], &[self.actor.clone(), now()]].concat();
+        let is_derived = encoding.has(self.step.sent.get(&message), &row);
+        let sent_now = encoding.select(message, &stamped_now, vec![is_derived]);
+        let is_sent_now = encoding.has(sent_now.as_ref(), &stamped);
+
+        // A duplicated message stays in flight when it arrives. A separate constraint rules this
+        // out, so that a proof can tell whether it relies on that.
+        let duplicated = encoding.subset(message, &stamped, vec![is_delivered.clone()]);
+        let is_duplicated = encoding.has(duplicated.as_ref(), &stamped);
+        if !program.has(Feature::Duplications) {
+            encoding.forbid(Source::NoDuplicates, vec![is_duplicated.clone()]);
+        }
+
+        // What a node sends to itself is never lost.
+        let lost = if program.has(Feature::Omissions) {
+            encoding.subset(message, &stamped, vec![!equal(&row[0], &self.actor)])
+        } else {
+            None
+        };
+
+        let waits = vec![was_flying, !is_delivered];
+        let departs = vec![is_sent_now.clone(), !encoding.has(lost.as_ref(), &stamped)];
+        let flying = encoding.union(message, &stamped, [waits, vec![is_duplicated], departs]);
+        let sent = encoding.union(message, &stamped, [vec![was_sent], vec![is_sent_now]]);
+        self.set_copy((Aspect::Flying, message), AFTER, flying);
+        self.set_copy((Aspect::Sent, message), AFTER, sent);
+    }
+
+    /// Adds the table `flying` of a timer after the step.
+    pub(super) fn update_timers(&mut self, program: &Program, timer: usize) {
+        let encoding = &self.encoding;
+        let row = encoding.row(timer);
+
+        // A `delete` rule cancels a timer, and so does a restart unless the timer is durable.
+        let mut survives = Vec::new();
+        for (deletion, columns) in &encoding.program.predicates[timer].cancellations {
+            let key: Vec<Term> = columns.iter().map(|&column| row[column].clone()).collect();
+            survives.push(!encoding.has(self.step.facts.get(deletion), &key));
+        }
+        if let Some(restarts) = encoding.program.restarts
+            && !program.is_durable(RelationId(timer as u32))
+        {
+            survives.push(!encoding.has(self.step.facts.get(&restarts), &row[..1]));
+        }
+
+        let waits = vec![self.had((Aspect::Flying, timer), &row), !self.is_delivered(timer, &row)];
+        let is_set_now = vec![encoding.has(self.step.sent.get(&timer), &row)];
+        let bodies = [waits, is_set_now].map(|body| [body, survives.clone()].concat());
+        let pending = self.encoding.union(timer, &row, bodies);
+        self.update_at_actor((Aspect::Flying, timer), pending);
+    }
+}

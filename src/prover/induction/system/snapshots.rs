@@ -1,0 +1,111 @@
+//! What observers see in each state of the transition system (semantics §3, *Snapshots*).
+//!
+//! A snapshot shows a mix of each node's latest step and its next idle step, which the state
+//! derives from what the node keeps. What else it depends on is left open, and changes only when
+//! the node takes a step: the events of its next step, whether it has just started, and which facts
+//! an arrival has changed. The real snapshot results from one of these choices, and a goal must
+//! hold for all of them.
+
+use super::{AFTER, BEFORE, START, System, Version, Versions, insert_versions};
+use crate::axioms::snapshots::ReadAt;
+use crate::induction::encoding::{State, insert_copy};
+use dedalus::program::cube::Aspect;
+use std::collections::BTreeSet;
+
+impl System {
+    /// Whether a snapshot may show facts of a predicate from the latest step.
+    pub fn shows_latest(&self, predicate: usize) -> bool {
+        self.snapshot.contains_key(&predicate) && self.read_at(predicate) != ReadAt::Next
+    }
+
+    fn read_at(&self, predicate: usize) -> ReadAt {
+        let is_fair = false;
+        self.encoding.structure.read_at(&self.encoding.program, predicate, is_fair)
+    }
+
+    /// Adds the history and the facts of the observers, as [`Aspect::Plain`].
+    pub(super) fn add_snapshots(&mut self, wanted: &BTreeSet<usize>, history: &BTreeSet<usize>) {
+        let [mut before, mut after, start] = self.local_snapshots(wanted);
+
+        for &predicate in history {
+            let arbitrary =
+                self.encoding.subset(predicate, &self.encoding.row(predicate), Vec::new());
+            insert_copy(&mut before, predicate, arbitrary);
+        }
+        self.add_observers(BEFORE, &before, history);
+
+        // History rules read the facts of the step, and the history before it.
+        let mut facts = self.state(Aspect::Plain, BEFORE);
+        facts.retain(|predicate, _| !self.local.contains(predicate));
+        facts.extend(&self.step.facts);
+        for &predicate in history {
+            let recorded = self.encoding.history_after(predicate, &self.actor, &facts);
+            insert_copy(&mut after, predicate, recorded);
+        }
+        self.add_observers(AFTER, &after, history);
+
+        self.add_observers(START, &start, history);
+        self.snapshot = before;
+    }
+
+    /// Evaluates the observers on a snapshot, and adds their tables and those of the history.
+    fn add_observers(&mut self, version: Version, snapshot: &State, history: &BTreeSet<usize>) {
+        let guard = self.encoding.at(&self.actor);
+        let facts = self.encoding.idle_step(&guard, snapshot, &self.observers).facts;
+        for predicate in &self.observers | history {
+            self.set_copy((Aspect::Plain, predicate), version, facts.get(&predicate).copied());
+        }
+    }
+
+    /// Returns what snapshots show of the local predicates that are wanted or that observers read.
+    fn local_snapshots(&mut self, wanted: &BTreeSet<usize>) -> Versions<State> {
+        let mut read = wanted.clone();
+        for &observer in &self.observers {
+            read.extend(self.encoding.structure.reads(observer));
+        }
+
+        let just_started = self.arbitrary_versions(self.encoding.program.node);
+        let mut snapshots = Versions::<State>::default();
+        for predicate in &read & &self.local {
+            let mut copies = match self.read_at(predicate) {
+                ReadAt::Next => self.tables[&self.idle(predicate)],
+                // The location alone decides: a node that has just started shows its idle step.
+                ReadAt::During => self.idle_or_latest(predicate, just_started, 1),
+                ReadAt::Either => {
+                    let selector = self.arbitrary_versions(predicate);
+                    let width = self.encoding.program.predicates[predicate].sorts.len();
+                    self.idle_or_latest(predicate, selector, width)
+                }
+            };
+            // A snapshot may show the join of two values, which neither step has.
+            if self.encoding.structure.shows_joins(&self.encoding.program, predicate) {
+                copies = self.arbitrary_versions(predicate);
+            }
+            insert_versions(&mut snapshots, predicate, copies);
+        }
+        snapshots
+    }
+
+    /// Returns copies that read a fact in the next idle step if its first `key_width` columns are
+    /// in `selector`, and otherwise in the latest step. The first state has only the idle step.
+    fn idle_or_latest(
+        &mut self,
+        predicate: usize,
+        selector: Versions<Option<usize>>,
+        key_width: usize,
+    ) -> Versions<Option<usize>> {
+        let idle = self.tables[&self.idle(predicate)];
+        let latest = self.tables[&(Aspect::Latest, predicate)];
+        let encoding = &mut self.encoding;
+        let row = encoding.row(predicate);
+
+        let mut mixed = idle;
+        for version in [BEFORE, AFTER] {
+            let reads_idle = encoding.has(selector[version].as_ref(), &row[..key_width]);
+            let from_idle = vec![encoding.has(idle[version].as_ref(), &row), reads_idle.clone()];
+            let from_latest = vec![encoding.has(latest[version].as_ref(), &row), !reads_idle];
+            mixed[version] = encoding.union(predicate, &row, [from_idle, from_latest]);
+        }
+        mixed
+    }
+}

@@ -1,0 +1,130 @@
+//! Turns nodes and input facts into a program, and checks that this is a valid instance.
+
+use super::{Generator, InputFact, Instance, roles_of};
+use dedalus::program::resolve::ambiguous;
+use dedalus::program::{Delivery, Fact, InitialFact, Program, Value, When};
+use semantics::assumptions::{apply_to_inputs, is_excluded};
+use std::collections::BTreeSet;
+
+impl Generator {
+    /// Returns the instance with these nodes and inputs, if it satisfies the assumptions.
+    pub(super) fn build(
+        &self,
+        nodes: &BTreeSet<Value>,
+        inputs: BTreeSet<InputFact>,
+    ) -> Option<Instance> {
+        let program = self.program_with(nodes, &inputs)?;
+        // An observer may leave out the location only of facts that all nodes have.
+        let has_ambiguous_atom = !ambiguous(&program, &[]).is_empty();
+        if has_ambiguous_atom || !self.keeps_roles(&program) || is_excluded(&program) {
+            return None;
+        }
+        Some(Instance { inputs, program })
+    }
+
+    /// Whether an instance has all roles of the program, with the same fixed nodes in each.
+    fn keeps_roles(&self, instance: &Program) -> bool {
+        let roles = roles_of(instance);
+        let have_same_fixed_nodes = roles
+            .iter()
+            .zip(&self.roles)
+            .all(|(new, old)| &new.members & &self.fixed_nodes == &old.members & &self.fixed_nodes);
+        roles.len() == self.roles.len() && have_same_fixed_nodes
+    }
+
+    /// Returns the program with these nodes and inputs, without checking its assumptions. Returns
+    /// `None` if a node is missing, a value does not fit its column, or the body of a fact fails.
+    pub(super) fn program_with(
+        &self,
+        nodes: &BTreeSet<Value>,
+        inputs: &BTreeSet<InputFact>,
+    ) -> Option<Program> {
+        if nodes.is_empty() || !self.fixed_nodes.is_subset(nodes) {
+            return None;
+        }
+        let mut program = Program {
+            nodes: nodes.iter().copied().collect(),
+            facts: Vec::new(),
+            delivery: Delivery::default(),
+            ..self.program.clone()
+        };
+
+        for input in inputs {
+            program.facts.push(initial_fact(&program, input)?);
+        }
+        program.facts.extend(written_facts(&program));
+        let computed = computed_facts(&program)?;
+
+        let serial = self.serial_nodes(&program);
+        program.delivery.serial = nodes.iter().map(|node| serial.contains(node)).collect();
+        // The list of faulty nodes was about the old network, so any node may now be faulty.
+        program.faults.nodes = None;
+
+        program.facts.extend(computed);
+        program.facts.sort();
+        Some(program)
+    }
+
+    /// Returns the nodes of an instance that receive one message at a time. A node does so if it
+    /// does in the program, or if all nodes of the program or of its role do.
+    fn serial_nodes(&self, instance: &Program) -> BTreeSet<Value> {
+        let original = &self.program;
+        let all_are_serial =
+            !original.nodes.is_empty() && original.node_ids().all(|id| original.is_serial(id));
+        let is_serial = |node: &Value| match original.node_of(*node) {
+            Some(id) => original.is_serial(id),
+            None => all_are_serial,
+        };
+
+        let mut serial: BTreeSet<Value> =
+            instance.nodes.iter().copied().filter(is_serial).collect();
+        for (new, old) in roles_of(instance).into_iter().zip(&self.roles) {
+            if old.members.iter().all(is_serial) {
+                serial.extend(new.members);
+            }
+        }
+        serial
+    }
+}
+
+/// Returns an input as a fact of the program, unless its node is missing, or it has a column that
+/// merges whose type does not accept the value as it is.
+fn initial_fact(program: &Program, input: &InputFact) -> Option<InitialFact> {
+    let relation = program.relation(input.fact.relation);
+    if let Some(lattice) = &relation.lattice
+        && let Some(&value) = input.fact.values.last()
+        && lattice.admit(value) != Ok(Some(value))
+    {
+        return None;
+    }
+    let node = program.node_of(input.node)?;
+    Some(InitialFact { node, when: input.when, fact: input.fact.clone(), span: relation.span })
+}
+
+/// Returns the facts of derived relations, which belong to every instance. One that is written
+/// without a location holds at each node.
+fn written_facts(program: &Program) -> Vec<InitialFact> {
+    let mut facts = Vec::new();
+    for written in &program.premises.facts {
+        for node in program.node_ids() {
+            if written.node.is_none_or(|location| location == program.node_value(node)) {
+                let fact = written.fact.clone();
+                facts.push(InitialFact { node, when: written.when, fact, span: written.span });
+            }
+        }
+    }
+    facts
+}
+
+/// Evaluates the facts that have a body, such as `term(#R, 0)@1 :- replica(R);`.
+fn computed_facts(program: &Program) -> Option<Vec<InitialFact>> {
+    let mut facts = Vec::new();
+    for rule in &program.premises.initial {
+        for Fact { relation, values } in apply_to_inputs(program, rule).ok()? {
+            let node = program.node_of(values[0])?;
+            let fact = Fact { relation, values: values[1..].into() };
+            facts.push(InitialFact { node, when: When::Step(1), fact, span: rule.span });
+        }
+    }
+    Some(facts)
+}

@@ -1,0 +1,196 @@
+//! Draws random input facts.
+//!
+//! Each column draws from a small *domain*, so that joins have a chance to match. It has the values
+//! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
+
+use super::{Generator, InputFact, MAX_FACTS};
+use crate::translate::rules::Rules;
+use dedalus::program::{Fact, Kind, Program, RelationId, Value, When};
+use rand::RngExt as _;
+use rand::rngs::ChaCha8Rng;
+use rand::seq::IndexedRandom as _;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A random event happens in one of these steps, so most often in the first.
+const EVENT_STEPS: [u64; 5] = [1, 1, 1, 2, 3];
+
+#[derive(Debug)]
+pub(super) enum Domain {
+    /// The nodes of the instance.
+    Nodes,
+    Values(Vec<Value>),
+}
+
+#[derive(Debug)]
+pub(super) struct InputRelation {
+    pub id: RelationId,
+    /// The domain of each column, without the location.
+    pub domains: Vec<Domain>,
+}
+
+/// Returns the input relations that some rule reads. Their domains may use the `new_values`.
+pub(super) fn input_relations(
+    program: &Program,
+    rules: &Rules,
+    new_values: &[Value],
+) -> Vec<InputRelation> {
+    let used_values = values_by_class(program, rules);
+    let domain_of = |class: usize| {
+        let used = used_values.get(&class).cloned().unwrap_or_default();
+        domain(rules, class, used, new_values)
+    };
+
+    let mut relations = Vec::new();
+    for id in (0..program.relations.len() as u32).map(RelationId) {
+        let relation = program.relation(id);
+        let is_input = relation.is_edb() && !program.is_built_in(id) && !relation.observer;
+        if is_input && is_read(program, id) {
+            let classes = classes_from_end(rules, id).take(relation.arity);
+            let mut domains: Vec<Domain> = classes.map(domain_of).collect();
+            domains.reverse();
+            relations.push(InputRelation { id, domains });
+        }
+    }
+    relations
+}
+
+/// Iterates over the classes of a relation's columns, from the last one because only some
+/// predicates start with a location.
+pub(super) fn classes_from_end(rules: &Rules, relation: RelationId) -> impl Iterator<Item = usize> {
+    rules.predicates[relation.0 as usize].classes.iter().rev().copied()
+}
+
+fn is_read(program: &Program, relation: RelationId) -> bool {
+    let mut rules = program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
+    rules.any(|rule| {
+        rule.positive.iter().any(|atom| atom.relation == relation)
+            || rule.negative.iter().any(|atom| atom.relation == relation)
+    })
+}
+
+/// Returns the values in the rules of a program and in its first facts.
+fn values_by_class(program: &Program, rules: &Rules) -> BTreeMap<usize, BTreeSet<Value>> {
+    let mut values = BTreeMap::<usize, BTreeSet<Value>>::new();
+    for constant in &rules.constants {
+        values.entry(constant.class).or_default().insert(constant.value);
+    }
+    for given in program.facts.iter().take(MAX_FACTS) {
+        let classes = classes_from_end(rules, given.fact.relation);
+        for (class, &value) in classes.zip(given.fact.values.iter().rev()) {
+            values.entry(class).or_default().insert(value);
+        }
+    }
+    values
+}
+
+/// Returns the domain of a class, given the `values` that the program uses in it.
+fn domain(
+    rules: &Rules,
+    class: usize,
+    mut values: BTreeSet<Value>,
+    new_values: &[Value],
+) -> Domain {
+    if class == rules.node_class {
+        return Domain::Nodes;
+    }
+
+    let greatest = values.iter().filter_map(|value| value.integer()).max();
+    if rules.numbers.contains(&class) || greatest.is_some() {
+        let beyond = greatest.map_or(3, |greatest| greatest.saturating_add(1));
+        values.extend([1, 2, beyond].map(Value::Int));
+    } else if !rules.compounds.contains_key(&class) {
+        // One new symbol is enough if there already is a choice.
+        let added = if values.len() < 2 { new_values } else { &new_values[..1] };
+        values.extend(added);
+    }
+    Domain::Values(values.into_iter().collect())
+}
+
+impl Generator {
+    /// Returns the input facts of the program's own instance.
+    pub(super) fn original_inputs(&self) -> BTreeSet<InputFact> {
+        let mut inputs = BTreeSet::new();
+        for given in &self.program.facts {
+            if self.program.relation(given.fact.relation).is_edb() {
+                let node = self.program.node_value(given.node);
+                inputs.insert(InputFact { node, when: given.when, fact: given.fact.clone() });
+            }
+        }
+        inputs
+    }
+
+    pub(super) fn input_relation(&self, id: RelationId) -> Option<&InputRelation> {
+        self.relations.iter().find(|relation| relation.id == id)
+    }
+
+    /// Returns random facts of each input relation, up to twice as many as there are nodes.
+    pub(super) fn random_inputs(
+        &self,
+        nodes: &BTreeSet<Value>,
+        random: &mut ChaCha8Rng,
+    ) -> BTreeSet<InputFact> {
+        let mut inputs = BTreeSet::new();
+        for relation in &self.relations {
+            let count = random.random_range(0..=2 * nodes.len());
+            for _ in 0..count {
+                inputs.extend(self.random_input(relation, nodes, random));
+            }
+        }
+        inputs
+    }
+
+    pub(super) fn random_inputs_without_roles(
+        &self,
+        nodes: &BTreeSet<Value>,
+        random: &mut ChaCha8Rng,
+    ) -> BTreeSet<InputFact> {
+        let mut inputs = self.random_inputs(nodes, random);
+        inputs.retain(|input| !self.is_role_fact(input));
+        inputs
+    }
+
+    /// Returns a random fact of a relation, unless one of its domains is empty.
+    pub(super) fn random_input(
+        &self,
+        relation: &InputRelation,
+        nodes: &BTreeSet<Value>,
+        random: &mut ChaCha8Rng,
+    ) -> Option<InputFact> {
+        let nodes: Vec<Value> = nodes.iter().copied().collect();
+        let mut values = Vec::new();
+        for domain in &relation.domains {
+            let candidates = match domain {
+                Domain::Nodes => &nodes,
+                Domain::Values(candidates) => candidates,
+            };
+            values.push(*candidates.choose(random)?);
+        }
+
+        let is_event = self.program.relation(relation.id).kind == Kind::Event;
+        let when = if is_event { When::Step(*EVENT_STEPS.choose(random)?) } else { When::Always };
+        let node = *nodes.choose(random)?;
+        Some(InputFact { node, when, fact: Fact { relation: relation.id, values: values.into() } })
+    }
+
+    /// Draws one column of an input again, or else its step or its node.
+    pub(super) fn similar_input(
+        &self,
+        mut input: InputFact,
+        nodes: &BTreeSet<Value>,
+        random: &mut ChaCha8Rng,
+    ) -> Option<InputFact> {
+        let donor = self.random_input(self.input_relation(input.fact.relation)?, nodes, random)?;
+
+        // Each column is twice as likely as `width`, which stands for the step or the node.
+        let width = input.fact.values.len();
+        let column = random.random_range(..=2 * width) / 2;
+        if column < width {
+            input.fact.values[column] = donor.fact.values[column];
+        } else if donor.when != input.when {
+            input.when = donor.when;
+        } else {
+            input.node = donor.node;
+        }
+        Some(input)
+    }
+}
