@@ -1,17 +1,19 @@
 //! The command line, with one file for each subcommand (docs/interface.md, *Commands*).
 //!
 //! Only this crate prints and exits. A command reads its program through a [`Session`], which
-//! collects the diagnostics, and hands it an [`Answer`](crate::session::answer::Answer). If it
-//! returns an [`Error`] instead, [`main`] reports that.
+//! collects the diagnostics, and hands it a
+//! [`CommandAnswer`](crate::session::answer::CommandAnswer). If it returns an [`Error`] instead,
+//! [`main`] reports that.
 //!
-//! To add a command, write a file with `Arguments` (clap) and `run`. Then add it to [`Command`], to
-//! its `run`, and to a group of the help.
+//! To add a command, write a file with a clap struct for its arguments and a function `run`. Then
+//! add it to [`Command`], to `Command::run`, and to `GROUPS` in `commands/definition.rs`.
 
 mod check;
 mod classify;
 mod completions;
 mod conform;
 mod coordinate;
+mod definition;
 mod equiv;
 mod expand;
 mod explain;
@@ -29,11 +31,12 @@ mod run;
 mod serve;
 pub mod test;
 
+pub use definition::command;
+
 use crate::session::console::{Color, Verbosity};
-use crate::session::format::Request;
-use crate::session::{Session, checkpoint, outputs, usage};
-use clap::{Arg, ArgAction, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use dedalus::diagnostic::codes;
+use crate::session::format::OutputRequest;
+use crate::session::{Session, checkpoint, logging, outputs, usage};
+use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::io::Write as _;
@@ -48,15 +51,21 @@ use watershed::Error;
     propagate_version = true,
     disable_version_flag = true
 )]
-#[command(
-    after_help = "Exit codes: 0 success, 1 check failed, 2 invalid input or usage, 3 inconclusive, 130 interrupted"
-)]
+#[command(after_help = "Exit codes: 0 success, 1 check failed, 2 invalid input or usage, \
+                  3 inconclusive, 130 interrupted")]
 pub struct Cli {
     /// The subcommand with its arguments.
     #[command(subcommand)]
     pub command: Command,
     /// When to use color
-    #[arg(long, global = true, value_enum, default_value_t = Color::Auto, value_name = "WHEN", display_order = 900)]
+    #[arg(
+        long,
+        global = true,
+        value_enum,
+        default_value_t = Color::Auto,
+        value_name = "WHEN",
+        display_order = 900
+    )]
     pub color: Color,
     /// Print only the verdict
     #[arg(short, long, global = true, conflicts_with = "verbose", display_order = 901)]
@@ -69,10 +78,12 @@ pub struct Cli {
 impl Cli {
     /// Returns how much to print.
     pub fn verbosity(&self) -> Verbosity {
-        match (self.quiet, self.verbose) {
-            (true, _) => Verbosity::Quiet,
-            (_, true) => Verbosity::Verbose,
-            _ => Verbosity::Normal,
+        if self.quiet {
+            Verbosity::Quiet
+        } else if self.verbose {
+            Verbosity::Verbose
+        } else {
+            Verbosity::Normal
         }
     }
 }
@@ -81,47 +92,47 @@ impl Cli {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Check invariants, liveness, convergence and confluence
-    Check(check::Arguments),
+    Check(check::CheckArguments),
     /// Prove the properties and confluence for any number of nodes and any input
-    Prove(prove::Arguments),
+    Prove(prove::ProveArguments),
     /// List all outcomes, by exhaustive search
-    Explore(explore::Arguments),
+    Explore(explore::ExploreArguments),
     /// Find lost messages and crashes that violate the specification (`pre` and `post`)
-    Faults(faults::Arguments),
+    Faults(faults::FaultsArguments),
     /// Find the cheapest coordination that makes the outcome independent of timing
-    Coordinate(coordinate::Arguments),
+    Coordinate(coordinate::CoordinateArguments),
     /// Add rules that garbage-collect facts once they can no longer matter
-    Reclaim(reclaim::Arguments),
+    Reclaim(reclaim::ReclaimArguments),
     /// Check whether two programs have the same outcomes
-    Equiv(equiv::Arguments),
+    Equiv(equiv::EquivArguments),
     /// Validate a real system's log against the program
-    Conform(conform::Arguments),
+    Conform(conform::ConformArguments),
     /// Find where a graph of components needs coordination (Blazes)
-    Flow(flow::Arguments),
+    Flow(flow::FlowArguments),
     /// Report the smallest sublanguage of Dedalus that contains the program
-    Classify(classify::Arguments),
+    Classify(classify::ClassifyArguments),
     /// Simulate one run
-    Run(run::Arguments),
+    Run(run::RunArguments),
     /// Replay a run from a witness file or a schedule
-    Replay(replay::Arguments),
+    Replay(replay::ReplayArguments),
     /// Edit a program and step through its runs in your browser
-    Serve(serve::Arguments),
+    Serve(serve::ServeArguments),
     /// Check programs against their `// expect:` comments
-    Test(test::Arguments),
+    Test(test::TestArguments),
     /// Compare published results with the results of this tool
-    Reproduce(reproduce::Arguments),
+    Reproduce(reproduce::ReproduceArguments),
     /// Format Dedalus files
-    Fmt(fmt::Arguments),
+    Fmt(fmt::FmtArguments),
     /// Expand shorthands such as `table` into plain Dedalus
-    Expand(expand::Arguments),
+    Expand(expand::ExpandArguments),
     /// Show errors, definitions and answers in your editor (Language Server Protocol)
-    Lsp(lsp::Arguments),
+    Lsp(lsp::LspArguments),
     /// Explain an error code, such as E0203
-    Explain(explain::Arguments),
+    Explain(explain::ExplainArguments),
     /// Generate shell completions
-    Completions(completions::Arguments),
+    Completions(completions::CompletionsArguments),
     /// Generate manual pages
-    Man(man::Arguments),
+    Man(man::ManArguments),
 }
 
 impl Command {
@@ -134,7 +145,6 @@ impl Command {
         }
     }
 
-    /// Runs the subcommand.
     fn run(&self, session: &mut Session) -> Result<Exit, Error> {
         match self {
             Command::Check(arguments) => check::run(arguments, session),
@@ -170,7 +180,7 @@ pub enum Exit {
     /// The check failed. The output has a counterexample.
     No,
     /// The program, a file, a schedule or the usage is invalid.
-    Wrong,
+    Invalid,
     /// A limit was reached before there was an answer.
     Inconclusive,
     /// A signal interrupted the command.
@@ -179,7 +189,7 @@ pub enum Exit {
 
 impl Exit {
     /// Returns how a command ends that reached a limit before it had an answer.
-    pub fn at(bound: Bound) -> Exit {
+    pub fn at_limit(bound: Bound) -> Exit {
         if bound == Bound::Interrupt { Exit::Interrupted } else { Exit::Inconclusive }
     }
 
@@ -188,27 +198,27 @@ impl Exit {
         match self {
             Exit::Yes => 0,
             Exit::No => 1,
-            Exit::Wrong => 2,
+            Exit::Invalid => 2,
             Exit::Inconclusive => 3,
             Exit::Interrupted => 130,
         }
     }
 
-    /// Returns the exit that has this code, or [`Exit::Wrong`] if none has it.
+    /// Returns the exit that has this code, or [`Exit::Invalid`] if none has it.
     pub fn from_code(code: u8) -> Exit {
         match code {
             0 => Exit::Yes,
             1 => Exit::No,
             3 => Exit::Inconclusive,
             130 => Exit::Interrupted,
-            _ => Exit::Wrong,
+            _ => Exit::Invalid,
         }
     }
 }
 
 /// Functions that measure allocated memory. The allocator of the binary provides them.
 #[derive(Debug, Clone, Copy)]
-pub struct Meter {
+pub struct MemoryMeter {
     /// Returns the number of bytes that are allocated now.
     pub allocated: fn() -> usize,
     /// Returns the maximum number of bytes that were allocated at one time since the process
@@ -216,162 +226,70 @@ pub struct Meter {
     pub peak: fn() -> usize,
 }
 
-/// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`,
-/// which are for packagers.
-const GROUPS: [(&str, &[&str]); 3] = [
-    (
-        "Verify and debug",
-        &["check", "prove", "test", "run", "replay", "serve", "conform", "explore", "equiv"],
-    ),
-    ("Edit and learn", &["fmt", "expand", "explain", "lsp", "help"]),
-    ("From research papers", &["classify", "faults", "coordinate", "flow", "reclaim", "reproduce"]),
-];
-
-/// The options that few users need, so that no command lists them for `-h`. `--help` lists them.
-const ADVANCED: [&str; 3] = ["reduce", "max_transitions", "max_facts"];
-
-/// The options that `check -h` and `explore -h` list. `--help` lists all.
-const ESSENTIAL: [&str; 13] = [
-    "files",
-    "constants",
-    "output_file",
-    "property",
-    "why",
-    "witness",
-    "omissions",
-    "crashes",
-    "restarts",
-    "duplications",
-    "timeout",
-    "quiet",
-    "help",
-];
-
-/// Returns the definition of the command line.
-pub fn command() -> clap::Command {
-    // The built-in flag and the built-in `help` command have other texts.
-    let version = Arg::new("version")
-        .short('V')
-        .long("version")
-        .help("Print the version")
-        .action(ArgAction::Version);
-    let mut command =
-        Cli::command().arg(version.global(true).display_order(1000)).mut_subcommands(|command| {
-            let name = command.get_name().to_string();
-            // These commands rewrite the text of the files, so they refuse other facts with an
-            // error.
-            let refused: &[&str] = match &*name {
-                "coordinate" | "reclaim" => &["instance", "valuation"],
-                "faults" => &["valuation"],
-                _ => &[],
-            };
-            let command = refused.iter().fold(command, |command, option| {
-                command.mut_arg(option, |argument| argument.hide(true))
-            });
-            let reports_warnings =
-                !["serve", "lsp", "explain", "reproduce", "completions", "man"].contains(&&*name);
-            command.mut_args(hide_if_advanced).args(reports_warnings.then(deny_option))
-        });
-    let grouped = |(title, names): &(&str, &[&str])| {
-        let about = |name| {
-            command
-                .find_subcommand(name)
-                .and_then(clap::Command::get_about)
-                .map(ToString::to_string)
-        };
-        let line = |name| format!("  {name:<12} {}\n", about(name).unwrap_or(HELP.to_string()));
-        let header = command.get_styles().get_header();
-        format!("{header}{title}:{header:#}\n{}\n", names.iter().map(line).collect::<String>())
-    };
-    let (groups, header) =
-        (GROUPS.iter().map(grouped).collect::<String>(), *command.get_styles().get_header());
-    command = command.help_template(format!(
-        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}{header}Options:{header:#}\n{{options}}{{after-help}}"
-    ));
-    command.build();
-    command.mut_subcommand("help", |help| help.about(HELP))
-}
-
-/// Hides an option from the short help if it is one of [`ADVANCED`].
-fn hide_if_advanced(option: Arg) -> Arg {
-    if !ADVANCED.contains(&option.get_id().as_str()) {
-        return option;
-    }
-    // A manual page describes such an option only if it has a long help.
-    let help = option.get_long_help().or(option.get_help()).cloned().unwrap_or_default();
-    option.long_help(help).hide_short_help(true)
-}
-
-/// Returns the option `--deny`, which [`Request`] reads.
-fn deny_option() -> Arg {
-    let parse = |word: &str| match word == "warnings" || codes::warning(word).is_some() {
-        true => Ok(word.to_string()),
-        false => Err("expected `warnings`, or the code of a warning such as `W0707`"),
-    };
-    let help =
-        "Exit with code 2 on any warning (`warnings`), or on one with this code. Can be repeated";
-    let option =
-        Arg::new("deny").long("deny").value_name("warnings|CODE").help(help).help_heading(None);
-    option.action(ArgAction::Append).value_delimiter(',').value_parser(parse).display_order(899)
-}
-
-const HELP: &str = "Print help for a command";
-
-/// Returns the command with only the essential options in its short help, all under one heading.
-fn with_short_help(command: clap::Command) -> clap::Command {
-    let shorten = |argument: Arg| {
-        let is_essential = ESSENTIAL.contains(&argument.get_id().as_str());
-        argument.hide_short_help(!is_essential).help_heading(None)
-    };
-    command.mut_args(shorten)
-}
-
 /// Parses `arguments`, of which the first is the name of the program, and runs the command.
-pub fn main(arguments: Vec<OsString>, meter: Meter) -> Exit {
-    let mut command = command();
-    if let [_, name, rest @ ..] = &arguments[..]
-        && let Some(name) = ["check", "explore"].into_iter().find(|one| name == one)
-        && rest.iter().any(|word| word == "-h")
-    {
-        command = command.mut_subcommand(name, with_short_help);
-    }
-    let mut parsed = command.try_get_matches_from_mut(&arguments);
-    if let Ok(matches) = &parsed
-        && let Some(complete) = outputs::with_format(&command, matches, &arguments)
-    {
-        parsed = command.try_get_matches_from_mut(complete);
-    }
-    let (cli, matches) =
-        match parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches))) {
-            Ok(parsed) => parsed,
-            Err(error) => return usage::explain(&error.format(&mut command), &arguments, meter),
-        };
-    let mut session = Session::new(cli.color, cli.verbosity(), meter);
+pub fn main(arguments: Vec<OsString>, meter: MemoryMeter) -> Exit {
+    let mut command = definition::command_for(&arguments);
+    let (cli, matches) = match parse(&mut command, &arguments) {
+        Ok(parsed) => parsed,
+        Err(error) => return usage::print(&error.format(&mut command), &arguments, meter),
+    };
     let (name, matches) = matches.subcommand().expect("clap requires a subcommand");
     let subcommand = command.find_subcommand(name).expect("clap has parsed this subcommand");
-    session.request = Request::new(name, matches, &arguments);
+
+    let mut session = Session::new(cli.color, cli.verbosity(), meter);
+    session.request = OutputRequest::new(name, matches, &arguments);
     // An interactive command waits for input and does not look at the flag that a signal sets, so
     // signals end it directly.
     if !cli.command.is_interactive() {
-        session.watch();
+        session.start_watchdog();
     }
-    let outputs = outputs::named(subcommand, matches, &session.request);
-    let answered = outputs.map_err(Error::from).and_then(|outputs| {
-        session.outputs = outputs;
-        cli.command.run(&mut session)
-    });
-    let exit = answered.unwrap_or_else(|error| {
-        session.report_error(&error);
-        session.refuse(error.schedule)
-    });
+
+    let exit = match execute(&cli.command, subcommand, matches, &mut session) {
+        Ok(exit) => exit,
+        Err(error) => {
+            session.report_error(&error);
+            session.refuse(error.schedule)
+        }
+    };
     let exit = session.output().unless_denied(exit);
-    session.output().answered = Some(exit);
+    session.output().printed_exit = Some(exit);
     exit
+}
+
+/// Parses the command line, and infers a missing `--format` from the name of the output file.
+fn parse(
+    command: &mut clap::Command,
+    arguments: &[OsString],
+) -> Result<(Cli, ArgMatches), clap::Error> {
+    let mut matches = command.try_get_matches_from_mut(arguments)?;
+    if let Some(arguments) = outputs::with_implied_format(command, &matches, arguments) {
+        matches = command.try_get_matches_from_mut(arguments)?;
+    }
+    Ok((Cli::from_arg_matches(&matches)?, matches))
+}
+
+/// Sets up logging and validates the output files, and then runs the command.
+fn execute(
+    command: &Command,
+    definition: &clap::Command,
+    matches: &ArgMatches,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    // The server takes the standard error of its workers for a crash report, so they do not log.
+    let is_server_worker = matches!(command, Command::Serve(arguments) if arguments.answer);
+    if !is_server_worker {
+        logging::start()?;
+    }
+    tracing::info!(version = env!("CARGO_PKG_VERSION"), "running `{}`", session.request.title);
+
+    session.outputs = outputs::output_files(definition, matches, &session.request)?;
+    command.run(session)
 }
 
 /// Prints a panic as an internal error: no input may cause one.
 #[expect(clippy::disallowed_methods, reason = "a panic has no session to print it")]
-pub fn panic_report(panic: &std::panic::PanicHookInfo<'_>) {
+pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
+    // A damaged checkpoint and a lost connection cause panics that are reported as diagnostics.
     if checkpoint::is_resuming() {
         return;
     }
@@ -379,11 +297,12 @@ pub fn panic_report(panic: &std::panic::PanicHookInfo<'_>) {
     if cluster::is_lost_connection(std::thread::current().name(), &panic.to_string()) {
         return;
     }
+
     let _ = writeln!(
         std::io::stderr(),
         "watershed: internal error: {panic}\n\
-         This is a bug in watershed, not in your program. Please report it with the command line, the input files and \
-         this message (version {}).",
+         This is a bug in watershed, not in your program. Please report it with the command line, \
+         the input files and this message (version {}).",
         env!("CARGO_PKG_VERSION")
     );
 }

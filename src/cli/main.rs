@@ -3,12 +3,12 @@
 #![forbid(unsafe_code)]
 
 use cli::commands;
-use cli::commands::Meter;
+use cli::commands::MemoryMeter;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    std::panic::set_hook(Box::new(commands::panic_report));
+    std::panic::set_hook(Box::new(commands::report_panic));
     allocator::release_promptly();
-    let meter = Meter { allocated: allocator::allocated, peak: allocator::peak };
+    let meter = MemoryMeter { allocated: allocator::allocated, peak: allocator::peak };
     ExitCode::from(commands::main(std::env::args_os().collect(), meter).code())
 }

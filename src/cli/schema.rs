@@ -18,45 +18,51 @@ use watershed::json::{
 };
 use witness::file::WitnessFile;
 
-/// Returns the schema of what these command lines print: a `T`, or a [`Refusal`].
-fn printed<T: JsonSchema>(generator: &mut SchemaGenerator, lines: &[&str]) -> Schema {
+/// Returns the schema of what these invocations print: a `T`, or a [`Refusal`]. An invocation is a
+/// command, possibly with an option, such as `prove --recheck`.
+fn output_of<T: JsonSchema>(generator: &mut SchemaGenerator, invocations: &[&str]) -> Schema {
+    let commands = invocations.iter().filter_map(|invocation| invocation.split(' ').next());
     let mut answer = Envelope::<T>::json_schema(generator).to_value();
-    answer["properties"]["command"]["enum"] =
-        lines.iter().filter_map(|line| line.split(' ').next()).collect();
-    let description = format!("The output of `{}` with `--format json`.", lines.join("` and `"));
-    schemars::json_schema!({ "description": description, "anyOf": [answer, generator.subschema_for::<Envelope<Refusal>>()] })
+    answer["properties"]["command"]["enum"] = commands.collect();
+    let refusal = generator.subschema_for::<Envelope<Refusal>>();
+
+    let description =
+        format!("The output of `{}` with `--format json`.", invocations.join("` and `"));
+    schemars::json_schema!({ "description": description, "anyOf": [answer, refusal] })
 }
 
 /// Returns the schema. `#/$defs/check` describes the object of `check`, and so on.
 pub fn schema() -> Schema {
     let mut generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
-    let all = [
-        ("check", printed::<CheckObject>(&mut generator, &["check", "explore"])),
-        ("classify", printed::<ClassificationObject>(&mut generator, &["classify"])),
-        ("prove", printed::<ProofObject>(&mut generator, &["prove"])),
-        ("recheck", printed::<RecheckObject>(&mut generator, &["prove --recheck"])),
-        ("run", printed::<RunObject>(&mut generator, &["run"])),
-        ("replay", printed::<ReplayObject>(&mut generator, &["replay"])),
-        ("faults", printed::<FaultsObject>(&mut generator, &["faults"])),
-        ("flow", printed::<FlowObject>(&mut generator, &["flow"])),
-        ("coordinate", printed::<CoordinateObject>(&mut generator, &["coordinate"])),
-        ("reclaim", printed::<ReclaimObject>(&mut generator, &["reclaim"])),
-        ("conform", printed::<ConformObject>(&mut generator, &["conform"])),
-        ("equiv", printed::<EquivObject>(&mut generator, &["equiv"])),
-        ("reproduce", printed::<ReproduceObject>(&mut generator, &["reproduce"])),
-        ("test", printed::<TestObject>(&mut generator, &["test"])),
-        ("explain", printed::<ExplanationObject>(&mut generator, &["explain"])),
+    let schemas = [
+        ("check", output_of::<CheckObject>(&mut generator, &["check", "explore"])),
+        ("classify", output_of::<ClassificationObject>(&mut generator, &["classify"])),
+        ("prove", output_of::<ProofObject>(&mut generator, &["prove"])),
+        ("recheck", output_of::<RecheckObject>(&mut generator, &["prove --recheck"])),
+        ("run", output_of::<RunObject>(&mut generator, &["run"])),
+        ("replay", output_of::<ReplayObject>(&mut generator, &["replay"])),
+        ("faults", output_of::<FaultsObject>(&mut generator, &["faults"])),
+        ("flow", output_of::<FlowObject>(&mut generator, &["flow"])),
+        ("coordinate", output_of::<CoordinateObject>(&mut generator, &["coordinate"])),
+        ("reclaim", output_of::<ReclaimObject>(&mut generator, &["reclaim"])),
+        ("conform", output_of::<ConformObject>(&mut generator, &["conform"])),
+        ("equiv", output_of::<EquivObject>(&mut generator, &["equiv"])),
+        ("reproduce", output_of::<ReproduceObject>(&mut generator, &["reproduce"])),
+        ("test", output_of::<TestObject>(&mut generator, &["test"])),
+        ("explain", output_of::<ExplanationObject>(&mut generator, &["explain"])),
         ("witness", WitnessFile::json_schema(&mut generator)),
     ];
-    let (mut definitions, mut any) = (generator.take_definitions(true), Vec::new());
-    for (name, schema) in all {
+
+    let mut definitions = generator.take_definitions(true);
+    let mut alternatives = Vec::new();
+    for (name, schema) in schemas {
         definitions.insert(name.to_string(), schema.to_value());
-        any.push(serde_json::json!({ "$ref": format!("#/$defs/{name}") }));
+        alternatives.push(serde_json::json!({ "$ref": format!("#/$defs/{name}") }));
     }
     schemars::json_schema!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "watershed",
-        "anyOf": any,
+        "anyOf": alternatives,
         "$defs": definitions,
     })
 }

@@ -6,7 +6,9 @@ pub(crate) mod checkpoint;
 pub(crate) mod cluster;
 pub(crate) mod console;
 pub(crate) mod format;
+pub(crate) mod limits;
 pub(crate) mod list;
+pub(crate) mod logging;
 pub(crate) mod options;
 pub mod outputs;
 pub(crate) mod progress;
@@ -15,12 +17,12 @@ mod signals;
 pub(crate) mod usage;
 mod watchdog;
 
-use crate::commands::{Exit, Meter};
+use crate::commands::{Exit, MemoryMeter};
 use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdout};
-use crate::session::format::Request;
+use crate::session::format::OutputRequest;
 use crate::session::options::ProgramOptions;
-use crate::session::outputs::Output as OutputFile;
-use crate::session::watchdog::{Output, Watchdog};
+use crate::session::outputs::OutputFile;
+use crate::session::watchdog::{OutputState, Watchdog};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::resolve;
@@ -49,39 +51,39 @@ pub struct Session {
     /// How much to print (`--quiet`, `--verbose`).
     pub verbosity: Verbosity,
     /// Measures allocated memory.
-    pub meter: Meter,
+    pub meter: MemoryMeter,
     /// Set by the first signal.
     pub interrupted: Arc<AtomicBool>,
     /// How to print the answer.
-    pub request: Request,
-    /// What the command does not support.
-    pub gap: Option<&'static Gap>,
+    pub request: OutputRequest,
+    /// The language features that this command rejects.
+    pub unsupported: Option<&'static Gap>,
     /// The output files that options name.
     pub outputs: Vec<OutputFile>,
     /// When the command started.
     pub started: Instant,
     /// The output state, which the watchdog shares.
-    output: Arc<Mutex<Output>>,
+    output: Arc<Mutex<OutputState>>,
     /// Whether a file could not be written. The answer is still printed, but with the exit code of
     /// an error.
     failed_to_write: bool,
-    /// The codes that the programs so far allow. This silences warnings without a position, which
-    /// come without sources.
-    allowed: Vec<Code>,
+    /// The codes in the `// allow:` comments of the programs so far. We keep them because warnings
+    /// without a span are reported without their sources.
+    allowed_codes: Vec<Code>,
 }
 
 impl Session {
     /// Creates a session that starts now.
-    pub fn new(color: Color, verbosity: Verbosity, meter: Meter) -> Self {
+    pub fn new(color: Color, verbosity: Verbosity, meter: MemoryMeter) -> Self {
         Session {
             color,
             verbosity,
             meter,
             interrupted: Arc::new(AtomicBool::new(false)),
-            request: Request::default(),
-            gap: None,
+            request: OutputRequest::default(),
+            unsupported: None,
             failed_to_write: false,
-            allowed: Vec::new(),
+            allowed_codes: Vec::new(),
             outputs: Vec::new(),
             started: Instant::now(),
             output: Arc::default(),
@@ -90,7 +92,7 @@ impl Session {
 
     /// Starts to handle signals and limits. The first signal sets [`Session::interrupted`], and the
     /// watchdog ends a command that does not stop by itself.
-    pub fn watch(&self) {
+    pub fn start_watchdog(&self) {
         let ending = Arc::default();
         signals::listen(&self.interrupted, &ending);
         let watchdog = Watchdog {
@@ -107,11 +109,11 @@ impl Session {
     }
 
     /// Locks the output state. While the lock is held, the watchdog does not end the process.
-    pub fn output(&self) -> MutexGuard<'_, Output> {
+    pub fn output(&self) -> MutexGuard<'_, OutputState> {
         watchdog::lock(&self.output)
     }
 
-    /// Returns all diagnostics so far, in the form that reports use.
+    /// Returns all diagnostics so far, as JSON objects.
     pub fn diagnostics(&self) -> Vec<DiagnosticObject> {
         self.output().diagnostics.clone()
     }
@@ -121,44 +123,49 @@ impl Session {
         Style { color: self.color.on_stdout(), width: width() }
     }
 
-    /// Prints the diagnostics that no comment allows on standard error, and saves them for the
-    /// report. With `--quiet`, prints only errors, denied warnings, and the warnings that question
-    /// the answer.
+    /// Prints diagnostics on standard error and records them for the answer, except those that an
+    /// `// allow:` comment silences.
     pub fn report(&mut self, sources: &SourceMap, diagnostics: &[Diagnostic]) {
-        self.allowed.extend(sources.allowed_codes());
-        let is_allowed = |finding: &Diagnostic| match finding.primary {
-            Some(_) => sources.silences(finding),
-            None => self.allowed.contains(&finding.code),
-        };
-        let diagnostics: Vec<&Diagnostic> =
-            diagnostics.iter().filter(|finding| !is_allowed(finding)).collect();
-        let diagnostics = || diagnostics.iter().copied();
-        let is_printed = |finding: &&Diagnostic| {
-            self.verbosity > Verbosity::Quiet
-                || finding.code.questions_answer()
-                || self.request.denies(finding.code)
-        };
-        let drawn: Vec<Diagnostic> = diagnostics().filter(is_printed).cloned().collect();
-        let objects: Vec<_> =
-            diagnostics().map(|finding| DiagnosticObject::new(sources, finding)).collect();
+        self.allowed_codes.extend(sources.allowed_codes());
+
+        let mut objects = Vec::new();
+        let mut printed = Vec::new();
+        let mut first_denied = None;
+        for diagnostic in diagnostics {
+            if self.is_allowed(sources, diagnostic) {
+                continue;
+            }
+            objects.push(DiagnosticObject::new(sources, diagnostic));
+            if self.should_print(diagnostic.code) {
+                printed.push(diagnostic.clone());
+            }
+            if first_denied.is_none() && self.request.denies(diagnostic.code) {
+                first_denied = Some(diagnostic.code);
+            }
+        }
+
         let mut output = self.output();
         output.diagnostics.extend(objects);
-        if !drawn.is_empty() {
-            write_stderr(&render(sources, &drawn, self.color.on_stderr()));
+        if !printed.is_empty() {
+            write_stderr(&render(sources, &printed, self.color.on_stderr()));
         }
         drop(output);
-        if let Some(Code(code)) =
-            diagnostics().map(|finding| finding.code).find(|&code| self.request.denies(code))
-        {
-            let error = Diagnostic::new(
-                codes::DENIED,
-                format!("`--deny` turns the warning {code} into a failure"),
-            );
-            let help = format!(
-                "fix its cause; if it is about a rule, you can write `// allow: {code}` above that rule"
-            );
-            self.report_without_span(&[error.help(help)]);
+
+        if let Some(code) = first_denied {
+            self.report_without_span(&[denied_warning_error(code)]);
         }
+    }
+
+    fn is_allowed(&self, sources: &SourceMap, diagnostic: &Diagnostic) -> bool {
+        match diagnostic.primary {
+            Some(_) => sources.silences(diagnostic),
+            None => self.allowed_codes.contains(&diagnostic.code),
+        }
+    }
+
+    /// `--quiet` prints only errors, warnings that cast doubt on the answer, and denied warnings.
+    fn should_print(&self, code: Code) -> bool {
+        self.verbosity > Verbosity::Quiet || code.questions_answer() || self.request.denies(code)
     }
 
     /// Reports diagnostics without a place in a file.
@@ -169,18 +176,20 @@ impl Session {
     /// Returns a function that shows the progress of a search in one line. Dropping it removes the
     /// line.
     pub fn progress(&self) -> Box<dyn FnMut(Progress)> {
-        let mut watch = progress::Watch::new(self.verbosity > Verbosity::Quiet);
-        Box::new(move |progress| watch.update(progress))
+        // Redrawing the line would garble the log, which is on standard error too.
+        let is_visible = self.verbosity > Verbosity::Quiet && !logging::is_enabled();
+        let mut line = progress::ProgressLine::new(is_visible);
+        Box::new(move |progress| line.update(progress))
     }
 
-    /// Returns how to resolve a program of this command.
-    pub fn resolving(&self, options: &ProgramOptions) -> resolve::Options {
-        resolve::Options { gap: self.gap, ..options.resolving() }
+    /// Returns the options for the resolver, which rejects the [`Self::unsupported`] features.
+    pub fn resolve_options(&self, options: &ProgramOptions) -> resolve::Options {
+        resolve::Options { gap: self.unsupported, ..options.resolve_options() }
     }
 
     /// Returns the checker for the program that these options name.
     pub fn checker(&self, options: &ProgramOptions) -> Checker {
-        let mut checker = Checker::new(options.inputs(), self.resolving(options));
+        let mut checker = Checker::new(options.inputs(), self.resolve_options(options));
         checker.instance.clone_from(&options.reading.instance);
         checker.valuation.clone_from(&options.reading.valuation);
         checker
@@ -196,7 +205,8 @@ impl Session {
 
     /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
     pub fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
-        self.accept(Subject::closed(self.checker(options).read()?)?)?.runnable()
+        let subject = Subject::closed(self.checker(options).read()?)?;
+        self.accept(subject)?.runnable()
     }
 
     /// Reports the diagnostics of an error.
@@ -211,35 +221,32 @@ impl Session {
         machine::statistics(search, self.started, self.meter.peak)
     }
 
-    /// Prints text for people on standard output. Returns `exit`, or [`Exit::Wrong`] if printing
+    /// Prints text for people on standard output. Returns `exit`, or [`Exit::Invalid`] if printing
     /// fails.
     pub fn print(&mut self, text: &str, exit: Exit) -> Exit {
-        self.print_exactly(&escape::terminal(text), exit)
+        self.print_verbatim(&escape::terminal(text), exit)
     }
 
     /// Prints text for other programs, such as a program or a picture, without changes. On a
     /// terminal, hidden characters are escaped.
-    pub fn print_exactly(&mut self, text: &str, exit: Exit) -> Exit {
+    pub fn print_verbatim(&mut self, text: &str, exit: Exit) -> Exit {
         let mut output = self.output();
         match write_stdout(text) {
             Ok(()) => {
-                output.answered = Some(exit);
+                output.printed_exit = Some(exit);
                 exit
             }
             Err(error) => {
                 let message = format!("cannot write to standard output: {error}");
-                write_stderr(&render(
-                    &SourceMap::new(),
-                    &[Diagnostic::new(codes::CANNOT_WRITE, message)],
-                    self.color.on_stderr(),
-                ));
-                Exit::Wrong
+                let diagnostic = Diagnostic::new(codes::CANNOT_WRITE, message);
+                write_stderr(&render(&SourceMap::new(), &[diagnostic], self.color.on_stderr()));
+                Exit::Invalid
             }
         }
     }
 
     /// Prints a note on standard error, except with `--quiet`.
-    pub fn print_aside(&self, text: &str) {
+    pub fn print_note(&self, text: &str) {
         if self.verbosity > Verbosity::Quiet {
             write_stderr(text);
         }
@@ -247,15 +254,17 @@ impl Session {
 
     /// Prints a JSON object on standard output.
     pub fn print_json(&mut self, object: &impl Serialize, exit: Exit) -> Exit {
-        self.print_exactly(&json_text(object), exit)
+        self.print_verbatim(&json_text(object), exit)
     }
 
     /// Replaces a file as a whole. If that fails, leaves the old file, reports the error and
     /// returns `false`.
     pub fn write_file(&mut self, path: &Path, text: &str) -> bool {
+        // The lock keeps the watchdog from ending the process in the middle of the write.
         let output = self.output();
         let written = files::replace(path, |file| file.write_all(text.as_bytes()));
         drop(output);
+
         match written {
             Ok(()) => true,
             Err(error) => {
@@ -268,9 +277,17 @@ impl Session {
     }
 }
 
-/// Returns the text of a JSON object.
+fn denied_warning_error(Code(code): Code) -> Diagnostic {
+    let message = format!("`--deny` turns the warning {code} into a failure");
+    let help = format!(
+        "fix its cause; if it is about a rule, you can write `// allow: {code}` above that rule"
+    );
+    Diagnostic::new(codes::DENIED, message).help(help)
+}
+
+/// Pretty-prints a JSON object, with hidden characters escaped and a final newline.
 pub fn json_text(object: &impl Serialize) -> String {
-    escape::json(
-        &serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON"),
-    ) + "\n"
+    let text =
+        serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON");
+    escape::json(&text) + "\n"
 }

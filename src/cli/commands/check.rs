@@ -1,20 +1,25 @@
-//! `watershed check`: whether the outcome of a program depends on when messages arrive.
+//! `watershed check`: checks the properties of a program, and whether its outcome depends on when
+//! messages arrive.
+//!
+//! The library's [`Checker`] does the work. This module adds checkpoints, distributed searches and
+//! fallback answers for the watchdog, all of which `explore` shares.
 
 pub(super) mod show;
 mod sizes;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::checkpoint::{CheckpointOptions, resumed};
-use crate::session::cluster::{Cluster, ClusterOptions, Role, Shape, join};
+use crate::session::checkpoint::{CheckpointOptions, try_resume};
+use crate::session::cluster::{ClusterOptions, ProcessRole, SearchBackend, Topology, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
-use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
+use crate::session::limits::LimitOptions;
+use crate::session::options::{FaultOptions, ProgramOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use search::explore::Progress;
 use semantics::budget::Budget;
-use show::{secure, show};
+use show::{set_fallback, show};
 use std::path::PathBuf;
 use verify::family::{Watcher, readable};
 use verify::read::{Model, Read};
@@ -31,7 +36,7 @@ use watershed::{Checker, Error};
 #[command(after_help = "Example: watershed check --restarts 1 -o page.html program.ded")]
 #[command(mut_arg("format", with_sarif))]
 #[command(mut_arg("constants", with_ranges))]
-pub struct Arguments {
+pub struct CheckArguments {
     #[command(flatten)]
     pub(super) program: ProgramOptions,
     #[command(flatten)]
@@ -52,7 +57,7 @@ pub struct Arguments {
 /// Adds SARIF to the option `--format`, which `check` otherwise shares with `explore`.
 fn with_sarif(format: clap::Arg) -> clap::Arg {
     let formats = [Format::Sarif].into_iter().chain(Format::with_runs());
-    format.value_parser(Format::among(formats))
+    format.value_parser(Format::parser(formats))
 }
 
 /// Mentions ranges in the help for `--const`, because only `check` takes them.
@@ -86,18 +91,20 @@ pub struct QuestionOptions {
 }
 
 /// Runs `watershed check`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut asking =
-        Asking::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
-    asking.checker = arguments.property.iter().fold(asking.checker, Checker::property);
-    asking.checker = asking.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
+pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Error> {
+    let mut request =
+        CheckRequest::new("check", &arguments.program, &arguments.question, Plan::CHECK, session)?;
+    for name in &arguments.property {
+        request.checker = request.checker.property(name);
+    }
+    request.checker = request.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
 
-    let ranges = sizes::take_ranges(&mut asking.program.reading.constants)?;
-    if ranges.is_empty() { asking.answer(session) } else { sizes::answer(asking, ranges, session) }
+    let ranges = sizes::take_ranges(&mut request.program.reading.constants)?;
+    if ranges.is_empty() { request.run(session) } else { sizes::run(request, ranges, session) }
 }
 
 /// A command line of `check` or `explore` with valid options.
-pub(super) struct Asking<'a> {
+pub(super) struct CheckRequest<'a> {
     pub command: &'a str,
     /// The program, with the limits on faults.
     pub program: ProgramOptions,
@@ -106,12 +113,13 @@ pub(super) struct Asking<'a> {
     pub plan: Plan,
     pub budget: Budget,
     pub checker: Checker,
-    shape: Option<Shape>,
-    /// The size that `program` and `checker` have, if `--const` has a range.
+    /// `None` unless the search is distributed.
+    topology: Option<Topology>,
+    /// If `--const` has a range, the position in it that `program` and `checker` are set to.
     sizes: Option<Sizes>,
 }
 
-impl<'a> Asking<'a> {
+impl<'a> CheckRequest<'a> {
     /// Reads the options. Returns an error if one is invalid.
     pub fn new(
         command: &'a str,
@@ -121,39 +129,55 @@ impl<'a> Asking<'a> {
         session: &mut Session,
     ) -> Result<Self, Error> {
         let program = question.faults.apply(program)?;
-        let (limits, shape) = both(question.limits.limits(), question.cluster.shape())?;
-        if shape.as_ref().is_some_and(|shape| shape.process > 0) {
+        let (limits, topology) = both(question.limits.limits(), question.cluster.topology())?;
+        if topology.as_ref().is_some_and(|topology| topology.process > 0) {
             // Process 0 prints the warnings and the answer.
             session.verbosity = Verbosity::Quiet;
             session.request.format = Format::Text;
             session.request.denied.clear();
         }
+
         let budget = session.budget(&limits);
         let checker = Checker { limits, ..session.checker(&program) };
-        Ok(Asking { command, program, question, plan, budget, checker, shape, sizes: None })
+        Ok(CheckRequest {
+            command,
+            program,
+            question,
+            plan,
+            budget,
+            checker,
+            topology,
+            sizes: None,
+        })
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
-    pub fn answer(&self, session: &mut Session) -> Result<Exit, Error> {
+    pub fn run(&self, session: &mut Session) -> Result<Exit, Error> {
         let subject = session.accept(self.checker.load()?)?;
-        if subject.open.is_some() && (self.question.checkpoint.is_asked() || self.shape.is_some()) {
+        let has_unknown_inputs = subject.open.is_some();
+        if has_unknown_inputs && self.needs_single_search() {
             let message =
                 "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
-            return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message)
-                .help("give the values with `--valuation`")
-                .into());
+            let help = "give the values with `--valuation`";
+            return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message).help(help).into());
         }
-        let cluster = match self.role(&subject.model, session)? {
-            Role::Answers(cluster) => cluster,
-            Role::Ended(exit) => return Ok(exit),
+
+        let backend = match self.start_backend(&subject.model, session)? {
+            ProcessRole::Leader(backend) => backend,
+            ProcessRole::Finished(exit) => return Ok(exit),
         };
-        let mut host = CommandHost { asking: self, watch: session.progress(), session, cluster };
+        let mut host = CommandHost::new(self, backend, session);
         let decided = self.checker.decide(&subject, self.plan, &self.budget, &mut host);
-        let CommandHost { cluster, watch, .. } = host;
-        drop(watch);
-        let exit = decided.and_then(|decided| show(self, decided, session));
-        cluster.finish(*exit.as_ref().unwrap_or(&Exit::Wrong));
-        exit
+        let backend = host.finish();
+
+        let result = decided.and_then(|decided| show(self, decided, session));
+        backend.finish(result.as_ref().copied().unwrap_or(Exit::Invalid));
+        result
+    }
+
+    /// Returns whether the search is saved or distributed, which works only for a single instance.
+    fn needs_single_search(&self) -> bool {
+        self.question.checkpoint.is_enabled() || self.topology.is_some()
     }
 
     /// Reports warnings, except those that a smaller size had too.
@@ -164,21 +188,24 @@ impl<'a> Asking<'a> {
         session.report(sources, &warnings);
     }
 
-    /// Returns who makes the searches: this process with its checkpoints, or several workers.
-    fn role(&self, model: &Model, session: &mut Session) -> Result<Role, Error> {
-        // Limits may change between two runs, except `max_facts`, which changes what a local step
-        // derives.
-        let Asking { command, budget: Budget { max_facts, .. }, .. } = self;
+    /// Opens the checkpoint or joins the other processes, if the options ask for that.
+    fn start_backend(&self, model: &Model, session: &mut Session) -> Result<ProcessRole, Error> {
+        // A key has the settings that must match in order to resume or share a search. The only
+        // limit among them is `max_facts`, because it changes what a local step derives.
+        let command = self.command;
+        let max_facts = self.budget.max_facts;
         let plan = self.checker.plan(self.plan);
-        let asked =
-            format!("{command} {:?} {plan:?} {max_facts}", self.checker.problem(model)?.goals);
-        let checkpoints = self.question.checkpoint.open(&asked, model, self.shape.is_some())?;
-        session.output().checkpoints.clone_from(&checkpoints);
-        let asked =
+        let goals = self.checker.problem(model)?.goals;
+        let checkpoint_key = format!("{command} {goals:?} {plan:?} {max_facts}");
+        let cluster_key =
             format!("{command} {:?} {} {max_facts}", plan.max_method, plan.search.reductions);
-        match &self.shape {
-            Some(shape) => join(shape, model, &asked, &self.budget, session),
-            None => Ok(Role::Answers(Cluster::Alone(checkpoints))),
+
+        let checkpoints =
+            self.question.checkpoint.open(&checkpoint_key, model, self.topology.is_some())?;
+        session.output().checkpoints.clone_from(&checkpoints);
+        match &self.topology {
+            Some(topology) => join(topology, model, &cluster_key, &self.budget, session),
+            None => Ok(ProcessRole::Leader(SearchBackend::Local(checkpoints))),
         }
     }
 }
@@ -186,30 +213,47 @@ impl<'a> Asking<'a> {
 /// What a command adds to a check: a progress line, checkpoints, other machines, and early answers
 /// for the watchdog.
 struct CommandHost<'a> {
-    asking: &'a Asking<'a>,
+    request: &'a CheckRequest<'a>,
     session: &'a mut Session,
-    watch: Box<dyn FnMut(Progress)>,
-    cluster: Cluster,
+    show_progress: Box<dyn FnMut(Progress)>,
+    backend: SearchBackend,
+}
+
+impl<'a> CommandHost<'a> {
+    fn new(
+        request: &'a CheckRequest<'a>,
+        backend: SearchBackend,
+        session: &'a mut Session,
+    ) -> Self {
+        CommandHost { request, show_progress: session.progress(), session, backend }
+    }
+
+    /// Removes the progress line, so that the answer can be printed, and gives back the backend.
+    fn finish(self) -> SearchBackend {
+        self.backend
+    }
 }
 
 impl Watcher for CommandHost<'_> {
     fn progress(&mut self, progress: Progress) {
-        (self.watch)(progress);
+        (self.show_progress)(progress);
     }
 
-    fn counterexample(&mut self, answer: &Answer, text: &str, read: &Read) {
-        let (program, analysis) = readable(read, text);
-        let mut options = self.asking.program.clone();
-        options.reading.valuation = Some(text.to_string());
-        let names = [options.names(), options.shell_words()];
+    fn counterexample(&mut self, answer: &Answer, valuation: &str, read: &Read) {
+        let (program, analysis) = readable(read, valuation);
+        let mut options = self.request.program.clone();
+        options.reading.valuation = Some(valuation.to_string());
+
+        let files = options.names();
+        let shell_words = options.shell_words();
         let case = Case::new(
-            self.asking.command,
-            [&names[0], &names[1]],
+            self.request.command,
+            [&files, &shell_words],
             &read.sources,
             (program, analysis),
             answer,
         );
-        secure(self.asking, &case, self.session);
+        set_fallback(self.request, &case, self.session);
     }
 }
 
@@ -221,31 +265,46 @@ impl Host for CommandHost<'_> {
         plan: Plan,
         budget: &Budget,
     ) -> Result<Answer, Error> {
-        let CommandHost { asking, session, watch, cluster, .. } = self;
+        let CommandHost { request, session, show_progress, backend } = self;
         let checkpoints = session.output().checkpoints.clone();
-        let names = [asking.program.names(), asking.program.shell_words()];
+
+        let files = request.program.names();
+        let shell_words = request.program.shell_words();
         let on_interim = &mut |answer: &Answer| {
             let program = (&model.program, &model.analysis);
             let case =
-                Case::new(asking.command, [&names[0], &names[1]], &model.sources, program, answer);
+                Case::new(request.command, [&files, &shell_words], &model.sources, program, answer);
             // One size that holds says nothing about the rest of a range.
-            if asking.sizes.is_none() || !case.is_verified() {
-                secure(asking, &case, session);
+            if request.sizes.is_none() || !case.is_verified() {
+                set_fallback(request, &case, session);
             }
         };
-        let context =
-            Context { budget, storage: cluster.storage(), watch, on_interim: Some(on_interim) };
+        let context = Context {
+            budget,
+            storage: backend.storage(),
+            watch: show_progress,
+            on_interim: Some(on_interim),
+        };
         let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
-        let rests_on_file = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
-        let file = &asking.question.checkpoint;
-        let answer = if rests_on_file { resumed(decide) } else { Some(decide()) };
-        let answer = answer.ok_or_else(|| file.not_resumed("its contents are inconsistent"))?;
-        session.report_without_span(&cluster.diagnostics());
+
+        let checkpoint_options = &request.question.checkpoint;
+        let is_resuming = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
+        let answer = if is_resuming {
+            tracing::info!("resuming the search from its checkpoint");
+            try_resume(decide)
+                .ok_or_else(|| checkpoint_options.resume_error("its contents are inconsistent"))?
+        } else {
+            decide()
+        };
+        session.report_without_span(&backend.diagnostics());
+
         if let Some(checkpoints) = &checkpoints {
+            // Keep the file if the same command could get further with greater limits.
             if budget.check().is_err() || answer.as_ref().is_ok_and(Answer::needs_greater_limits) {
                 checkpoints.note_cut();
             }
-            session.report_without_span(file.close(checkpoints)?.as_slice());
+            let warning = checkpoint_options.close(checkpoints)?;
+            session.report_without_span(warning.as_slice());
         }
         answer.map_err(|failure| Error::with_failing_run(model, &failure))
     }

@@ -3,9 +3,10 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::GraphOptions;
-use crate::session::options::{ProgramOptions, ResourceOptions};
+use crate::session::limits::ResourceOptions;
+use crate::session::options::ProgramOptions;
 use analysis::dot::to_dot;
 use report::document::Document;
 use serde::Serialize;
@@ -16,7 +17,7 @@ use watershed::view::classification;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
-pub struct Arguments {
+pub struct ClassifyArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -26,30 +27,34 @@ pub struct Arguments {
 }
 
 /// Runs `watershed classify`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.budget(session)?;
+pub fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
+    arguments.resources.enforce(session)?;
+
     // The class does not depend on the values of unknown inputs.
-    let model = session.accept(session.checker(&arguments.program).load()?)?.model;
+    let subject = session.checker(&arguments.program).load()?;
+    let model = session.accept(subject)?.model;
     session.report(&model.sources, &model.analysis.warnings(&model.program));
-    Ok(session.answer(&Classified(arguments.program.names(), model)))
+    Ok(session.print_answer(&ClassifyAnswer { files: arguments.program.names(), model }))
 }
 
-/// The names of the files, and their program.
-struct Classified(Vec<String>, Model);
+struct ClassifyAnswer {
+    files: Vec<String>,
+    model: Model,
+}
 
-impl Answer for Classified {
+impl CommandAnswer for ClassifyAnswer {
     fn exit(&self) -> Exit {
         Exit::Yes
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        classification::document(&self.1.program, &self.1.sources, &self.1.analysis)
+        classification::document(&self.model.program, &self.model.sources, &self.model.analysis)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let Classified(files, Model { sources, program, analysis }) = self;
+        let Model { sources, program, analysis } = &self.model;
         ClassificationObject::new(
-            files.clone(),
+            self.files.clone(),
             program,
             sources,
             analysis,
@@ -59,6 +64,6 @@ impl Answer for Classified {
     }
 
     fn graph(&self) -> Option<String> {
-        Some(to_dot(&self.1.program, &self.1.analysis.dependencies))
+        Some(to_dot(&self.model.program, &self.model.analysis.dependencies))
     }
 }

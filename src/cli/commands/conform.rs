@@ -2,20 +2,23 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
-use crate::session::options::{FaultOptions, RunLimitOptions, SourceOptions, parsed};
+use crate::session::limits::RunLimitOptions;
+use crate::session::options::{FaultOptions, ProgramOptions, SourceOptions, collect_errors};
 use conform::json::ConformObject;
 use conform::log::Log;
 use conform::question::{Conformance, Failure, conform, violation_in_order};
 use conform::view::{ConformCase, document};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
+use dedalus::program::{Program, Property};
 use dedalus::syntax::load::{Input, read_text};
 use report::document::Document;
 use semantics::log::{LoggedStep, Options};
 use serde::Serialize;
 use std::ffi::OsString;
+use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use watershed::Error;
 use watershed::error::both;
@@ -25,14 +28,15 @@ use watershed::load::Subject;
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "A line of the log is a JSON object for one step of a node:\n  \
-    {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"holds\": [\"seen(1)\"], \"sent\": [\"ack(#b, 1)\"]}\n\n\
+    {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"holds\": [\"seen(1)\"], \
+    \"sent\": [\"ack(#b, 1)\"]}\n\n\
     `holds` describes the state that the step reads, before its own writes with `@next`.\n\n\
     Examples:\n  \
     watershed conform program.ded log.ndjson\n  \
     watershed conform --complete program.ded log.ndjson\n  \
     watershed conform --complete --logged timers,sends program.ded log.ndjson\n  \
     watershed conform --complete --duplications 100 program.ded log.ndjson")]
-pub struct Arguments {
+pub struct ConformArguments {
     #[command(flatten)]
     source: SourceOptions,
     /// The log, with one JSON object per line; `-` reads standard input
@@ -49,7 +53,13 @@ pub struct Arguments {
     complete: bool,
     /// The log has every timer that fired (`timers`), every message that a logged step sent
     /// (`sends`), or both
-    #[arg(long, help_heading = None, value_name = "KINDS", value_delimiter = ',', value_parser = ["timers", "sends"])]
+    #[arg(
+        long,
+        help_heading = None,
+        value_name = "KINDS",
+        value_delimiter = ',',
+        value_parser = ["timers", "sends"]
+    )]
     logged: Vec<String>,
     /// The whole log is in chronological order. By default, only each node's own lines are
     #[arg(long, help_heading = None)]
@@ -57,85 +67,106 @@ pub struct Arguments {
 }
 
 /// Runs `watershed conform`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let given = arguments.source.options();
-    let names = given.names();
-    if arguments.log == "-" && given.files.iter().any(|file| file == "-") {
+pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, Error> {
+    let options = arguments.source.options();
+    let names = options.names();
+    if arguments.log == "-" && options.files.iter().any(|file| file == "-") {
         let message =
             "`-` stands for both the program and the log, but there is only one standard input";
-        return Err(Diagnostic::new(codes::USAGE, message)
-            .help("name a file for one of them")
-            .into());
+        let help = "name a file for one of them";
+        return Err(Diagnostic::new(codes::USAGE, message).help(help).into());
     }
-    let settings =
-        both(parsed(|wrong| arguments.limits.parse(wrong)), arguments.faults.apply(&given));
-    let ((limits, mut options), (log_name, log)) =
-        both(settings, read_log(&arguments.log, session))?;
+
+    // Report the mistakes in the options and in the log together.
+    let limits = collect_errors(|errors| arguments.limits.parse(errors));
+    let settings = both(limits, arguments.faults.apply(&options));
+    let (settings, (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
+    let (limits, mut options) = settings;
     let budget = session.budget(&limits);
+
     options.reading.symbols = log.symbols();
-    let mut subject = Subject::closed(session.checker(&options).read()?)?;
-    // The log can refer to a relation that no rule reads, such as a reply to a client.
-    subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
-    let model = session.accept(subject)?.runnable()?;
-    let program = &model.program;
-    let steps = log.steps(program).map_err(|wrong| Error::new(&log.sources, wrong))?;
+    let Model { program, sources, .. } = &load_program(&options, session)?;
+    let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
     session.report_without_span(log.emptiness().as_slice());
-    let which = Options {
+
+    let log_options = Options {
         ordered: arguments.ordered,
         complete: arguments.complete,
         has_inputs: log.has_inputs(),
         has_timers: arguments.logged.iter().any(|kind| kind == "timers"),
         has_sends: arguments.logged.iter().any(|kind| kind == "sends"),
     };
-    let answer = conform(program, &steps, which, &budget, &mut session.progress());
+    let answer = conform(program, &steps, log_options, &budget, &mut session.progress());
     let answer = answer.map_err(|failure| {
-        Error::new(&model.sources, [failure_diagnostic(&failure, &steps, &log_name)])
+        Error::new(sources, [failure_diagnostic(&failure, &steps, &log_name)])
     })?;
     if let Conformance::Accepted(run) = &answer.result
-        && let Some((logged, property)) = violation_in_order(program, &steps, which, run, &budget)
+        && let Some((index, property)) =
+            violation_in_order(program, &steps, log_options, run, &budget)
     {
-        let message = format!(
-            "in the order of its lines, the log violates `{}`",
-            program.show_property(&property)
-        );
-        let finding = Diagnostic::at(
-            codes::ORDER_VIOLATES,
-            steps[logged].lines[0].1,
-            message,
-            "up to this step",
-        );
-        let help = "if the lines of all nodes are in chronological order, add `--ordered`, which answers `violated`";
-        session.report(&log.sources, &[finding.help(help)]);
+        session.report(&log.sources, &[order_warning(program, &property, &steps[index])]);
     }
-    if let Some(instance) = answer.run().and_then(|run| run.instance.clone()) {
-        options.reading.instance = Some(instance);
-        options.reading.nodes = None;
-    }
-    // `--instance` cannot be combined with a valuation, and it would replace a symbol that has the
-    // name of a constant.
-    let reading = &options.reading;
-    let is_ambiguous = reading.symbols.iter().any(|symbol| program.constant_names.contains(symbol));
-    let is_replayable = reading.instance.is_none() || reading.valuation.is_none() && !is_ambiguous;
-    let shell_words = is_replayable.then(|| options.shell_words());
+
+    let instance = answer.run().and_then(|run| run.instance.clone());
+    let shell_words = replay_arguments(options, instance, program);
     let case = ConformCase {
         files: &names,
         log: &log_name,
         sources: &log.sources,
         shell_words: shell_words.as_deref(),
         program,
-        options: which,
+        options: log_options,
         steps: &steps,
         answer: &answer,
     };
-    Ok(session.answer(&case))
+    Ok(session.print_answer(&case))
 }
 
-impl Answer for ConformCase<'_> {
+fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<Model, Error> {
+    let mut subject = Subject::closed(session.checker(options).read()?)?;
+    // The log can refer to a relation that no rule reads, such as a reply to a client.
+    subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
+    session.accept(subject)?.runnable()
+}
+
+/// Returns the warning for an accepted log that would violate `property` with `--ordered`.
+fn order_warning(program: &Program, property: &Property, step: &LoggedStep) -> Diagnostic {
+    let property = program.show_property(property);
+    let message = format!("in the order of its lines, the log violates `{property}`");
+    let help = "if the lines of all nodes are in chronological order, add `--ordered`, \
+                which answers `violated`";
+    let (_, span) = step.lines[0];
+    Diagnostic::at(codes::ORDER_VIOLATES, span, message, "up to this step").help(help)
+}
+
+/// Returns the arguments that pass the program to `replay`, with the `instance` that has the inputs
+/// of the log. Returns `None` if no command line can express that.
+fn replay_arguments(
+    mut options: ProgramOptions,
+    instance: Option<String>,
+    program: &Program,
+) -> Option<Vec<String>> {
+    let reading = &mut options.reading;
+    if instance.is_some() {
+        reading.instance = instance;
+        reading.nodes = None;
+    }
+
+    // `--instance` cannot be combined with a valuation, and it would replace a symbol that has the
+    // name of a constant.
+    let is_ambiguous = reading.symbols.iter().any(|symbol| program.constant_names.contains(symbol));
+    if reading.instance.is_some() && (reading.valuation.is_some() || is_ambiguous) {
+        return None;
+    }
+    Some(options.shell_words())
+}
+
+impl CommandAnswer for ConformCase<'_> {
     fn exit(&self) -> Exit {
         match self.answer.result {
             Conformance::Accepted(_) => Exit::Yes,
             Conformance::Violated { .. } | Conformance::Refused { .. } => Exit::No,
-            Conformance::Open { bound, .. } => Exit::at(bound),
+            Conformance::Open { bound, .. } => Exit::at_limit(bound),
         }
     }
 
@@ -154,14 +185,15 @@ impl Answer for ConformCase<'_> {
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.
 fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -> Diagnostic {
-    let mut finding = watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
+    let mut diagnostic =
+        watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
-        finding = finding.help(format!(
+        diagnostic = diagnostic.help(format!(
             "to replay it with the inputs of the log, add --instance {}",
             escape::shell(instance)
         ));
     }
-    finding.help(match failure.logged {
+    diagnostic.help(match failure.logged {
         Some(logged) => {
             format!("the last step is that of line {} of {log_name}", steps[logged].line())
         }
@@ -171,7 +203,7 @@ fn failure_diagnostic(failure: &Failure, steps: &[LoggedStep], log_name: &str) -
     })
 }
 
-/// Reads the log, and reports its warnings.
+/// Reads the log, reports its warnings, and returns it with the name of its file.
 fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, Log), Error> {
     let (name, text) = read_text(&Input::from_argument(argument))?;
     let log = Log::read(&name, &text)?;

@@ -1,21 +1,26 @@
 //! `watershed coordinate`: the cheapest coordination that makes a program confluent.
+//!
+//! [`blazes::coordinate`] searches for it. The answer compares it with the *full* rewrite P(S) of
+//! Marczak et al., which coordinates every negation and aggregate.
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
-use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
+use crate::session::limits::LimitOptions;
+use crate::session::options::{FaultOptions, ProgramOptions};
 use analysis::Analysis;
 use blazes::coordinate;
 use blazes::coordinate::answer::CoordinateCase;
 use blazes::coordinate::json::CoordinateObject;
 use blazes::coordinate::rewrite::{Plan, rewrite};
-use blazes::coordinate::{PlanResult, Prices, view};
+use blazes::coordinate::{Answered, PlanResult, Prices, view};
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, resolve, unsupported};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
+use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::{Input, read_text};
 use report::document::{Document, Headline};
 use semantics::budget::Bound;
@@ -35,11 +40,11 @@ use watershed::load::Subject;
     watershed coordinate program.ded\n  \
     watershed coordinate --aim 'total(#r, 10)' program.ded\n  \
     watershed coordinate -o coordinated.ded program.ded")]
-pub struct Arguments {
+pub struct CoordinateArguments {
     #[command(flatten)]
     program: ProgramOptions,
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([Format::Html]))]
+    #[arg(long, default_value = "text", value_parser = Format::parser([Format::Html]))]
     format: Format,
     #[command(flatten)]
     faults: FaultOptions,
@@ -63,62 +68,49 @@ pub struct Arguments {
 }
 
 /// Runs `watershed coordinate`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let (limits, prices, faults) = parsed(arguments)?;
+    let (limits, prices, faults) = parse_options(arguments)?;
     let budget = session.budget(&limits);
-    session.gap = Some(&unsupported::COORDINATE);
-    let resolving = resolve::Options { faults, ..session.resolving(&arguments.program) };
-    let (read, trees) = read_trees(&arguments.program.inputs(), &resolving);
-    let Model { sources, program, analysis } =
-        session.accept(Subject::closed(read)?)?.runnable()?;
-    let wanted = aims(arguments, &program)?;
+
+    session.unsupported = Some(&unsupported::COORDINATE);
+    let resolve_options =
+        resolve::Options { faults, ..session.resolve_options(&arguments.program) };
+    let (read, trees) = read_trees(&arguments.program.inputs(), &resolve_options);
+    let model = session.accept(Subject::closed(read)?)?.runnable()?;
+    let Model { sources, program, analysis } = &model;
+    let aims = parse_aims(&arguments.aim, program)?;
+
     let options = limits.instance();
-    let mut watch = session.progress();
+    let mut progress = session.progress();
     let answered = if arguments.full {
-        coordinate::as_it_is(&program, &analysis, &budget, options, &mut watch)
+        coordinate::as_it_is(program, analysis, &budget, options, &mut progress)
     } else {
-        coordinate::coordinate(
-            &program,
-            &analysis,
-            &trees,
-            (prices, &wanted),
-            &budget,
-            options,
-            &mut watch,
-        )
+        let goal = (prices, aims.as_slice());
+        coordinate::coordinate(program, analysis, &trees, goal, &budget, options, &mut progress)
     };
-    let full = match &answered {
-        Ok(answered)
-            if arguments.full
-                || (!matches!(answered.outcome, PlanResult::Unneeded)
-                    && budget.check().is_ok()) =>
-        {
-            coordinate::full(&program, &analysis, &trees, &budget, options, &mut watch)
-        }
-        _ => None,
+    let answered = answered.map_err(|error| Error::failing_rule(sources, program, &error))?;
+
+    let needs_coordination = !matches!(answered.outcome, PlanResult::Unneeded);
+    let full = if arguments.full || (needs_coordination && budget.check().is_ok()) {
+        coordinate::full(program, analysis, &trees, &budget, options, &mut progress)
+    } else {
+        None
     };
-    drop(watch);
-    let answered = answered.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
+    drop(progress);
     if arguments.full && full.is_none() {
         let message = "the program has no stratified model, so there is no rewrite P(S)";
-        let finding = Diagnostic::new(codes::NO_STRATIFIED_MODEL, message);
-        return Err(finding
-            .help("without `--full`, `coordinate` also tries other coordination")
-            .into());
+        let help = "without `--full`, `coordinate` also tries other coordination";
+        return Err(Diagnostic::new(codes::NO_STRATIFIED_MODEL, message).help(help).into());
     }
+
     let shell_words = arguments.program.shell_words();
-    let is_replaced =
-        arguments.program.reading.nodes.is_some() || arguments.program.compare.is_some();
-    let unchanged = match &sources.files().map(|(_, file)| &file.text).collect::<Vec<_>>()[..] {
-        [only] if !is_replaced => (*only).clone(),
-        _ => rewrite(&program, &trees, &answered.channels, &Plan::Nothing).text,
-    };
+    let unchanged = uncoordinated_text(&arguments.program, &model, &trees, &answered);
     let mut case = CoordinateCase {
         files: &names,
         shell_words: &shell_words,
-        sources: &sources,
-        program: &program,
+        sources,
+        program,
         class: analysis.classification.class,
         prices,
         answered: &answered,
@@ -127,100 +119,143 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         wants_full: arguments.full,
         unchanged: &unchanged,
     };
-    case.limits = case
-        .chosen()
-        .map(|chosen| coordinate::limits(&program, &chosen.trial, &budget, options))
-        .unwrap_or_default();
-    if let Some(loss) = coordinate::answer::loss(&case) {
-        let warning = Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss);
-        session.report_without_span(&[
-            warning.help("`--omissions 1` looks for a plan that survives it")
-        ]);
+    if let Some(chosen) = case.chosen() {
+        case.limits = coordinate::limits(program, &chosen.trial, &budget, options);
     }
-    let file = arguments.output_file.as_ref().filter(|_| arguments.format != Format::Html);
-    if let Some((path, text)) = file.zip(case.text()) {
+    Ok(conclude(arguments, &CoordinateAnswer { case, analysis }, session))
+}
+
+/// Warns if the plan costs fault tolerance, writes the coordinated program, and prints the answer.
+fn conclude(
+    arguments: &CoordinateArguments,
+    answer: &CoordinateAnswer<'_>,
+    session: &mut Session,
+) -> Exit {
+    if let Some(loss) = coordinate::answer::loss(&answer.case) {
+        let warning = Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss)
+            .help("`--omissions 1` looks for a plan that survives it");
+        session.report_without_span(&[warning]);
+    }
+    if arguments.format != Format::Html
+        && let Some(path) = &arguments.output_file
+        && let Some(text) = answer.case.text()
+    {
         session.write_file(path, text);
     }
-    Ok(session.answer(&Coordinated(case, &analysis)))
+    session.print_answer(answer)
+}
+
+/// Returns the original program as a single text. If possible, that is the user's file as it is.
+fn uncoordinated_text(
+    options: &ProgramOptions,
+    model: &Model,
+    trees: &[Ast],
+    answered: &Answered,
+) -> String {
+    let overrides_declarations = options.reading.nodes.is_some() || options.compare.is_some();
+    let texts: Vec<&String> = model.sources.files().map(|(_, file)| &file.text).collect();
+    match texts[..] {
+        [text] if !overrides_declarations => text.clone(),
+        _ => rewrite(&model.program, trees, &answered.channels, &Plan::Nothing).text,
+    }
 }
 
 /// Parses the options. The error names all that are invalid.
-fn parsed(arguments: &Arguments) -> Result<(Limits, Prices, resolve::Faults), Error> {
-    let mut wrong = Vec::new();
-    let limits = arguments.limits.parse(&mut wrong);
-    let prices = arguments
-        .prices
-        .as_ref()
-        .and_then(|path| read_prices(path).map_err(|error| wrong.push(*error)).ok());
-    let faults = arguments.faults.limits().map_err(|more| wrong.extend(more)).unwrap_or_default();
-    let reading = &arguments.program.reading;
-    if reading.instance.is_some() || reading.valuation.is_some() {
-        let message = "`coordinate` does not accept `--instance` and `--valuation`, because it rewrites the files";
-        wrong.push(
-            Diagnostic::new(codes::USAGE, message)
-                .help("write the facts into a file of the program"),
-        );
+fn parse_options(
+    arguments: &CoordinateArguments,
+) -> Result<(Limits, Prices, resolve::Faults), Error> {
+    let mut errors = Vec::new();
+    let limits = arguments.limits.parse(&mut errors);
+
+    let mut prices = Prices::default();
+    if let Some(path) = &arguments.prices {
+        match read_prices(path) {
+            Ok(custom) => prices = custom,
+            Err(error) => errors.push(*error),
+        }
     }
-    Error::if_any(wrong)?;
-    Ok((limits, prices.unwrap_or_default(), faults))
-}
-
-/// Returns the facts after `--aim`, as answers write them.
-fn aims(arguments: &Arguments, program: &Program) -> Result<Vec<String>, Error> {
-    let shown = |text| {
-        parse_fact(program, "--aim", text, None)
-            .map(|fact| program.show_fact(fact.node, &fact.fact))
+    let faults = match arguments.faults.limits() {
+        Ok(faults) => faults,
+        Err(fault_errors) => {
+            errors.extend(fault_errors);
+            resolve::Faults::default()
+        }
     };
-    arguments.aim.iter().map(|text| Ok(shown(text)?)).collect()
+    arguments.program.reading.reject_replaced_facts("coordinate", &mut errors);
+
+    Error::if_any(errors)?;
+    Ok((limits, prices, faults))
 }
 
-/// The answer, and the analysis of the original program.
-struct Coordinated<'a>(CoordinateCase<'a>, &'a Analysis);
+/// Returns the facts after `--aim` in their canonical spelling, so that they can be compared as
+/// text.
+fn parse_aims(texts: &[String], program: &Program) -> Result<Vec<String>, Error> {
+    let mut aims = Vec::new();
+    for text in texts {
+        let aim = parse_fact(program, "--aim", text, None)?;
+        aims.push(program.show_fact(aim.node, &aim.fact));
+    }
+    Ok(aims)
+}
 
-impl Answer for Coordinated<'_> {
+struct CoordinateAnswer<'a> {
+    case: CoordinateCase<'a>,
+    /// The analysis of the original program.
+    analysis: &'a Analysis,
+}
+
+impl CoordinateAnswer<'_> {
+    /// Returns whether a signal ended the check of the original program, the search for a plan, or
+    /// the check of the full rewrite.
+    fn is_interrupted(&self) -> bool {
+        let CoordinateCase { answered, full, .. } = self.case;
+        let bound_of_full = full.and_then(|full| full.trial.failure.as_ref()?.bound());
+        answered.before.basis == Basis::Bound(Bound::Interrupt)
+            || matches!(answered.outcome, PlanResult::NotFound(Some(Bound::Interrupt)))
+            || bound_of_full == Some(Bound::Interrupt)
+    }
+}
+
+impl CommandAnswer for CoordinateAnswer<'_> {
     fn exit(&self) -> Exit {
-        let (case, interrupt) = (&self.0, Some(Bound::Interrupt));
-        let is_interrupted = matches!(case.answered.outcome, PlanResult::NotFound(bound) if bound == interrupt)
-            || case.full.and_then(|full| full.trial.failure.as_ref()?.bound()) == interrupt
-            || case.answered.before.basis == Basis::Bound(Bound::Interrupt);
-        match case.verdict() {
+        match self.case.verdict() {
             CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,
-            _ if is_interrupted => Exit::Interrupted,
+            _ if self.is_interrupted() => Exit::Interrupted,
             _ => Exit::Inconclusive,
         }
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        view::document(&self.0, Some(self.1))
+        view::document(&self.case, Some(self.analysis))
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        CoordinateObject::new(&self.0, diagnostics, statistics)
+        CoordinateObject::new(&self.case, diagnostics, statistics)
     }
 
     fn headline(&self) -> Headline {
-        view::headline(&self.0)
+        view::headline(&self.case)
     }
 
     fn text(&self, _: &Session) -> Option<String> {
-        Some(view::program(&self.0))
+        Some(view::program(&self.case))
     }
 
     fn search_statistics(&self) -> SearchStatistics {
-        self.0.answered.before.known.statistics
+        self.case.answered.before.known.statistics
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(self.0.sources)
+        Some(self.case.sources)
     }
 }
 
 fn read_prices(path: &Path) -> Result<Prices, Box<Diagnostic>> {
-    let wrong = |why: String| {
-        Box::new(Diagnostic::new(codes::BAD_PRICES, format!("`{}`: {why}", path.display())).help(
-            "give whole numbers for any of `messages`, `rounds` and `waits`, such as `rounds = 10`",
-        ))
-    };
     let (_, text) = read_text(&Input::Path(path.to_path_buf()))?;
-    toml::from_str(&text).map_err(|error| wrong(error.message().to_string()))
+    toml::from_str(&text).map_err(|error| {
+        let message = format!("`{}`: {}", path.display(), error.message());
+        let help =
+            "give whole numbers for any of `messages`, `rounds` and `waits`, such as `rounds = 10`";
+        Box::new(Diagnostic::new(codes::BAD_PRICES, message).help(help))
+    })
 }

@@ -2,9 +2,10 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
-use crate::session::options::{LimitOptions, ProgramOptions, ReadingOptions};
+use crate::session::limits::LimitOptions;
+use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::unsupported;
 use report::document::Document;
@@ -22,7 +23,7 @@ use watershed::json::{DiagnosticObject, EquivObject, Statistics};
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: watershed equiv old.ded -- new.ded")]
-pub struct Arguments {
+pub struct EquivArguments {
     /// Files that make up the first program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     first: Vec<OsString>,
@@ -41,9 +42,10 @@ pub struct Arguments {
 }
 
 /// Runs `watershed equiv`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Error> {
     Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
-    session.gap = Some(&unsupported::EQUIV);
+
+    session.unsupported = Some(&unsupported::EQUIV);
     let programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
         files: files.clone(),
         compare: arguments.compare.clone(),
@@ -51,9 +53,11 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     });
     let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
+
     let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
     let mut sides: [Model; 2] = both(first, second)?.into();
     align(&mut sides).map_err(|why| not_comparable(&why))?;
+
     let compared = compare(&sides, &budget, limits.instance(), &mut session.progress());
     let compared = compared.map_err(|(side, error)| {
         Error::failing_rule(&sides[side].sources, &sides[side].program, &error)
@@ -64,18 +68,18 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         sides,
         compared,
     };
-    Ok(session.answer(&case))
+    Ok(session.print_answer(&case))
 }
 
 /// Returns an error for an option after `--`, where all words are files. Returns `None` if there is
 /// a file with that name.
 fn misplaced_option(word: &OsStr) -> Option<Diagnostic> {
-    let shown = word.to_string_lossy();
-    if shown == "-" || !shown.starts_with('-') || Path::new(word).exists() {
+    let text = word.to_string_lossy();
+    if text == "-" || !text.starts_with('-') || Path::new(word).exists() {
         return None;
     }
     let message =
-        format!("expected a file of the second program after `--`, found the option `{shown}`");
+        format!("expected a file of the second program after `--`, found the option `{text}`");
     let help = "write options before `--`: `watershed equiv --compare r old.ded -- new.ded`";
     Some(Diagnostic::new(codes::USAGE, message).help(help))
 }
@@ -85,12 +89,12 @@ fn not_comparable(why: &NotComparable) -> Diagnostic {
         .help("name the relations to compare: `--compare r,s`")
 }
 
-impl Answer for EquivCase {
+impl CommandAnswer for EquivCase {
     fn exit(&self) -> Exit {
         match self.compared.comparison {
             Comparison::Same => Exit::Yes,
             Comparison::Different(_) => Exit::No,
-            Comparison::Open(bound) => Exit::at(bound),
+            Comparison::Open(bound) => Exit::at_limit(bound),
         }
     }
 
@@ -104,7 +108,9 @@ impl Answer for EquivCase {
 
     fn search_statistics(&self) -> SearchStatistics {
         let mut search = SearchStatistics::default();
-        self.compared.search.iter().for_each(|one| search.add(one));
+        for side in &self.compared.search {
+            search.add(side);
+        }
         search
     }
 }

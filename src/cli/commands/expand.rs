@@ -2,7 +2,8 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::options::{ProgramOptions, ReadingOptions, ResourceOptions};
+use crate::session::limits::ResourceOptions;
+use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::program::{Program, RuleKind};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
@@ -15,7 +16,7 @@ use watershed::load::Subject;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
-pub struct Arguments {
+pub struct ExpandArguments {
     /// Files that make up one program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     files: Vec<OsString>,
@@ -33,25 +34,37 @@ pub struct Arguments {
 }
 
 /// Runs `watershed expand`. All files become one program without includes.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.budget(session)?;
-    let Arguments { files, nodes, constants, include, .. } = arguments.clone();
+pub fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, Error> {
+    arguments.resources.enforce(session)?;
+
+    let ExpandArguments { files, nodes, constants, include, .. } = arguments.clone();
     let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };
     let options = ProgramOptions { files, compare: None, reading };
-    let (read, trees) = read_trees(&options.inputs(), &options.resolving());
+    let (read, trees) = read_trees(&options.inputs(), &options.resolve_options());
     // Unknown inputs are printed as they are.
     let Subject { model: Model { sources, program, .. }, warnings, .. } = Subject::new(read)?;
+
+    // This command prints only the warnings that `--deny` turns into failures.
     let denied: Vec<_> =
-        warnings.into_iter().filter(|finding| session.request.denies(finding.code)).collect();
+        warnings.into_iter().filter(|diagnostic| session.request.denies(diagnostic.code)).collect();
     session.report(&sources, &denied);
-    let mut items = outputs(&program, &trees);
+
+    let items = plain_items(&program, &trees);
+    let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
+    let text = print(&Ast { items, closing_comments, ..Ast::default() });
+    Ok(session.print_verbatim(&text, Exit::Yes))
+}
+
+/// Returns the items of all files, without shorthands and includes.
+fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let is_input =
         |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
-    items.extend(
-        promises::written_out(&trees, is_input)
-            .into_iter()
-            .filter(|item| !matches!(item.kind, ItemKind::Include(_))),
-    );
+    let mut items = Vec::from_iter(output_declaration(program, trees));
+    items.extend(promises::written_out(trees, is_input));
+    items.retain(|item| !matches!(item.kind, ItemKind::Include(_)));
+
+    // A key keeps a deduced relation local to each node. The plain program lacks that key, so the
+    // heads of its rules must name their location.
     let is_deduced = |id| {
         program
             .rules
@@ -59,29 +72,28 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
             .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive)
     };
     if program.keys.iter().any(|key| is_deduced(key.relation)) {
-        watershed::rewrite::locate_heads(&program, &mut items);
+        watershed::rewrite::locate_heads(program, &mut items);
     }
     watershed::rewrite::anonymize_singletons(&mut items);
-    let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
-    Ok(session.print_exactly(&print(&Ast { items, closing_comments, ..Ast::default() }), Exit::Yes))
+    items
 }
 
-/// Declares the outputs if the plain program would have others without a declaration.
-fn outputs(program: &Program, trees: &[Ast]) -> Vec<Item> {
+/// Returns an `output` declaration if the outputs are inferred, and the relations that shorthands
+/// generate could change the result of that inference.
+fn output_declaration(program: &Program, trees: &[Ast]) -> Option<Item> {
     let has_helpers = program.properties.iter().any(|property| property.promise.is_some())
         || trees.iter().any(|tree| !tree.helpers.is_empty());
-    if program.outputs_declared
-        || !program.asks_for_outcome()
-        || !has_helpers
-        || program.outputs.is_empty()
-    {
-        return Vec::new();
+    let has_inferred_outputs =
+        !program.outputs_declared && program.asks_for_outcome() && !program.outputs.is_empty();
+    if !has_helpers || !has_inferred_outputs {
+        return None;
     }
+
     let names = program.outputs.iter().map(|&output| {
         let relation = program.relation(output);
         Name { text: relation.name.clone(), span: relation.span }
     });
     let span = program.relation(program.outputs[0]).span;
     let kind = ItemKind::Declaration(Declaration::Output(names.collect()));
-    vec![Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false }]
+    Some(Item { kind, span, leading: Vec::new(), trailing: Vec::new(), spaced: false })
 }

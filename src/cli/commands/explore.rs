@@ -1,7 +1,7 @@
 //! `watershed explore`: all ultimate models of an instance, by exhaustive search.
 
 use crate::commands::Exit;
-use crate::commands::check::{Asking, QuestionOptions};
+use crate::commands::check::{CheckRequest, QuestionOptions};
 use crate::session::Session;
 use crate::session::options::ProgramOptions;
 use verify::Plan;
@@ -9,7 +9,7 @@ use watershed::Error;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]
-pub struct Arguments {
+pub struct ExploreArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -17,7 +17,7 @@ pub struct Arguments {
 }
 
 /// Runs `watershed explore`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    Asking::new("explore", &arguments.program, &arguments.question, Plan::EXPLORE, session)?
-        .answer(session)
+pub fn run(arguments: &ExploreArguments, session: &mut Session) -> Result<Exit, Error> {
+    let ExploreArguments { program, question } = arguments;
+    CheckRequest::new("explore", program, question, Plan::EXPLORE, session)?.run(session)
 }

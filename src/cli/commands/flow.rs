@@ -1,11 +1,12 @@
-//! `watershed flow`: the labels of a component graph, and where the graph needs coordination.
+//! `watershed flow`: labels the streams of a component graph with their possible anomalies, and
+//! finds where the graph needs coordination. The analysis is in [`blazes::flow`].
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::GraphOptions;
-use crate::session::options::LimitOptions;
+use crate::session::limits::LimitOptions;
 use blazes::flow::dot::to_dot;
 use blazes::flow::json::FlowObject;
 use blazes::flow::question::{Described, Examined, Read, Verdict, examine, read};
@@ -23,7 +24,7 @@ use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]
-pub struct Arguments {
+pub struct FlowArguments {
     /// YAML file that describes the components; `-` reads standard input
     #[arg(value_name = "FILE")]
     file: OsString,
@@ -38,36 +39,39 @@ pub struct Arguments {
 }
 
 /// The default of `--max-transitions`, for the search of one stream.
-const TRANSITIONS: usize = 1 << 21;
+const DEFAULT_MAX_TRANSITIONS: usize = 1 << 21;
 
 /// Runs `watershed flow`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Error> {
     let input = Input::from_argument(&arguments.file);
     let mut limits = arguments.limits.limits()?;
-    limits.max_transitions.get_or_insert(TRANSITIONS);
+    limits.max_transitions.get_or_insert(DEFAULT_MAX_TRANSITIONS);
     let budget = session.budget(&limits);
+
     let Read { sources, described, diagnostics } = read(&input, &arguments.include);
     let Some(described) = described else { return Err(Error::new(&sources, diagnostics)) };
     session.report(&sources, &diagnostics);
+
     let plan = Plan::CHECK.without_proofs().searching(limits.instance());
     let examined = examine(&described, &budget, plan, &mut session.progress());
     let examined = match (examined, &described) {
         (Ok(examined), _) => examined,
-        (Err(error), Described::Derived(white)) => {
-            return Err(Error::failing_rule(&sources, &white.program, &error));
+        (Err(error), Described::Derived(white_box)) => {
+            return Err(Error::failing_rule(&sources, &white_box.program, &error));
         }
         (Err(_), Described::Annotated(_)) => {
             unreachable!("internal error: a rule fails in a graph without rules")
         }
     };
     session.report(&sources, &examined.warnings(described.graph()));
-    let (files, is_verbose) =
-        (session.request.files.clone(), session.verbosity == Verbosity::Verbose);
-    Ok(session.answer(&Labelled { files, sources, described, examined, is_verbose }))
+
+    let files = session.request.files.clone();
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    Ok(session.print_answer(&FlowAnswer { files, sources, described, examined, is_verbose }))
 }
 
 /// A graph with its labels.
-struct Labelled {
+struct FlowAnswer {
     files: Vec<String>,
     sources: SourceMap,
     described: Described,
@@ -75,12 +79,12 @@ struct Labelled {
     is_verbose: bool,
 }
 
-impl Answer for Labelled {
+impl CommandAnswer for FlowAnswer {
     fn exit(&self) -> Exit {
         match self.examined.verdict() {
             Verdict::NoAnomaly => Exit::Yes,
             Verdict::Anomaly => Exit::No,
-            Verdict::Inconclusive(bound) => Exit::at(bound),
+            Verdict::Inconclusive(bound) => Exit::at_limit(bound),
         }
     }
 

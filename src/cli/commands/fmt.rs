@@ -3,10 +3,9 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::options::ResourceOptions;
+use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::escape;
-use dedalus::source::SourceFile;
 use dedalus::syntax::load::{Input, load_alone};
 use std::ffi::OsString;
 use std::path::Path;
@@ -14,7 +13,7 @@ use watershed::Error;
 
 /// The arguments of `watershed fmt`.
 #[derive(Debug, Clone, Args)]
-pub struct Arguments {
+pub struct FmtArguments {
     /// Files to format; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<OsString>,
@@ -31,41 +30,50 @@ pub struct Arguments {
 
 /// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are
 /// still formatted.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.budget(session)?;
-    let mut shown = String::new();
-    let mut differing = false;
-    let mut wrong = false;
+pub fn run(arguments: &FmtArguments, session: &mut Session) -> Result<Exit, Error> {
+    arguments.resources.enforce(session)?;
+
+    let mut output = String::new();
+    let mut has_unformatted = false;
+    let mut has_error = false;
     for argument in &arguments.files {
         let loaded = load_alone(&Input::from_argument(argument));
         session.report(&loaded.sources, &loaded.diagnostics);
-        let (Some((_, SourceFile { name, text, .. })), Some(formatted)) =
+        let (Some((_, file)), Some(formatted)) =
             (loaded.sources.files().next(), loaded.formatted())
         else {
-            wrong = true;
+            has_error = true;
             continue;
         };
+
+        let is_formatted = file.text == formatted;
         if arguments.check {
-            if *text != formatted {
-                differing = true;
-                shown.push_str(&format!("{}\n", escape::line(name)));
+            if !is_formatted {
+                has_unformatted = true;
+                output.push_str(&format!("{}\n", escape::line(&file.name)));
             }
         } else if !arguments.write || argument == "-" {
-            shown.push_str(&formatted);
-        } else if *text != formatted {
-            wrong |= !session.write_file(Path::new(argument), &formatted);
+            output.push_str(&formatted);
+        } else if !is_formatted {
+            let is_written = session.write_file(Path::new(argument), &formatted);
+            if !is_written {
+                has_error = true;
+            }
         }
     }
-    let exit = match (wrong, differing) {
-        (true, _) => Exit::Wrong,
-        (_, true) => Exit::No,
-        _ => Exit::Yes,
+
+    let exit = if has_error {
+        Exit::Invalid
+    } else if has_unformatted {
+        Exit::No
+    } else {
+        Exit::Yes
     };
-    let printed = session.print_exactly(&shown, exit);
-    if arguments.check && differing {
-        session.print_aside(
+    let exit = session.print_verbatim(&output, exit);
+    if has_unformatted {
+        session.print_note(
             "These files are not formatted. Run `watershed fmt --write` to format them.\n",
         );
     }
-    Ok(printed)
+    Ok(exit)
 }

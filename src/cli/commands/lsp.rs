@@ -2,7 +2,7 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::options::ResourceOptions;
+use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use lsp::worker;
@@ -12,7 +12,7 @@ use watershed::Error;
 
 /// The arguments of `watershed lsp`.
 #[derive(Debug, Clone, Args)]
-pub struct Arguments {
+pub struct LspArguments {
     /// Use standard input and output. This is the only mode, but some editors pass the flag
     #[arg(long, hide = true)]
     stdio: bool,
@@ -41,29 +41,30 @@ pub struct Arguments {
 
 /// Runs `watershed lsp` until the editor ends the session.
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let Arguments { max_memory, timeout, analyze, .. } = arguments.clone();
+pub fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Error> {
+    let LspArguments { max_memory, timeout, analyze, .. } = arguments.clone();
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
-    resources.budget(session)?;
+    resources.enforce(session)?;
+
     if analyze {
-        return Ok(worker::answer(&mut std::io::stdin())
-            .map_or(Exit::Wrong, |text| session.print_exactly(&text, Exit::Yes)));
+        let Ok(analysis) = worker::answer(&mut std::io::stdin()) else {
+            return Ok(Exit::Invalid);
+        };
+        return Ok(session.print_verbatim(&analysis, Exit::Yes));
     }
+
     if std::io::stdin().is_terminal() {
-        session.print_aside(
+        session.print_note(
             "Editors start this command. It reads messages of the Language Server Protocol.\n",
         );
     }
-    let served = std::env::current_exe().and_then(|executable| {
-        let worker = Worker { executable, timeout, max_memory };
-        lsp::server::serve(
-            Box::new(BufReader::new(std::io::stdin())),
-            &mut std::io::stdout(),
-            worker,
-        )
-    });
-    let failed =
+    let io_error =
         |error| Diagnostic::new(codes::CANNOT_WRITE, format!("cannot answer the editor: {error}"));
-    Ok(if served.map_err(failed)? { Exit::Yes } else { Exit::No })
+    let executable = std::env::current_exe().map_err(io_error)?;
+    let worker = Worker { executable, timeout, max_memory };
+    let input = Box::new(BufReader::new(std::io::stdin()));
+    let ended_cleanly =
+        lsp::server::serve(input, &mut std::io::stdout(), worker).map_err(io_error)?;
+    Ok(if ended_cleanly { Exit::Yes } else { Exit::No })
 }

@@ -1,21 +1,22 @@
-//! `watershed prove`: a proof of what a program asks, for every network and every input.
+//! `watershed prove`: proves the properties and the confluence of a program for every network and
+//! every input.
 
 use crate::commands::Exit;
-use crate::commands::check::show::{missing_run, witness_file};
+use crate::commands::check::show::{missing_run_warning, witness_file};
 use crate::session::Session;
-use crate::session::answer::Answer;
-use crate::session::cluster::read_option;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
-use crate::session::options::{FaultOptions, LimitOptions, ProgramOptions};
+use crate::session::limits::LimitOptions;
+use crate::session::options::{FaultOptions, ProgramOptions, read_file_argument};
 use dedalus::source::SourceMap;
 use report::document::Document;
 use report::formats::Drawable;
-use semantics::budget::Bound;
+use semantics::budget::{Bound, Budget};
 use serde::Serialize;
-use std::path::PathBuf;
-use verify::Verdict;
+use std::path::{Path, PathBuf};
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
+use verify::{Problem, Verdict};
 use watershed::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use watershed::prove::proof::Proof;
 use watershed::prove::question::Found;
@@ -24,18 +25,17 @@ use watershed::prove::view;
 use watershed::prove::view::obstacles;
 use watershed::view::runs;
 use watershed::{Checker, Error};
-use witness::file::WitnessFile;
 
 /// The arguments of `watershed prove`.
 #[derive(Debug, clap::Args)]
-#[command(
-    after_help = "For a proof, a fault limit above 0 stands for any finite number of such faults.\n\nExamples:\n  \
+#[command(after_help = "For a proof, a fault limit above 0 stands for any finite number of such \
+    faults.\n\n\
+    Examples:\n  \
     watershed prove program.ded\n  \
     watershed prove --restarts 1 --certificate proof.smt2 program.ded\n  \
     watershed prove --restarts 1 --recheck proof.smt2 program.ded\n  \
-    watershed prove --witness runs.json program.ded"
-)]
-pub struct Arguments {
+    watershed prove --witness runs.json program.ded")]
+pub struct ProveArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -57,83 +57,101 @@ pub struct Arguments {
     certificate: Option<PathBuf>,
     /// Check that this certificate proves the program, instead of searching for a proof. Uses cvc5
     /// too if it is installed
-    #[arg(long, help_heading = None, value_name = "CERTIFICATE", conflicts_with_all = ["witness", "certificate"])]
+    #[arg(
+        long,
+        help_heading = None,
+        value_name = "CERTIFICATE",
+        conflicts_with_all = ["witness", "certificate"]
+    )]
     recheck: Option<PathBuf>,
 }
 
 /// Runs `watershed prove`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let limits = arguments.limits.limits()?;
-    let mut described = arguments.faults.apply(&arguments.program)?;
+    let mut options = arguments.faults.apply(&arguments.program)?;
     let budget = session.budget(&limits);
-    let checker = Checker { limits, ..session.checker(&described) };
-    let mut checker = arguments.property.iter().fold(checker, Checker::property);
+
+    let mut checker = Checker { limits, ..session.checker(&options) };
+    for name in &arguments.property {
+        checker = checker.property(name);
+    }
     let subject = session.accept(checker.load_for_proof(&budget)?)?;
-    described.reading.valuation.clone_from(&checker.valuation);
+    options.reading.valuation.clone_from(&checker.valuation);
     let model = &subject.model;
     let problem = checker.proof_problem(&model.program, &model.analysis)?;
 
     if let Some(path) = &arguments.recheck {
-        let (_, text) = read_option(path)?;
-        let result = recheck(&problem, &model.sources, &text, &budget);
-        if let Some(broken) = model.program.broken_law() {
-            return Err(Error::new(&model.sources, [broken]));
-        }
-        let exit = match result {
-            Ok(_) => Exit::Yes,
-            Err(Objection::Refused(_)) => Exit::No,
-            Err(Objection::Inconclusive(bound)) => Exit::at(bound),
-        };
-        let object = RecheckObject::new(names, &model.program, &model.sources, result);
-        return Ok(session.answer(&Rechecked { object, exit }));
+        return recheck_certificate(path, names, model, &problem, &budget, session);
     }
 
     let Model { sources, program, analysis } = model;
     session.report(sources, &obstacles::warnings(&problem));
 
     let valuation = checker.valuation.as_deref();
-    let secure = &mut |found: &Found| {
-        let shell_words = &replay_arguments(&described, found);
+    let on_interim = &mut |found: &Found| {
+        let shell_words = &replay_arguments(&options, found);
         let proof =
             Proof { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
-            Some(bound) => session.secure_partial(&proof, bound),
+            Some(bound) => session.set_partial_fallback(&proof, bound),
             // Exit code 0 promises that the certificate was written.
             None if arguments.certificate.is_some() && proof.exit() == Exit::Yes => {}
-            None => session.secure(&proof),
+            None => session.set_fallback(&proof),
         }
     };
-    let found = checker.find_proof(&subject, &budget, &mut session.progress(), secure)?;
+    let found = checker.find_proof(&subject, &budget, &mut session.progress(), on_interim)?;
 
-    let shell_words = replay_arguments(&described, &found);
-    let proof = Proof {
-        files: &names,
-        shell_words: &shell_words,
-        valuation,
-        sources,
-        program,
-        analysis,
-        found: &found,
+    let shell_words = &replay_arguments(&options, &found);
+    let proof =
+        Proof { files: &names, shell_words, valuation, sources, program, analysis, found: &found };
+    write_files(arguments, &proof, session);
+    session.report(sources, &proof.warnings(&budget));
+    Ok(session.print_answer(&proof))
+}
+
+/// Writes the files for `--witness` and `--certificate`.
+fn write_files(arguments: &ProveArguments, proof: &Proof<'_>, session: &mut Session) {
+    if let Some(path) = &arguments.witness {
+        let case = proof.case();
+        session.report(proof.sources, missing_run_warning(&case).as_slice());
+        if let Some(mut file) = witness_file(&case) {
+            file.valuation = proof.valuation.map(str::to_string);
+            session.write_file(path, &file.to_json());
+        }
+    }
+
+    if let Some(path) = &arguments.certificate {
+        let is_written = session.write_file(path, &proof.certificate());
+        if is_written {
+            session.set_fallback(proof);
+        }
+    }
+}
+
+/// Runs `watershed prove --recheck`.
+fn recheck_certificate(
+    path: &Path,
+    program_files: Vec<String>,
+    model: &Model,
+    problem: &Problem<'_>,
+    budget: &Budget,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    let (_, certificate) = read_file_argument(path)?;
+    let result = recheck(problem, &model.sources, &certificate, budget);
+    if let Some(error) = model.program.broken_law() {
+        return Err(Error::new(&model.sources, [error]));
+    }
+
+    let exit = match result {
+        Ok(_) => Exit::Yes,
+        Err(Objection::Refused(_)) => Exit::No,
+        Err(Objection::Inconclusive(bound)) => Exit::at_limit(bound),
     };
-    session
-        .report(&model.sources, missing_run(&proof.case(), arguments.witness.is_some()).as_slice());
-    if let Some((path, file)) =
-        arguments.witness.as_ref().and_then(|path| Some((path, witness_file(&proof.case())?)))
-    {
-        session.write_file(
-            path,
-            &WitnessFile { valuation: described.reading.valuation, ..file }.to_json(),
-        );
-    }
-    if let Some(path) = &arguments.certificate
-        && session.write_file(path, &proof.certificate())
-    {
-        session.secure(&proof);
-    }
-
-    session.report(&model.sources, &proof.warnings(&budget));
-    Ok(session.answer(&proof))
+    let object = RecheckObject::new(program_files, &model.program, &model.sources, result);
+    Ok(session.print_answer(&RecheckAnswer { object, exit }))
 }
 
 /// Returns the arguments that pass the program to another command, with the instance that refutes
@@ -147,12 +165,12 @@ fn replay_arguments(program: &ProgramOptions, found: &Found) -> Vec<String> {
 }
 
 /// The answer of `--recheck`.
-struct Rechecked {
+struct RecheckAnswer {
     object: RecheckObject,
     exit: Exit,
 }
 
-impl Answer for Rechecked {
+impl CommandAnswer for RecheckAnswer {
     fn exit(&self) -> Exit {
         self.exit
     }
@@ -166,10 +184,10 @@ impl Answer for Rechecked {
     }
 }
 
-impl Answer for Proof<'_> {
+impl CommandAnswer for Proof<'_> {
     fn exit(&self) -> Exit {
         let found = self.found;
-        let limits = [
+        let reached_limits = [
             found.cut,
             found.own.known.bound(),
             found.others.small.as_ref().and_then(|small| small.bound),
@@ -177,7 +195,9 @@ impl Answer for Proof<'_> {
         match self.verdict() {
             Verdict::Confluent | Verdict::Holds => Exit::Yes,
             Verdict::Diffluent | Verdict::Violated => Exit::No,
-            Verdict::Inconclusive if limits.contains(&Some(Bound::Interrupt)) => Exit::Interrupted,
+            Verdict::Inconclusive if reached_limits.contains(&Some(Bound::Interrupt)) => {
+                Exit::Interrupted
+            }
             Verdict::Inconclusive => Exit::Inconclusive,
         }
     }

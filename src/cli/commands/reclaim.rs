@@ -1,12 +1,12 @@
-//! `watershed reclaim`: rules by which a program that only adds facts drops those that can no
-//! longer matter.
+//! `watershed reclaim`: derives garbage-collection rules for a program that only accumulates facts.
+//! The analysis is in [`edelweiss`].
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
-use crate::session::options::{LimitOptions, ProgramOptions, count};
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::session::limits::LimitOptions;
+use crate::session::options::{ProgramOptions, parse_count};
 use dedalus::program::unsupported;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
@@ -26,7 +26,7 @@ use watershed::load::Subject;
 #[command(after_help = "Examples:\n  \
     watershed reclaim program.ded\n  \
     watershed reclaim --omissions 2 -o reclaimed.ded program.ded")]
-pub struct Arguments {
+pub struct ReclaimArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -47,36 +47,32 @@ pub struct Arguments {
 }
 
 /// Runs `watershed reclaim`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let mut wrong = Vec::new();
-    let limits = arguments.limits.parse(&mut wrong);
+    let mut errors = Vec::new();
+    let limits = arguments.limits.parse(&mut errors);
     let mut limit = |option, text| {
-        let number = count(option, text, &mut wrong).unwrap_or(1);
+        let number = parse_count(option, text, &mut errors).unwrap_or(1);
         u32::try_from(number).unwrap_or(u32::MAX)
     };
     let faults = [
         limit("--omissions", &arguments.omissions),
         limit("--duplications", &arguments.duplications),
     ];
-    let reading = &arguments.program.reading;
-    if reading.instance.is_some() || reading.valuation.is_some() {
-        let message = "`reclaim` does not accept `--instance` and `--valuation`, because it rewrites the files";
-        wrong.push(
-            Diagnostic::new(codes::USAGE, message)
-                .help("write the facts into a file of the program"),
-        );
-    }
-    Error::if_any(wrong)?;
+    arguments.program.reading.reject_replaced_facts("reclaim", &mut errors);
+    Error::if_any(errors)?;
     let budget = session.budget(&limits);
-    session.gap = Some(&unsupported::RECLAIM);
+
+    session.unsupported = Some(&unsupported::RECLAIM);
     let (read, trees) =
-        read_trees(&arguments.program.inputs(), &session.resolving(&arguments.program));
+        read_trees(&arguments.program.inputs(), &session.resolve_options(&arguments.program));
     let Model { sources, program, analysis } =
         session.accept(Subject::closed(read)?)?.runnable()?;
+
     let options = Options { faults, instance: limits.instance(), mutation: None };
     let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
+
     let shell_words = arguments.program.shell_words();
     let case = ReclaimCase {
         files: &names,
@@ -85,17 +81,21 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
         program: &program,
         answer: &answer,
     };
-    if let Some((path, text)) = arguments.output_file.as_ref().zip(answer.text()) {
+    if let Some(path) = &arguments.output_file
+        && let Some(text) = answer.text()
+    {
         session.write_file(path, &text);
     }
-    Ok(session.answer(&case))
+    Ok(session.print_answer(&case))
 }
 
-impl Answer for ReclaimCase<'_> {
+impl CommandAnswer for ReclaimCase<'_> {
     fn exit(&self) -> Exit {
         match self.answer.verdict() {
             ReclaimVerdict::Derived => Exit::Yes,
-            ReclaimVerdict::Inconclusive => self.answer.bound.map_or(Exit::Inconclusive, Exit::at),
+            ReclaimVerdict::Inconclusive => {
+                self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)
+            }
             _ => Exit::No,
         }
     }

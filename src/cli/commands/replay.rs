@@ -6,15 +6,17 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
-use crate::session::options::{ProgramOptions, StepLimitOptions, parsed};
+use crate::session::limits::StepLimitOptions;
+use crate::session::options::{ProgramOptions, ReadingOptions, collect_errors};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, PropertyKind};
+use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{Input, read_text};
-use report::document::{Document, Headline, Row};
+use itertools::Itertools as _;
+use report::document::{Document, Headline, Row, Text};
 use report::formats::Drawable;
 use report::style::Tone;
 use report::words::{listed, shown};
@@ -33,12 +35,15 @@ use watershed::view::runs::{Requested, document};
 use watershed::{Error, Run, view};
 use witness::file;
 use witness::file::restrictions::Restrictions;
-use witness::file::{Claims, check_claimed_violation, read};
+use witness::file::{ClaimedWitness, Claims, check_claimed_violation, read};
 use witness::trace::{Recorded, Subject};
+
+/// The maximum number of claims that the headline lists.
+const MAX_LISTED: usize = 4;
 
 /// The arguments of `watershed replay`.
 #[derive(Debug, clap::Args)]
-pub struct Arguments {
+pub struct ReplayArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -51,230 +56,328 @@ pub struct Arguments {
 }
 
 /// The argument of `--schedule`.
-enum Given {
-    /// A witness file.
+enum ReplayInput {
+    /// A witness file, which claims what each of its schedules shows.
     Claims(Claims),
-    /// A schedule.
+    /// A bare schedule.
     Schedule(Schedule),
 }
 
 /// Runs `watershed replay`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
+pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = parsed(|wrong| arguments.limits.parse(wrong))?;
+    let limits = collect_errors(|errors| arguments.limits.parse(errors))?;
     let budget = session.budget(&limits);
-    let mut model = session.load_instance(&with_instance(arguments))?;
-    let given = given(arguments, &mut model.program, session)?;
-    let replayed = match given {
-        Given::Schedule(schedule) => {
+
+    let mut model = session.load_instance(&program_options(arguments))?;
+    let input = read_input(arguments, &mut model.program, session)?;
+    let replayed = match input {
+        ReplayInput::Schedule(schedule) => {
             alone(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
         }
-        Given::Claims(claims) => claimed(&model.program, &claims, &budget),
+        ReplayInput::Claims(claims) => replay_claims(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
         Err(Stop::Bound(bound)) => (Vec::new(), Some(bound)),
-        Err(Stop::Wrong(finding)) => return Err(Error::new(&model.sources, [*finding])),
+        Err(Stop::Wrong(diagnostic)) => return Err(Error::new(&model.sources, [*diagnostic])),
     };
-    session.report(
-        &model.sources,
-        &runs.iter().filter_map(|run| run.failure.clone()).collect::<Vec<_>>(),
-    );
-    Ok(session.answer(&Replay { files: names, model, runs, bound }))
+
+    let failures: Vec<_> = runs.iter().filter_map(|run| run.failure.clone()).collect();
+    session.report(&model.sources, &failures);
+    Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, bound }))
 }
 
 /// Returns the program with the instance, the values and the constants from the witness file,
 /// unless options give them.
-fn with_instance(arguments: &Arguments) -> ProgramOptions {
+fn program_options(arguments: &ReplayArguments) -> ProgramOptions {
     let mut program = arguments.program.clone();
     let path = Path::new(&arguments.schedule);
-    if path.is_file()
-        && let Ok((_, text)) = read_text(&Input::Path(path.to_path_buf()))
-    {
-        let given = file::given(&text);
-        let reading = &mut program.reading;
-        if reading.instance.is_none() && reading.valuation.is_none() {
-            (reading.instance, reading.valuation) = (given.instance, given.valuation);
+    if !path.is_file() {
+        return program;
+    }
+    // `read_input` reports a file that cannot be read.
+    let Ok((_, text)) = read_text(&Input::Path(path.to_path_buf())) else { return program };
+    let saved = file::given(&text);
+
+    let reading = &mut program.reading;
+    if reading.instance.is_none() && reading.valuation.is_none() {
+        reading.instance = saved.instance;
+        reading.valuation = saved.valuation;
+    }
+    let overrides = &arguments.program.reading.constants;
+    for constant in saved.constants {
+        let is_overridden =
+            overrides.iter().any(|given| constant_name(given) == constant_name(&constant));
+        if !is_overridden {
+            reading.constants.push(constant);
         }
-        let name = |constant: &str| constant.split('=').next().map(|name| name.trim().to_string());
-        let named: Vec<_> = reading.constants.iter().map(|constant| name(constant)).collect();
-        reading.constants.extend(
-            given.constants.into_iter().filter(|constant| !named.contains(&name(constant))),
-        );
     }
     program
 }
 
-/// Reads the argument of `--schedule`: a witness file if a file with this name exists, or else a
-/// schedule.
-///
-/// Without options, the restrictions on deliveries and steps are those of the witness file. So are
-/// the limits on faults.
-fn given(
-    arguments: &Arguments,
+/// Returns the name in `NAME=VALUE`.
+fn constant_name(assignment: &str) -> &str {
+    assignment.split('=').next().unwrap_or_default().trim()
+}
+
+/// Reads the argument of `--schedule`: a file if one with this name exists, or else a schedule. A
+/// witness file also sets the network and the faults of `program`.
+fn read_input(
+    arguments: &ReplayArguments,
     program: &mut Program,
     session: &mut Session,
-) -> Result<Given, Error> {
-    let (argument, reading) = (&arguments.schedule, &arguments.program.reading);
-    let path = Path::new(argument);
+) -> Result<ReplayInput, Error> {
+    let argument = &arguments.schedule;
     let name = argument.to_string_lossy();
-    if path.exists() || argument == "-" {
-        let (_, text) = read_text(&Input::from_argument(argument))?;
-        // A witness file has a JSON object. Any other file has a schedule as text.
-        if text.trim_start().starts_with('{') {
-            let restrictions = Restrictions::read(&text);
-            if reading.delivery.is_none() && reading.drift.is_none() && reading.network.is_none() {
-                session.report_without_span(ignored(&restrictions, program).as_slice());
-            }
-            if reading.delivery.is_none() && reading.drift.is_none() {
-                restrictions.apply(program);
-            }
-            program.faults = restrictions.faults(program);
-            let order = reading.network.or_else(|| restrictions.order());
-            if let Some(order) = order.filter(|&order| order != program.order) {
-                program.order = order;
-                program.delivery.connections.clear();
-            }
-            return Ok(Given::Claims(read(program, &name, &text)?));
+    let is_file = Path::new(argument).exists() || argument == "-";
+    if !is_file {
+        if name.ends_with(".json") {
+            let message = format!("there is no witness file `{name}`");
+            return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
         }
-        return read_schedule(program, &name, &text).map(Given::Schedule);
+        return read_schedule(program, "<schedule>", &name).map(ReplayInput::Schedule);
     }
-    if name.ends_with(".json") {
-        let message = format!("there is no witness file `{name}`");
-        return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
+
+    // A witness file has a JSON object. Any other file has a schedule as text.
+    let (_, text) = read_text(&Input::from_argument(argument))?;
+    if !text.trim_start().starts_with('{') {
+        return read_schedule(program, &name, &text).map(ReplayInput::Schedule);
     }
-    read_schedule(program, "<schedule>", &name).map(Given::Schedule)
+    adopt_restrictions(&Restrictions::read(&text), &arguments.program.reading, program, session);
+    Ok(ReplayInput::Claims(read(program, &name, &text)?))
+}
+
+/// Gives `program` the restrictions and the limits on faults under which the runs of a witness file
+/// were found, except where `options` override them.
+fn adopt_restrictions(
+    restrictions: &Restrictions,
+    options: &ReadingOptions,
+    program: &mut Program,
+    session: &mut Session,
+) {
+    if options.delivery.is_none() && options.drift.is_none() {
+        if options.network.is_none() {
+            let warning = dropped_restrictions_warning(restrictions, program);
+            session.report_without_span(warning.as_slice());
+        }
+        restrictions.apply(program);
+    }
+    program.faults = restrictions.faults(program);
+
+    if let Some(order) = options.network.or_else(|| restrictions.order())
+        && order != program.order
+    {
+        program.order = order;
+        program.delivery.connections.clear();
+    }
 }
 
 /// Warns if the runs of a witness file were found without restrictions that the program declares.
-fn ignored(restrictions: &Restrictions, program: &Program) -> Option<Diagnostic> {
-    let declared = restrictions.ignored(program);
-    let names: Vec<String> = declared.iter().map(|name| format!("`{name}`")).collect();
-    let message =
-        format!("this file has runs without {}, which the program declares", names.join(" and "));
-    let options = declared.iter().map(|name| match *name {
-        "serial" => "`--delivery one`",
-        "drift" => "`--drift N`",
-        _ => "`--network fifo`",
-    });
-    let help = format!(
-        "to see whether the program allows them, replay with {}",
-        options.collect::<Vec<_>>().join(" ")
-    );
-    (!names.is_empty()).then(|| Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
+fn dropped_restrictions_warning(
+    restrictions: &Restrictions,
+    program: &Program,
+) -> Option<Diagnostic> {
+    let dropped = restrictions.ignored(program);
+    if dropped.is_empty() {
+        return None;
+    }
+
+    let names = dropped.iter().map(|name| format!("`{name}`")).join(" and ");
+    let options = dropped
+        .iter()
+        .map(|name| match *name {
+            "serial" => "`--delivery one`",
+            "drift" => "`--drift N`",
+            _ => "`--network fifo`",
+        })
+        .join(" ");
+    let message = format!("this file has runs without {names}, which the program declares");
+    let help = format!("to see whether the program allows them, replay with {options}");
+    Some(Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
 }
 
 /// Replays all schedules of a witness file and checks what the file claims about them.
-fn claimed(program: &Program, claims: &Claims, budget: &Budget) -> Result<Vec<Replayed>, Stop> {
-    let mut all = Vec::new();
+fn replay_claims(
+    program: &Program,
+    claims: &Claims,
+    budget: &Budget,
+) -> Result<Vec<Replayed>, Stop> {
+    let mut runs = Vec::new();
     if let Some(witness) = &claims.witness {
-        let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-        for (holds, schedule) in &witness.schedules {
-            let becomes = if *holds { "becomes" } else { "does not become" };
-            let claim = format!("a fair run in which {fact} {becomes} permanently true");
-            let replayed = alone(program, schedule, budget)?;
-            let result = check_faults(program, schedule)
-                .and_then(|()| check_claim(program, schedule, &witness.fact, *holds, budget));
-            let failure = failure(program, result.err())?.map(|finding| {
-                finding.about(
-                    program.relation(witness.fact.fact.relation).span,
-                    "the claim is about this",
-                )
-            });
-            all.push(Replayed {
-                claim,
-                fact: Some(witness.fact.clone()),
-                property: None,
-                failure,
-                ..replayed
-            });
-        }
-        let runs: Vec<&LassoRun> = all.iter().filter_map(|run| run.lasso.as_ref()).collect();
-        let together = failure(program, witness.check_together(program, &runs).err())?;
-        if let Some(last) = all.last_mut() {
-            last.failure = last.failure.take().or(together);
-        }
+        runs.extend(replay_divergence(program, witness, budget)?);
     }
     for (property, schedule) in &claims.violations {
-        let verb = if property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
-        let claim = format!("a run that {verb} `{}`", program.show_property(property));
-        let replayed = alone(program, schedule, budget)?;
-        let result = check_claimed_violation(program, schedule, property, budget);
-        let shown = result.as_ref().ok().map(|violation| (*property, violation.at));
-        let failure = failure(program, result.err())?
-            .map(|finding| finding.about(property.span, "the claim is about this"));
-        all.push(Replayed { claim, failure, property: shown, ..replayed });
+        runs.push(replay_violation(program, property, schedule, budget)?);
     }
-    Ok(all)
+    Ok(runs)
 }
 
-fn failure(program: &Program, error: Option<ClaimError>) -> Result<Option<Diagnostic>, Stop> {
-    match error {
-        Some(error) => match error.impossible() {
-            Some(step) => Err(stop(program, step)),
-            None => Ok(Some(error.diagnostic(program))),
-        },
-        None => Ok(None),
+/// Replays runs that are claimed to disagree on whether a fact is in the outcome.
+fn replay_divergence(
+    program: &Program,
+    witness: &ClaimedWitness,
+    budget: &Budget,
+) -> Result<Vec<Replayed>, Stop> {
+    let contested = &witness.fact;
+    let name = program.show_fact(contested.node, &contested.fact);
+    let span = program.relation(contested.fact.relation).span;
+
+    let mut runs = Vec::new();
+    for (holds, schedule) in &witness.schedules {
+        let becomes = if *holds { "becomes" } else { "does not become" };
+        let claim = format!("a fair run in which {name} {becomes} permanently true");
+        let replayed = alone(program, schedule, budget)?;
+        let result = check_faults(program, schedule)
+            .and_then(|()| check_claim(program, schedule, contested, *holds, budget));
+        let failure = match result {
+            Ok(_) => None,
+            Err(error) => {
+                Some(false_claim(program, &error)?.about(span, "the claim is about this"))
+            }
+        };
+        runs.push(Replayed {
+            claim,
+            fact: Some(contested.clone()),
+            property: None,
+            failure,
+            ..replayed
+        });
+    }
+
+    // If the runs do not fit together, we blame the last one, unless it has failed already.
+    let lassos: Vec<&LassoRun> = runs.iter().filter_map(|run| run.lasso.as_ref()).collect();
+    if let Err(error) = witness.check_together(program, &lassos) {
+        let failure = false_claim(program, &error)?;
+        if let Some(last) = runs.last_mut()
+            && last.failure.is_none()
+        {
+            last.failure = Some(failure);
+        }
+    }
+    Ok(runs)
+}
+
+/// Replays a run that is claimed to violate a property, or to satisfy a `reachable` property.
+fn replay_violation(
+    program: &Program,
+    property: &Property,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<Replayed, Stop> {
+    let verb = if property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+    let claim = format!("a run that {verb} `{}`", program.show_property(property));
+    let mut run =
+        Replayed { claim, property: None, failure: None, ..alone(program, schedule, budget)? };
+
+    match check_claimed_violation(program, schedule, property, budget) {
+        Ok(violation) => run.property = Some((*property, violation.at)),
+        Err(error) => {
+            let failure = false_claim(program, &error)?;
+            run.failure = Some(failure.about(property.span, "the claim is about this"));
+        }
+    }
+    Ok(run)
+}
+
+/// Returns the diagnostic for a claim that its run does not support. If a step could not be taken
+/// at all, the whole replay stops instead.
+fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, Stop> {
+    match error.impossible() {
+        Some(step) => Err(stop(program, step)),
+        None => Ok(error.diagnostic(program)),
     }
 }
 
 /// The runs with their claims, or the limit that ended the replay.
-struct Replay {
+struct ReplayAnswer {
     files: Vec<String>,
     model: Model,
     runs: Vec<Replayed>,
     bound: Option<Bound>,
 }
 
-impl Replay {
-    fn verdict(&self) -> (ReplayVerdict, Tone, Exit) {
+impl ReplayAnswer {
+    fn all_claims_hold(&self) -> bool {
+        self.runs.iter().all(|run| run.failure.is_none())
+    }
+
+    fn verdict(&self) -> ReplayVerdict {
         match self.bound {
-            Some(bound) => (ReplayVerdict::Inconclusive, Tone::Open, Exit::at(bound)),
-            None if self.runs.iter().all(|run| run.failure.is_none()) => {
-                (ReplayVerdict::Reproduced, Tone::Good, Exit::Yes)
+            Some(_) => ReplayVerdict::Inconclusive,
+            None if self.all_claims_hold() => ReplayVerdict::Reproduced,
+            None => ReplayVerdict::NotReproduced,
+        }
+    }
+
+    /// Returns what each run shows, followed by the claims that failed.
+    fn rows(&self) -> Vec<Row> {
+        let program = &self.model.program;
+        let mut rows = Vec::new();
+        for run in &self.runs {
+            if !run.violations.is_empty() {
+                rows.push(Row::new("violated", Text::facts(run.violations.clone())));
             }
-            None => (ReplayVerdict::NotReproduced, Tone::Bad, Exit::No),
+            if !run.reached.is_empty() {
+                let facts = view::facts(run.reached.clone(), "shows a `reachable` property");
+                rows.push(Row::new("reached", facts));
+            }
+            if let Some(lasso) = &run.lasso {
+                let outcome = shown(program, &lasso.ultimate_model(program));
+                let facts = view::facts(outcome, "permanently true at the end of this run");
+                rows.push(Row::new("outcome", facts));
+            }
+        }
+
+        for failure in self.runs.iter().filter_map(|run| run.failure.as_ref()) {
+            rows.push(Row::new("failed", failure.message.as_str()));
+        }
+        rows.extend(view::network(program));
+        rows
+    }
+
+    /// Returns the runs to show. Two runs about the same fact are compared in one trace.
+    fn subjects(&self) -> Vec<Subject<'_>> {
+        let have_same_fact = |a: &Replayed, b: &Replayed| a.fact.is_some() && a.fact == b.fact;
+        let mut subjects = Vec::new();
+        for group in self.runs.chunk_by(have_same_fact) {
+            for pair in group.chunks(2) {
+                let runs: Vec<_> = pair.iter().map(|run| self.recorded(run)).collect();
+                subjects.push(Subject::new(&self.model.program, &self.model.sources, runs));
+            }
+        }
+        subjects
+    }
+
+    fn recorded<'a>(&self, run: &'a Replayed) -> Recorded<'a> {
+        let stem_length = run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem);
+        Recorded {
+            title: if self.runs.len() > 1 { run.claim.clone() } else { String::new() },
+            fact: if self.all_claims_hold() { run.fact.as_ref() } else { None },
+            property: run.property,
+            ..Recorded::new(&run.records, stem_length)
         }
     }
 }
 
-impl Answer for Replay {
+impl CommandAnswer for ReplayAnswer {
     fn exit(&self) -> Exit {
-        self.verdict().2
+        match self.bound {
+            Some(bound) => Exit::at_limit(bound),
+            None if self.all_claims_hold() => Exit::Yes,
+            None => Exit::No,
+        }
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        let Model { sources, program, analysis } = &self.model;
-        let mut rows = Vec::new();
-        for run in &self.runs {
-            if !run.violations.is_empty() {
-                rows.push(Row::new(
-                    "violated",
-                    report::document::Text::facts(run.violations.clone()),
-                ));
-            }
-            if !run.reached.is_empty() {
-                rows.push(Row::new(
-                    "reached",
-                    view::facts(run.reached.clone(), "shows a `reachable` property"),
-                ));
-            }
-            if let Some(lasso) = &run.lasso {
-                let model = shown(program, &lasso.ultimate_model(program));
-                rows.push(Row::new(
-                    "outcome",
-                    view::facts(model, "permanently true at the end of this run"),
-                ));
-            }
-        }
-        rows.extend(
-            self.runs
-                .iter()
-                .filter_map(|run| Some(Row::new("failed", run.failure.as_ref()?.message.as_str()))),
-        );
-        rows.extend(view::network(program));
-        let (headline, runs) = (self.headline(), shown_runs(&self.model, &self.runs));
-        document(&Requested { headline, runs, rows, commands: Vec::new(), sources, analysis })
+        document(&Requested {
+            rows: self.rows(),
+            headline: self.headline(),
+            runs: self.subjects(),
+            commands: Vec::new(),
+            sources: &self.model.sources,
+            analysis: &self.model.analysis,
+        })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -282,33 +385,37 @@ impl Answer for Replay {
         ReplayObject {
             program: self.files.clone(),
             class: self.model.analysis.classification.class.into(),
-            verdict: self.verdict().0,
-            basis: self
-                .bound
-                .map_or_else(|| "explored".to_string(), |bound| format!("bound:{bound}")),
+            verdict: self.verdict(),
+            basis: match self.bound {
+                Some(bound) => format!("bound:{bound}"),
+                None => "explored".to_string(),
+            },
             nodes: nodes(program),
             outputs: outputs(program),
             diagnostics,
             statistics,
             network: program.order.into(),
-            runs: self.runs.iter().map(|run| object(program, run)).collect(),
+            runs: self.runs.iter().map(|run| run_object(program, run)).collect(),
         }
     }
 
     fn headline(&self) -> Headline {
-        let result = |run: &Replayed| {
-            format!("{}{}", if run.failure.is_some() { "not " } else { "" }, run.claim)
+        if let Some(bound) = self.bound {
+            let meaning = format!("the replay did not finish, because {}", advice::meaning(bound));
+            return Headline::new(self.verdict(), Tone::Open, meaning);
+        }
+
+        let describe = |run: &Replayed| match run.failure {
+            Some(_) => format!("not {}", run.claim),
+            None => run.claim.clone(),
         };
-        let meaning = match self.bound {
-            Some(bound) => format!("the replay did not finish, because {}", advice::meaning(bound)),
-            None => listed(&Vec::from_iter(self.runs.iter().map(result)), 4),
-        };
-        let (verdict, tone, _) = self.verdict();
-        Headline::new(verdict, tone, meaning)
+        let results: Vec<String> = self.runs.iter().map(describe).collect();
+        let tone = if self.all_claims_hold() { Tone::Good } else { Tone::Bad };
+        Headline::new(self.verdict(), tone, listed(&results, MAX_LISTED))
     }
 
     fn runs(&self) -> Option<Drawable<'_>> {
-        Some(Drawable::Runs(shown_runs(&self.model, &self.runs)))
+        Some(Drawable::Runs(self.subjects()))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
@@ -316,28 +423,7 @@ impl Answer for Replay {
     }
 }
 
-/// Returns the runs to show. Two runs about the same fact are compared.
-fn shown_runs<'a>(model: &'a Model, replayed: &'a [Replayed]) -> Vec<Subject<'a>> {
-    let recorded = |run: &'a Replayed| Recorded {
-        title: if replayed.len() > 1 { run.claim.clone() } else { String::new() },
-        fact: run.fact.as_ref().filter(|_| replayed.iter().all(|run| run.failure.is_none())),
-        property: run.property,
-        ..Recorded::new(
-            &run.records,
-            run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem),
-        )
-    };
-    let groups = replayed
-        .chunk_by(|one, other| one.fact.is_some() && one.fact == other.fact)
-        .flat_map(|runs| runs.chunks(2));
-    groups
-        .map(|runs| {
-            Subject::new(&model.program, &model.sources, Vec::from_iter(runs.iter().map(recorded)))
-        })
-        .collect()
-}
-
-fn object(program: &Program, run: &Replayed) -> ReplayedRun {
+fn run_object(program: &Program, run: &Replayed) -> ReplayedRun {
     let Run { stem, cycle, .. } =
         Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
     ReplayedRun {

@@ -1,7 +1,10 @@
 //! `watershed reproduce`: published results of papers compared with the results of this executable.
+//!
+//! An *artifact* is a folder with the results of one paper. Each of its *rows* has a command and
+//! the result that the command should give.
 
 use crate::commands::Exit;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::{Session, options};
@@ -17,6 +20,7 @@ use reproduce::json::ReproduceObject;
 use reproduce::reproduced::Reproduced;
 use reproduce::{Artifact, Executable, Verdict, file_name, find, read, run_figure, run_rows, view};
 use serde::Serialize;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -26,7 +30,7 @@ use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed reproduce`.
 #[derive(Debug, Clone, Args)]
-pub struct Arguments {
+pub struct ReproduceArguments {
     /// Names of the artifacts to reproduce; by default, all of them
     #[arg(value_name = "NAME")]
     names: Vec<String>,
@@ -53,7 +57,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N")]
     threads: Option<String>,
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([]))]
+    #[arg(long, default_value = "text", value_parser = Format::parser([]))]
     format: Format,
 }
 
@@ -63,138 +67,174 @@ const DIRECTORY: &str = "./paper-artifacts";
 /// The artifacts and the programs that they run, each with its path in the source code.
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/artifacts.rs"));
 
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(120);
+const DEFAULT_THREADS: usize = 2;
+
 /// Runs `watershed reproduce`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut wrong = Vec::new();
-    let timeout = options::seconds("--timeout", &arguments.timeout, &mut wrong)
-        .unwrap_or(Duration::from_secs(120));
-    let at_a_time = options::count("--threads", &arguments.threads, &mut wrong).unwrap_or(2);
-    Error::if_any(wrong)?;
-    let has_own = arguments.artifacts.is_some()
+pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit, Error> {
+    let mut errors = Vec::new();
+    let timeout = options::parse_seconds("--timeout", &arguments.timeout, &mut errors);
+    let threads = options::parse_count("--threads", &arguments.threads, &mut errors);
+    Error::if_any(errors)?;
+
+    let uses_directory = arguments.artifacts.is_some()
         || arguments.write
         || Path::new(DIRECTORY).exists()
         || EMBEDDED.is_empty();
-    let unpacked = if has_own { None } else { Some(unpack()?) };
+    let unpacked = if uses_directory { None } else { Some(unpack().map_err(cannot_unpack)?) };
     let directory = match &unpacked {
         Some(temporary) => temporary.path().join(DIRECTORY),
         None => arguments.artifacts.clone().unwrap_or(DIRECTORY.into()),
     };
-    let names = names(&directory, arguments)?;
-    let lost = |error| {
-        Diagnostic::new(
-            codes::CANNOT_READ,
-            format!("cannot find the file of this executable: {error}"),
-        )
-    };
-    let file = std::env::current_exe().map_err(lost)?;
+    let names = select_artifacts(&directory, arguments)?;
+
+    let file = std::env::current_exe().map_err(|error| {
+        let message = format!("cannot find the file of this executable: {error}");
+        Diagnostic::new(codes::CANNOT_READ, message)
+    })?;
     let tool = super::command();
-    let has_threads = |option: &clap::Arg| option.get_long() == Some("threads");
-    let threaded =
-        tool.get_subcommands().filter(|command| command.get_arguments().any(has_threads));
-    let threaded: Vec<&str> = threaded.map(clap::Command::get_name).collect();
     let artifacts = load(&directory, &names, arguments, &answering(&tool))?;
     if arguments.list {
-        return Ok(list(&artifacts, arguments.format, session));
+        return Ok(print_list(&artifacts, arguments.format, session));
     }
+
     let interrupted = session.interrupted.clone();
     let executable = Executable {
         file: &file,
-        threaded: &threaded,
-        timeout,
-        at_a_time,
+        threaded: &commands_with_option(&tool, "threads"),
+        timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
+        at_a_time: threads.unwrap_or(DEFAULT_THREADS),
         interrupted: &interrupted,
     };
-    let (mut all, mut is_stopped) = (Vec::new(), false);
+    // Neither a clone of the authors' programs nor the unpacked artifacts have files to update.
+    let has_generated_files = arguments.programs.is_none() && unpacked.is_none();
+    Ok(reproduce_all(artifacts, arguments, &executable, has_generated_files, session))
+}
+
+/// Runs the artifacts in turn, prints the results of each as soon as they are known, and then
+/// prints a summary.
+fn reproduce_all(
+    artifacts: Vec<Artifact>,
+    arguments: &ReproduceArguments,
+    executable: &Executable<'_>,
+    has_generated_files: bool,
+    session: &mut Session,
+) -> Exit {
+    let mut results = Vec::new();
+    let mut is_interrupted = false;
     for artifact in artifacts {
-        let Some(judged) =
-            run_rows(&artifact, &executable, |row| arguments.own || row.is_published())
-        else {
-            is_stopped = true;
+        let judged = run_rows(&artifact, executable, |row| arguments.own || row.is_published());
+        let Some(judged) = judged else {
+            is_interrupted = true;
             break;
         };
         let reproduced = Reproduced { artifact, judged };
         if reproduced.rows().next().is_none() {
             continue;
         }
+
         if arguments.format == Format::Text && session.verbosity > Verbosity::Quiet {
             let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
-            if session.print(&terminal::parts(&[part], session.style(), false), Exit::Yes)
-                != Exit::Yes
-            {
-                return Ok(Exit::Wrong);
+            let text = terminal::parts(&[part], session.style(), false);
+            if session.print(&text, Exit::Yes) != Exit::Yes {
+                return Exit::Invalid;
             }
         }
-        // Neither a clone of the authors' programs nor the unpacked artifacts have files to update.
-        if arguments.programs.is_none() && unpacked.is_none() {
-            keep(&reproduced, arguments, &executable, session);
+        if has_generated_files {
+            sync_generated_files(&reproduced, arguments, executable, session);
         }
-        all.push(reproduced);
-        is_stopped = interrupted.load(Ordering::Relaxed);
-        if is_stopped {
+        results.push(reproduced);
+
+        if executable.interrupted.load(Ordering::Relaxed) {
+            is_interrupted = true;
             break;
         }
     }
-    let found =
-        |code: codes::Code| session.diagnostics().iter().any(|finding| finding.code == code.0);
-    let exit = match view::verdict(&all) {
-        _ if is_stopped => Exit::Interrupted,
-        _ if found(codes::CANNOT_WRITE) => Exit::Wrong,
-        // A chart may lack a value because a row disagrees.
-        Verdict::Disagree => Exit::No,
-        _ if found(codes::NO_PICTURE) => Exit::Wrong,
-        Verdict::Agree => Exit::Yes,
-        Verdict::NotYet => Exit::Inconclusive,
+
+    let exit = if is_interrupted {
+        Exit::Interrupted
+    } else {
+        exit_code(&results, &session.diagnostics())
     };
-    Ok(session.answer(&Results(all, exit)))
+    session.print_answer(&ReproduceAnswer { results, exit })
 }
 
-struct Results(Vec<Reproduced>, Exit);
+fn exit_code(results: &[Reproduced], diagnostics: &[DiagnosticObject]) -> Exit {
+    let is_reported =
+        |code: codes::Code| diagnostics.iter().any(|diagnostic| diagnostic.code == code.0);
+    if is_reported(codes::CANNOT_WRITE) {
+        return Exit::Invalid;
+    }
+    match view::verdict(results) {
+        // This comes first, because a row that disagrees may be why a chart cannot be drawn.
+        Verdict::Disagree => Exit::No,
+        _ if is_reported(codes::NO_PICTURE) => Exit::Invalid,
+        Verdict::Agree => Exit::Yes,
+        Verdict::NotYet => Exit::Inconclusive,
+    }
+}
 
-impl Answer for Results {
+struct ReproduceAnswer {
+    results: Vec<Reproduced>,
+    exit: Exit,
+}
+
+impl CommandAnswer for ReproduceAnswer {
     fn exit(&self) -> Exit {
-        self.1
+        self.exit
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        view::summary(&self.0, self.1 == Exit::Interrupted)
+        view::summary(&self.results, self.exit == Exit::Interrupted)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ReproduceObject::new(&self.0, self.1 == Exit::Interrupted, diagnostics, statistics)
+        ReproduceObject::new(&self.results, self.exit == Exit::Interrupted, diagnostics, statistics)
     }
 }
 
 /// Writes the embedded artifacts to a directory that is deleted when it is dropped.
-fn unpack() -> Result<tempfile::TempDir, Error> {
-    let unpacked = tempfile::tempdir().and_then(|directory| {
-        for (name, bytes) in EMBEDDED {
-            let path = directory.path().join(name);
-            path.parent().map_or(Ok(()), files::create_directory)?;
-            files::replace(&path, |file| std::io::Write::write_all(file, bytes))?;
+fn unpack() -> io::Result<tempfile::TempDir> {
+    tracing::info!("using the embedded artifacts, because there is no {DIRECTORY}");
+    let directory = tempfile::tempdir()?;
+    for (name, bytes) in EMBEDDED {
+        let path = directory.path().join(name);
+        if let Some(parent) = path.parent() {
+            files::create_directory(parent)?;
         }
-        Ok(directory)
-    });
-    unpacked.map_err(|error| {
-        let finding =
-            Diagnostic::new(codes::CANNOT_WRITE, format!("cannot unpack the artifacts: {error}"));
-        finding.help("set `TMPDIR` to a directory that you can write to").into()
-    })
+        files::replace(&path, |file| file.write_all(bytes))?;
+    }
+    Ok(directory)
+}
+
+fn cannot_unpack(error: io::Error) -> Diagnostic {
+    Diagnostic::new(codes::CANNOT_WRITE, format!("cannot unpack the artifacts: {error}"))
+        .help("set `TMPDIR` to a directory that you can write to")
 }
 
 /// Returns the commands that a row may run: those that print a JSON object, except `reproduce`.
+// RENAME: row_commands
 pub fn answering(tool: &clap::Command) -> Vec<&str> {
-    let prints = |command: &&clap::Command| {
-        command.get_arguments().any(|option| option.get_long() == Some("format"))
-    };
+    let mut commands = commands_with_option(tool, "format");
+    commands.retain(|&name| name != "reproduce");
+    commands
+}
+
+fn commands_with_option<'a>(tool: &'a clap::Command, long_name: &str) -> Vec<&'a str> {
     tool.get_subcommands()
-        .filter(prints)
+        .filter(|command| {
+            command.get_arguments().any(|option| option.get_long() == Some(long_name))
+        })
         .map(clap::Command::get_name)
-        .filter(|&name| name != "reproduce")
         .collect()
 }
 
 /// Returns the names of the requested artifacts, sorted and without duplicates.
-fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Error> {
+fn select_artifacts(
+    artifacts: &Path,
+    arguments: &ReproduceArguments,
+) -> Result<Vec<String>, Error> {
+    // Messages never name the temporary directory of the embedded artifacts.
     let directory = arguments.artifacts.as_deref().unwrap_or(Path::new(DIRECTORY)).display();
     let file = file_name(arguments.programs.as_deref());
     let known = find(artifacts, file).map_err(|error| {
@@ -205,27 +245,28 @@ fn names(artifacts: &Path, arguments: &Arguments) -> Result<Vec<String>, Error> 
             format!("`{directory}` has no artifacts: none of its folders contains `{file}`");
         return Err(no_artifacts(message).into());
     }
-    let unknown: Vec<Diagnostic> = (arguments.names.iter())
-        .filter(|name| !known.contains(name))
-        .map(|name| {
-            let with =
-                if arguments.programs.is_some() { " with programs of its authors" } else { "" };
-            let message = format!("`{directory}` has no artifact `{name}`{with}");
-            let near = nearest(name, known.iter().map(String::as_str)).or_else(|| {
-                known.iter().map(String::as_str).find(|known| known.starts_with(name.as_str()))
-            });
-            let help = near.map_or_else(
-                || format!("expected one of: {}", known.join(", ")),
-                |near| format!("did you mean `{near}`?"),
-            );
-            Diagnostic::new(codes::UNKNOWN_ARTIFACT, message).help(help)
-        })
-        .collect();
-    Error::if_any(unknown)?;
-    Ok(known
-        .into_iter()
-        .filter(|name| arguments.names.is_empty() || arguments.names.contains(name))
-        .collect())
+    if arguments.names.is_empty() {
+        return Ok(known);
+    }
+
+    let qualifier = if arguments.programs.is_some() { " with programs of its authors" } else { "" };
+    let mut errors = Vec::new();
+    for name in arguments.names.iter().filter(|name| !known.contains(name)) {
+        let message = format!("`{directory}` has no artifact `{name}`{qualifier}");
+        errors.push(Diagnostic::new(codes::UNKNOWN_ARTIFACT, message).help(suggest(name, &known)));
+    }
+    Error::if_any(errors)?;
+    Ok(known.into_iter().filter(|name| arguments.names.contains(name)).collect())
+}
+
+/// Returns the help for a misspelled or abbreviated name.
+fn suggest(name: &str, known: &[String]) -> String {
+    let correction = nearest(name, known.iter().map(String::as_str));
+    let completion = known.iter().map(String::as_str).find(|known| known.starts_with(name));
+    match correction.or(completion) {
+        Some(suggestion) => format!("did you mean `{suggestion}`?"),
+        None => format!("expected one of: {}", known.join(", ")),
+    }
 }
 
 fn no_artifacts(message: String) -> Diagnostic {
@@ -237,25 +278,28 @@ fn no_artifacts(message: String) -> Diagnostic {
 fn load(
     directory: &Path,
     names: &[String],
-    arguments: &Arguments,
+    arguments: &ReproduceArguments,
     commands: &[&str],
 ) -> Result<Vec<Artifact>, Error> {
-    let (mut sources, mut findings, mut artifacts) = (SourceMap::new(), Vec::new(), Vec::new());
+    let mut sources = SourceMap::new();
+    let mut artifacts = Vec::new();
+    let mut errors = Vec::new();
     for name in names {
         match read(directory, name, arguments.programs.as_deref(), commands, &mut sources) {
             Ok(artifact) => artifacts.push(artifact),
-            Err(wrong) => findings.extend(wrong),
+            Err(diagnostics) => errors.extend(diagnostics),
         }
     }
-    if findings.is_empty() { Ok(artifacts) } else { Err(Error::new(&sources, findings)) }
+    if errors.is_empty() { Ok(artifacts) } else { Err(Error::new(&sources, errors)) }
 }
 
-fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
+fn print_list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     if format == Format::Json {
         let statistics = session.statistics(&SearchStatistics::default());
         let object = ReproduceObject::listed(artifacts, session.diagnostics(), statistics);
-        return session.print_exactly(&session.request.json(object), Exit::Yes);
+        return session.print_verbatim(&session.request.json(object), Exit::Yes);
     }
+
     let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);
     let line = |artifact: &Artifact| {
         let published = artifact.rows.iter().filter(|row| row.is_published()).count();
@@ -269,54 +313,53 @@ fn list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     session.print(&page, Exit::Yes)
 }
 
-/// Writes the generated files, or warns if the existing files differ from them. Does nothing after
-/// an interruption.
-fn keep(
+/// Updates `results.md` and the figures with `--write`, and otherwise warns if they are out of
+/// date. Does nothing after an interruption.
+fn sync_generated_files(
     reproduced: &Reproduced,
-    arguments: &Arguments,
+    arguments: &ReproduceArguments,
     executable: &Executable<'_>,
     session: &mut Session,
 ) {
     let folder = &reproduced.artifact.folder;
-    let (mut files, mut undrawn) = (Vec::new(), Vec::new());
-    let drawn = reproduced.artifact.figures.iter().map(|figure| {
-        let picture = run_figure(folder, &figure.command, executable);
-        (figure.file.as_str(), picture)
-    });
-    for (file, text) in reproduced.files().into_iter().chain(drawn) {
-        match text {
-            Ok(text) => files.push((file, text)),
-            Err(reason) => undrawn.push((file, reason)),
-        }
+    let mut generated = reproduced.files();
+    for figure in &reproduced.artifact.figures {
+        generated.push((figure.file.as_str(), run_figure(folder, &figure.command, executable)));
     }
     if executable.interrupted.load(Ordering::Relaxed) {
         return;
     }
-    for (file, reason) in undrawn {
-        let message = format!("cannot draw `{}`: {reason}", folder.join(file).display());
-        session.report_without_span(&[Diagnostic::new(codes::NO_PICTURE, message)]);
+
+    for (file, result) in &generated {
+        if let Err(reason) = result {
+            let message = format!("cannot draw `{}`: {reason}", folder.join(file).display());
+            session.report_without_span(&[Diagnostic::new(codes::NO_PICTURE, message)]);
+        }
     }
-    for (file, text) in files {
+
+    for (file, result) in generated {
+        let Ok(text) = result else { continue };
         let path = folder.join(file);
-        if read_text(&Input::Path(path.clone())).is_ok_and(|(_, kept)| kept == text) {
+        let is_current =
+            read_text(&Input::Path(path.clone())).is_ok_and(|(_, saved)| saved == text);
+        if is_current {
             continue;
         }
         if arguments.write {
-            write_below(&path, &text, session);
+            write_creating_directory(&path, &text, session);
         } else {
-            let message = format!("`{}` is out of date", path.display());
-            let own = if arguments.own { " --own" } else { "" };
-            let help = format!(
-                "run `watershed reproduce {}{own} --write` to update it",
-                reproduced.artifact.name
-            );
-            session
-                .report_without_span(&[Diagnostic::new(codes::RESULTS_DIFFER, message).help(help)]);
+            session.report_without_span(&[out_of_date(&path, &reproduced.artifact, arguments)]);
         }
     }
 }
 
-fn write_below(path: &Path, text: &str, session: &mut Session) {
+fn out_of_date(path: &Path, artifact: &Artifact, arguments: &ReproduceArguments) -> Diagnostic {
+    let own = if arguments.own { " --own" } else { "" };
+    Diagnostic::new(codes::RESULTS_DIFFER, format!("`{}` is out of date", path.display()))
+        .help(format!("run `watershed reproduce {}{own} --write` to update it", artifact.name))
+}
+
+fn write_creating_directory(path: &Path, text: &str, session: &mut Session) {
     if let Some(parent) = path.parent()
         && let Err(error) = files::create_directory(parent)
     {

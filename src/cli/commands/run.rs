@@ -1,14 +1,16 @@
 //! `watershed run`: one fair run, with its steps and its ultimate model.
+//!
+//! The run is a lasso: a finite *stem* of steps, followed by a loop that repeats forever.
 
 mod stratified;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::Answer;
-use crate::session::format::{Format, PageOptions};
-use crate::session::options::{ProgramOptions, RunLimitOptions, count};
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, Property, PropertyKind, unsupported};
+use crate::session::answer::CommandAnswer;
+use crate::session::format::PageOptions;
+use crate::session::limits::RunLimitOptions;
+use crate::session::options::{ProgramOptions, parse_count};
+use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
 use explorer::eval::FAST;
 use report::document::{Document, Headline, Row};
@@ -34,9 +36,12 @@ use witness::file::{InvariantObject, StepObject};
 use witness::run::{End, Policy, Run, run_with};
 use witness::trace::{Recorded, Subject};
 
+/// The maximum number of violated properties that the headline names.
+const MAX_LISTED: usize = 12;
+
 /// The arguments of `watershed run`.
 #[derive(Debug, clap::Args)]
-pub struct Arguments {
+pub struct RunArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
@@ -45,14 +50,26 @@ pub struct Arguments {
     limits: RunLimitOptions,
     /// Take `may` inputs and deliver messages at random, with this seed, and then in rounds as with
     /// `--fifo`
-    #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true, conflicts_with = "fifo")]
+    #[arg(
+        long,
+        help_heading = None,
+        value_name = "N",
+        allow_hyphen_values = true,
+        conflicts_with = "fifo"
+    )]
     seed: Option<String>,
     /// Schedule round-robin: each node in turn receives all messages in flight to it. This is the
     /// default
     #[arg(long, help_heading = None)]
     fifo: bool,
     /// Simulate an `asynchronous` run, or compute the `stratified` model
-    #[arg(long, help_heading = None, value_enum, value_name = "NAME", default_value_t = Semantics::Asynchronous)]
+    #[arg(
+        long,
+        help_heading = None,
+        value_enum,
+        value_name = "NAME",
+        default_value_t = Semantics::Asynchronous
+    )]
     semantics: Semantics,
 }
 
@@ -77,75 +94,86 @@ impl Semantics {
 }
 
 /// Runs `watershed run`.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut wrong = Vec::new();
-    let seed = count("--seed", &arguments.seed, &mut wrong);
-    let limits = arguments.limits.parse(&mut wrong);
-    let stratified = arguments.semantics == Semantics::Stratified;
-    if stratified && (arguments.fifo || arguments.seed.is_some()) {
-        let message =
-            "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
-        wrong.push(Diagnostic::new(codes::USAGE, message).help("remove these options"));
+pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Error> {
+    let mut errors = Vec::new();
+    let seed = parse_count("--seed", &arguments.seed, &mut errors);
+    let limits = arguments.limits.parse(&mut errors);
+    let is_stratified = arguments.semantics == Semantics::Stratified;
+    if is_stratified {
+        stratified::reject_schedule_options(arguments, session.request.format, &mut errors);
     }
-    if stratified && matches!(session.request.format, Format::Runs(_)) {
-        let message =
-            "`--semantics stratified` has no schedule, so there is no run to write in this format";
-        wrong.push(
-            Diagnostic::new(codes::USAGE, message)
-                .help("choose the format `text`, `json` or `html`"),
-        );
-    }
-    Error::if_any(wrong)?;
+    Error::if_any(errors)?;
     let budget = session.budget(&limits);
-    session.gap = stratified.then_some(&unsupported::STRATIFIED);
+    if is_stratified {
+        return stratified::run(arguments, &budget, session);
+    }
+
     let model = session.load_instance(&arguments.program)?;
-    if stratified {
-        return stratified::run(arguments, &model, &budget, session);
-    }
     let policy = seed.map_or(Policy::Fifo, |seed| Policy::Seeded(seed as u64));
-    let run = run_with(FAST, &model.program, policy, &budget);
-    if let End::RuntimeError(step, error) = &run.end {
-        let mut schedule = run.schedule.clone();
-        schedule.stem.push(step.clone());
-        let EvalError::RuntimeError { rule, error } = *error else {
-            unreachable!("internal error: a limit that is reported as the error of a rule")
-        };
-        let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
-        return Err(Error::failing_rule(&model.sources, &model.program, &failure));
+    let run = simulate(&model, policy, &budget)?;
+    let run_bound = if let End::Stopped(bound) = run.end { Some(bound) } else { None };
+    let PropertyCheck { violations, bound } = check_properties(&model, &run, &budget)?;
+
+    if run_bound.is_some() && violations.is_empty() {
+        // A warning of the analysis may explain why the run does not end.
+        let warnings = model.analysis.warnings(&model.program);
+        let cause = warnings.into_iter().find(|warning| !model.sources.silences(warning));
+        session.report(&model.sources, cause.as_slice());
     }
+    let bound = bound.or(run_bound);
+    let answer =
+        RunAnswer { arguments, model, run, violations, bound, max_facts: budget.max_facts };
+    Ok(session.print_answer(&answer))
+}
+
+/// Simulates one run. If a rule fails, the error has the schedule that leads to the failure.
+fn simulate(model: &Model, policy: Policy, budget: &Budget) -> Result<Run, Error> {
+    let run = run_with(FAST, &model.program, policy, budget);
+    let End::RuntimeError(step, error) = &run.end else { return Ok(run) };
+    let EvalError::RuntimeError { rule, error } = *error else {
+        unreachable!("internal error: a limit that is reported as the error of a rule")
+    };
+
+    let mut schedule = run.schedule.clone();
+    schedule.stem.push(step.clone());
+    let failure = RuntimeFailure { error: Stop::RuntimeError { rule, error }, schedule };
+    Err(Error::failing_rule(&model.sources, &model.program, &failure))
+}
+
+struct PropertyCheck {
+    violations: Vec<ReplayedViolation>,
+    /// The limit that ended the check before the last property was decided.
+    bound: Option<Bound>,
+}
+
+/// Checks the properties on one run. It is an error if one of their rules fails.
+fn check_properties(model: &Model, run: &Run, budget: &Budget) -> Result<PropertyCheck, Error> {
+    let program = &model.program;
+    let (reachable, mut properties): (Vec<&Property>, Vec<_>) =
+        program.properties.iter().partition(|property| property.kind == PropertyKind::Reachable);
     // No run violates `reachable`, but we evaluate it last if its rules can fail, because `replay`
     // would report that.
-    let can_fail = model.program.observers.iter().any(|rule| rule.can_err);
-    let (examples, others): (Vec<&Property>, Vec<_>) = model
-        .program
-        .properties
-        .iter()
-        .partition(|property| property.kind == PropertyKind::Reachable);
+    if program.observers.iter().any(|rule| rule.can_err) {
+        properties.extend(reachable);
+    }
+
     let mut violations = Vec::new();
-    let mut cut = if let End::Stopped(bound) = run.end { Some(bound) } else { None };
-    for &property in others.into_iter().chain(examples.into_iter().filter(|_| can_fail)) {
-        match violation(&model.program, &run, property, &budget.with_grace_period()) {
-            Ok(found) => violations.extend(found),
+    for &property in properties {
+        match find_violation(program, run, property, &budget.with_grace_period()) {
+            Ok(violation) => violations.extend(violation),
             Err(step) => {
-                let failure = || Error::new(&model.sources, [step.diagnostic(&model.program)]);
-                cut = Some(step.why.bound().ok_or_else(failure)?);
-                break;
+                let Some(bound) = step.why.bound() else {
+                    return Err(Error::new(&model.sources, [step.diagnostic(program)]));
+                };
+                return Ok(PropertyCheck { violations, bound: Some(bound) });
             }
         }
     }
-    if matches!(run.end, End::Stopped(_)) && violations.is_empty() {
-        let cause = model
-            .analysis
-            .warnings(&model.program)
-            .into_iter()
-            .find(|one| !model.sources.silences(one));
-        session.report(&model.sources, cause.as_slice());
-    }
-    Ok(session.answer(&Ran { arguments, model, run, violations, cut, max_facts: budget.max_facts }))
+    Ok(PropertyCheck { violations, bound: None })
 }
 
 /// Returns the part of a run that violates a property, replayed by the reference evaluator.
-fn violation(
+fn find_violation(
     program: &Program,
     run: &Run,
     property: Property,
@@ -156,9 +184,11 @@ fn violation(
     }
     let part =
         violating_part_in(&mut FAST(program, budget), &run.schedule, &property.as_searched())?;
-    let Some(schedule) = part.filter(|_| property.kind != PropertyKind::Reachable) else {
+    let Some(schedule) = part else { return Ok(None) };
+    if property.kind == PropertyKind::Reachable {
         return Ok(None);
-    };
+    }
+
     let violation = check_violation(program, &schedule, &property, budget).map_err(|error| {
         error.impossible().cloned().expect("internal error: a violation that does not replay")
     })?;
@@ -176,10 +206,11 @@ fn cost(model: &Model, run: &Run, stem: usize) -> CostObject {
 }
 
 /// Returns the JSON object of an answer without a run.
-fn object(
-    arguments: &Arguments,
+fn base_object(
+    arguments: &RunArguments,
     model: &Model,
-    (verdict, basis): (RunVerdict, String),
+    verdict: RunVerdict,
+    basis: String,
     diagnostics: Vec<DiagnosticObject>,
     statistics: Statistics,
 ) -> RunObject {
@@ -204,27 +235,27 @@ fn object(
 }
 
 /// A run, with the properties that it violates.
-struct Ran<'a> {
-    arguments: &'a Arguments,
+struct RunAnswer<'a> {
+    arguments: &'a RunArguments,
     model: Model,
     run: Run,
     violations: Vec<ReplayedViolation>,
     /// The limit that ended the run, or the check of its properties.
-    cut: Option<Bound>,
+    bound: Option<Bound>,
     max_facts: usize,
 }
 
-impl Ran<'_> {
+impl RunAnswer<'_> {
     /// Returns the number of steps before the loop.
-    fn stem(&self) -> usize {
+    fn stem_length(&self) -> usize {
         if let End::Closed(lasso) = &self.run.end { lasso.stem } else { self.run.records.len() }
     }
 
-    fn whole(&self) -> Recorded<'_> {
+    fn whole_run(&self) -> Recorded<'_> {
         Recorded {
             simulator: FAST,
             max_facts: self.max_facts,
-            ..Recorded::new(&self.run.records, self.stem())
+            ..Recorded::new(&self.run.records, self.stem_length())
         }
     }
 
@@ -237,133 +268,145 @@ impl Ran<'_> {
     /// one of them is all of it.
     fn subjects(&self) -> Vec<Subject<'_>> {
         let Model { program, sources, .. } = &self.model;
-        let violating_part =
-            |found| Recorded { shows_idle_steps: false, ..view::runs::violation(program, found) };
-        let violating: Vec<_> = self.violations.iter().map(violating_part).collect();
-        let is_longer = violating.iter().all(|part| part.records.len() < self.run.records.len());
-        let whole = is_longer.then(|| self.whole());
-        whole
-            .into_iter()
-            .chain(violating)
-            .map(|run| Subject::new(program, sources, [run]))
-            .collect()
+        let mut runs = Vec::new();
+        for violation in &self.violations {
+            runs.push(Recorded {
+                shows_idle_steps: false,
+                ..view::runs::violation(program, violation)
+            });
+        }
+        if runs.iter().all(|part| part.records.len() < self.run.records.len()) {
+            runs.insert(0, self.whole_run());
+        }
+        runs.into_iter().map(|run| Subject::new(program, sources, [run])).collect()
     }
 
-    /// Returns the verdict, its tone, its meaning and the exit code.
-    fn verdict(&self) -> (RunVerdict, Tone, String, Exit) {
-        let (program, stem, steps) =
-            (&self.model.program, self.stem(), |steps: usize| counted(steps as u64, "step"));
-        match (&self.run.end, self.cut) {
-            _ if !self.violations.is_empty() => {
-                let names: Vec<String> = self
-                    .violations
-                    .iter()
-                    .map(|found| format!("`{}`", program.show_property(&found.property)))
-                    .collect();
-                (
-                    RunVerdict::Violated,
-                    Tone::Bad,
-                    format!("this run violates {}", listed(&names, 12)),
-                    Exit::No,
-                )
-            }
-            (End::Closed(_), None) => {
-                let cycle = steps(self.run.records.len() - stem);
-                (
-                    RunVerdict::Ended,
-                    Tone::Good,
-                    format!("a fair run with {} and then a loop of {cycle}", steps(stem)),
-                    Exit::Yes,
-                )
-            }
-            (_, None) => {
-                (RunVerdict::Left, Tone::Open, format!("left after {}", steps(stem)), Exit::Yes)
-            }
-            (_, Some(bound)) => {
-                let what = if self.run.schedule.cycle.is_empty() {
-                    format!("the run did not end after {}", steps(stem))
-                } else {
-                    "could not finish checking the properties".to_string()
-                };
-                let how = format!("{what}, because {}", advice::meaning(bound));
-                (RunVerdict::Inconclusive, Tone::Open, how, Exit::at(bound))
-            }
+    fn verdict(&self) -> RunVerdict {
+        if !self.violations.is_empty() {
+            RunVerdict::Violated
+        } else if self.bound.is_some() {
+            RunVerdict::Inconclusive
+        } else if matches!(self.run.end, End::Closed(_)) {
+            RunVerdict::Ended
+        } else {
+            RunVerdict::Left
         }
+    }
+
+    /// Returns the words that follow the verdict in the headline.
+    fn meaning(&self) -> String {
+        if !self.violations.is_empty() {
+            let program = &self.model.program;
+            let names: Vec<String> = self
+                .violations
+                .iter()
+                .map(|violation| format!("`{}`", program.show_property(&violation.property)))
+                .collect();
+            return format!("this run violates {}", listed(&names, MAX_LISTED));
+        }
+
+        let stem = counted(self.stem_length() as u64, "step");
+        if let Some(bound) = self.bound {
+            let why = advice::meaning(bound);
+            if self.run.schedule.cycle.is_empty() {
+                format!("the run did not end after {stem}, because {why}")
+            } else {
+                format!("could not finish checking the properties, because {why}")
+            }
+        } else if matches!(self.run.end, End::Closed(_)) {
+            let cycle = counted((self.run.records.len() - self.stem_length()) as u64, "step");
+            format!("a fair run with {stem} and then a loop of {cycle}")
+        } else {
+            format!("left after {stem}")
+        }
+    }
+
+    /// Returns the outcome of the run, and the caveats that apply to it.
+    fn rows(&self) -> Vec<Row> {
+        let program = &self.model.program;
+        let mut rows = Vec::new();
+        if let Some(facts) = self.outcome() {
+            let facts = view::facts(facts, "permanently true at the end of this run");
+            rows.push(Row::new("outcome", facts));
+        }
+        if let Some(bound) = self.bound
+            && !self.violations.is_empty()
+        {
+            let caveat = format!("bound:{bound}: other properties may be violated too");
+            rows.push(Row::new("limit", caveat));
+        }
+        if self.arguments.seed.is_none() && program.may_rules().next().is_some() {
+            let caveat = "this run takes no optional inputs; add `--seed 1` to take some at random";
+            rows.push(Row::new("may", caveat));
+        }
+        rows.extend(view::network(program));
+        rows
     }
 }
 
-impl Answer for Ran<'_> {
+impl CommandAnswer for RunAnswer<'_> {
     fn exit(&self) -> Exit {
-        self.verdict().3
+        if self.violations.is_empty() {
+            self.bound.map_or(Exit::Yes, Exit::at_limit)
+        } else {
+            Exit::No
+        }
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
         let Model { sources, program, analysis } = &self.model;
-        let outcome = |facts| {
-            Row::new("outcome", view::facts(facts, "permanently true at the end of this run"))
-        };
-        let cut = self.cut.filter(|_| !self.violations.is_empty());
-        let limit = cut.map(|bound| {
-            Row::new("limit", format!("bound:{bound}: other properties may be violated too"))
-        });
+
         // `replay` rejects an empty schedule, unless the initial state violates a property.
-        let is_replayable = !self.run.records.is_empty() || !self.violations.is_empty();
-        let schedule = is_replayable.then(|| self.run.schedule.show(program));
-        let skips_inputs = self.arguments.seed.is_none() && program.may_rules().next().is_some();
-        let inputs = skips_inputs.then(|| {
-            Row::new(
-                "may",
-                "this run takes no optional inputs; add `--seed 1` to take some at random",
-            )
-        });
-        let requested = Requested {
+        let mut schedules = Vec::new();
+        if !self.run.records.is_empty() || !self.violations.is_empty() {
+            schedules.push(self.run.schedule.show(program));
+        }
+
+        document(&Requested {
             headline: self.headline(),
             runs: self.subjects(),
-            rows: [self.outcome().map(outcome), limit, inputs, view::network(program)]
-                .into_iter()
-                .flatten()
-                .collect(),
-            commands: view::replays(
-                &self.arguments.program.shell_words(),
-                None,
-                schedule.as_slice(),
-            ),
+            rows: self.rows(),
+            commands: view::replays(&self.arguments.program.shell_words(), None, &schedules),
             sources,
             analysis,
-        };
-        document(&requested)
+        })
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let (Ran { arguments, model, run, violations, .. }, program, stem) =
-            (self, &self.model.program, self.stem());
-        let basis = match self.cut {
+        let RunAnswer { arguments, model, run, violations, .. } = self;
+        let program = &model.program;
+        let (stem, cycle) = run.records.split_at(self.stem_length());
+        let basis = match self.bound {
             Some(bound) if violations.is_empty() => format!("bound:{bound}"),
             _ => "explored".to_string(),
         };
-        let steps =
-            |records: &[_]| records.iter().map(|record| StepObject::new(program, record)).collect();
-        let invariant = |found: &ReplayedViolation| {
-            InvariantObject::violated(program, &found.property, &found.violation)
-        };
+        let invariants = violations.iter().map(|replayed| {
+            InvariantObject::violated(program, &replayed.property, &replayed.violation)
+        });
+
         RunObject {
             schedule: Some(run.schedule.show(program)),
-            stem: steps(&run.records[..stem]),
-            cycle: steps(&run.records[stem..]),
+            stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
+            cycle: cycle.iter().map(|record| StepObject::new(program, record)).collect(),
             ultimate_model: self.outcome(),
-            invariants: violations.iter().map(invariant).collect(),
-            cost: Some(cost(model, run, stem)),
-            ..object(arguments, model, (self.verdict().0, basis), diagnostics, statistics)
+            invariants: invariants.collect(),
+            cost: Some(cost(model, run, stem.len())),
+            ..base_object(arguments, model, self.verdict(), basis, diagnostics, statistics)
         }
     }
 
     fn headline(&self) -> Headline {
-        let (verdict, tone, meaning, _) = self.verdict();
-        Headline::new(verdict, tone, meaning)
+        let verdict = self.verdict();
+        let tone = match verdict {
+            RunVerdict::Ended => Tone::Good,
+            RunVerdict::Violated => Tone::Bad,
+            RunVerdict::Inconclusive | RunVerdict::Left => Tone::Open,
+        };
+        Headline::new(verdict, tone, self.meaning())
     }
 
     fn runs(&self) -> Option<Drawable<'_>> {
-        let whole = self.whole();
+        let whole = self.whole_run();
         Some(Drawable::Runs(vec![Subject::new(&self.model.program, &self.model.sources, [whole])]))
     }
 

@@ -1,10 +1,13 @@
 //! `watershed serve`: a local web page on which the user edits a program and steps through its
 //! runs.
+//!
+//! The server starts a worker process, `watershed serve --answer`, for each request, so that the
+//! limits on time and memory end only that request.
 
 pub(super) mod answer;
 
 use crate::commands::Exit;
-use crate::session::options::ResourceOptions;
+use crate::session::limits::ResourceOptions;
 use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -21,7 +24,7 @@ use web::server::Server;
 
 /// The arguments of `watershed serve`.
 #[derive(Debug, Clone, Args)]
-pub struct Arguments {
+pub struct ServeArguments {
     /// Program to open. The file is never modified [default: an example]
     #[arg(value_name = "FILE")]
     file: Option<OsString>,
@@ -58,8 +61,8 @@ pub struct Arguments {
 }
 
 /// Runs `watershed serve` until a signal ends it.
-pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> {
-    let Arguments { max_memory, timeout, port, .. } = arguments;
+pub fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Error> {
+    let ServeArguments { max_memory, timeout, port, .. } = arguments;
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
     let budget = resources.budget(session)?;
@@ -67,26 +70,28 @@ pub fn run(arguments: &Arguments, session: &mut Session) -> Result<Exit, Error> 
     if arguments.answer {
         return Ok(answer::run(&limits, &budget, session));
     }
-    let files = texts(arguments)?;
+
+    let files = read_files(arguments)?;
     serve(arguments, &files, &limits, session).map_err(|error| {
-        let finding = Diagnostic::new(
-            codes::CANNOT_SERVE,
-            format!("cannot serve on 127.0.0.1:{port}: {error}"),
-        );
-        finding.help("use another port, or `--port 0` for any free port").into()
+        let message = format!("cannot serve on 127.0.0.1:{port}: {error}");
+        let help = "use another port, or `--port 0` for any free port";
+        Diagnostic::new(codes::CANNOT_SERVE, message).help(help).into()
     })
 }
 
-/// Returns the names and texts of the file and its includes. The page shows mistakes in the texts.
-fn texts(arguments: &Arguments) -> Result<Vec<(String, String)>, Error> {
+/// Returns the names and texts of the file and its includes. Syntax errors are accepted, because
+/// the page shows them.
+fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error> {
     let Some(file) = &arguments.file else {
         return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]);
     };
     let mut inputs = vec![Input::from_argument(file)];
     inputs.extend(arguments.include.iter().cloned().map(Input::Includes));
     let loaded = load(&inputs);
-    let own = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
-    let texts: Vec<_> = own.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
+
+    let user_files = loaded.sources.files().filter(|(_, file)| !is_ready_made(&file.name));
+    let texts: Vec<_> =
+        user_files.map(|(_, file)| (file.name.clone(), file.text.to_string())).collect();
     if texts.is_empty() || loaded.lacks_file() {
         return Err(Error::new(&loaded.sources, loaded.diagnostics));
     }
@@ -95,34 +100,37 @@ fn texts(arguments: &Arguments) -> Result<Vec<(String, String)>, Error> {
 
 #[expect(clippy::disallowed_methods, reason = "this only asks whether a person is watching")]
 fn serve(
-    arguments: &Arguments,
+    arguments: &ServeArguments,
     files: &[(String, String)],
     limits: &[String],
     session: &mut Session,
 ) -> io::Result<Exit> {
-    let words =
+    let worker_arguments =
         ["serve", "--answer", "--color=never"].into_iter().chain(limits.iter().map(String::as_str));
     let server = Server {
         start: serde_json::json!({ "files": files }).to_string(),
         executable: std::env::current_exe()?,
-        arguments: words.map(OsString::from).collect(),
+        arguments: worker_arguments.map(OsString::from).collect(),
         timeout: quantity::seconds(&arguments.timeout).unwrap_or_default(),
     };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, arguments.port))?;
     let address = format!("http://{}/", listener.local_addr()?);
+
     let exit = session.print(&format!("{address}\n"), Exit::Yes);
-    if exit == Exit::Yes {
-        session.print_aside("Open this address in your browser. Ctrl-C stops the server.\n");
-        if !arguments.no_open && io::stdout().is_terminal() {
-            open(&address);
-        }
-        server.serve(&listener);
+    if exit != Exit::Yes {
+        return Ok(exit);
     }
-    Ok(exit)
+    session.print_note("Open this address in your browser. Ctrl-C stops the server.\n");
+    if !arguments.no_open && io::stdout().is_terminal() {
+        open_browser(&address);
+    }
+
+    server.serve(&listener);
+    Ok(Exit::Yes)
 }
 
 /// Tries to open a browser. If there is none, the user still has the printed address.
-fn open(address: &str) {
+fn open_browser(address: &str) {
     let mut command = Command::new(match std::env::consts::OS {
         "macos" => "open",
         "windows" => "explorer",

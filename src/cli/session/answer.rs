@@ -1,11 +1,12 @@
 //! Prints the answer of any command in any format.
 //!
-//! A command describes its answer with [`Answer`], and passes it to [`Session::answer`].
+//! A command describes its answer with [`CommandAnswer`], and passes it to
+//! [`Session::print_answer`].
 
 use crate::commands::Exit;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
-use crate::session::watchdog::PartialAnswer;
+use crate::session::watchdog::{KnownVerdict, PartialAnswer};
 use crate::session::{Session, json_text, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
@@ -16,12 +17,12 @@ use report::{page, terminal};
 use semantics::budget::Bound;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
-use watershed::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
+use watershed::json::{DiagnosticObject, Refusal, SizesObject, SpanObject, Statistics};
 use watershed::sarif;
 use watershed::sarif::Finding;
 
 /// The answer of a command, in the forms that the formats are made from.
-pub trait Answer {
+pub trait CommandAnswer {
     /// Returns the exit code.
     fn exit(&self) -> Exit;
 
@@ -31,7 +32,7 @@ pub trait Answer {
     /// Returns the JSON object (docs/interface.md, *JSON*).
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize;
 
-    /// Returns the first line. An answer with a large document has a cheaper way.
+    /// Returns the first line. Override this if the whole document is costly to build.
     fn headline(&self) -> Headline {
         self.document(&Statistics::default()).headline
     }
@@ -69,64 +70,81 @@ pub trait Answer {
 
 impl Session {
     /// Prints an answer. With `-o`, writes it to the file, and prints the headline.
-    pub fn answer(&mut self, answer: &impl Answer) -> Exit {
-        let exit = if self.failed_to_write { Exit::Wrong } else { answer.exit() };
-        let headline = |session: &Session| terminal::headline(&answer.headline(), session.style());
-        match (self.render(answer), self.request.output_file.clone()) {
-            (Ok(text), None) if self.request.format == Format::Text => self.print(&text, exit),
-            (Ok(text), None) => self.print_exactly(&text, exit),
-            (Ok(text), Some(path)) if self.write_file(&path, &text) => {
-                let file = escape::line(&path.display().to_string()).to_string();
-                self.print(&format!("{}written to {file}\n", headline(self)), exit)
+    pub fn print_answer(&mut self, answer: &impl CommandAnswer) -> Exit {
+        let exit = if self.failed_to_write { Exit::Invalid } else { answer.exit() };
+        let text = match self.render(answer) {
+            Ok(text) => text,
+            Err(diagnostic) => {
+                let exit = if diagnostic.is_error() { Exit::Invalid } else { exit };
+                self.report_without_span(&[*diagnostic]);
+                self.print_note(&self.render_headline(answer));
+                return exit;
             }
-            (Ok(_), Some(_)) => Exit::Wrong,
-            (Err(finding), _) => {
-                let exit = if finding.is_error() { Exit::Wrong } else { exit };
-                self.report_without_span(&[*finding]);
-                self.print_aside(&headline(self));
-                exit
+        };
+
+        if let Some(path) = self.request.output_file.clone() {
+            if !self.write_file(&path, &text) {
+                return Exit::Invalid;
             }
+            let file = escape::line(&path.display().to_string()).to_string();
+            self.print(&format!("{}written to {file}\n", self.render_headline(answer)), exit)
+        } else if self.request.format == Format::Text {
+            self.print(&text, exit)
+        } else {
+            self.print_verbatim(&text, exit)
         }
+    }
+
+    /// Hands only the headline and the exit code to the watchdog, which is cheaper than
+    /// [`Self::set_fallback`].
+    pub fn set_verdict(&self, answer: &impl CommandAnswer, exit: Exit) {
+        let headline = self.render_headline(answer);
+        self.output().verdict = Some(KnownVerdict { headline, exit });
     }
 
     /// Hands an answer with a verdict to the watchdog, which prints it if it has to end the
     /// command.
-    pub fn secure(&self, answer: &impl Answer) {
+    pub fn set_fallback(&self, answer: &impl CommandAnswer) {
         let fallback = match self.request.format {
+            // The watchdog writes neither files nor pictures.
             _ if self.request.output_file.is_some() => None,
+            Format::Html | Format::Graph | Format::Runs(_) => None,
             Format::Text => {
                 self.render(answer).ok().map(|text| escape::terminal(&text).to_string())
             }
             Format::Json | Format::Sarif => self.render(answer).ok(),
-            Format::Html | Format::Graph | Format::Runs(_) => None,
         };
-        let headline = terminal::headline(&answer.headline(), self.style());
+        let headline = self.render_headline(answer);
 
         let mut output = self.output();
-        output.headline = Some((headline, answer.exit()));
+        output.verdict = Some(KnownVerdict { headline, exit: answer.exit() });
         output.fallback = fallback;
         output.partial.clear();
     }
 
     /// Hands the goals that are decided so far to the watchdog, which prints them if it has to end
     /// the command at `bound`.
-    pub fn secure_partial(&self, answer: &impl Answer, bound: Bound) {
+    pub fn set_partial_fallback(&self, answer: &impl CommandAnswer, bound: Bound) {
         let statistics = self.statistics(&answer.search_statistics());
         let text = if self.verbosity == Verbosity::Quiet {
-            terminal::headline(&answer.headline(), self.style())
+            self.render_headline(answer)
         } else {
             let document = Document { statistics: String::new(), ..answer.document(&statistics) };
             terminal::print(&document, self.style(), self.verbosity == Verbosity::Verbose)
         };
-        let object = match self.request.format {
-            Format::Json => {
-                serde_json::to_value(answer.object(self.diagnostics(), statistics)).ok()
-            }
-            _ => None,
+        let object = if self.request.format == Format::Json {
+            serde_json::to_value(answer.object(self.diagnostics(), statistics)).ok()
+        } else {
+            None
         };
-        self.output()
-            .partial
-            .insert(bound, PartialAnswer { text: escape::terminal(&text).to_string(), object });
+
+        let partial = PartialAnswer { text: escape::terminal(&text).to_string(), object };
+        self.output().partial.insert(bound, partial);
+    }
+
+    /// Returns the first line of an answer, for a terminal.
+    pub fn render_headline(&self, answer: &impl CommandAnswer) -> String {
+        terminal::headline(&answer.headline(), self.style())
     }
 
     /// Returns an answer in the format of the command line.
@@ -134,47 +152,59 @@ impl Session {
     /// # Errors
     /// Returns a warning if there is nothing to draw, and an error if `--run` selects a run that
     /// does not exist.
-    pub fn render(&self, answer: &impl Answer) -> Result<String, Box<Diagnostic>> {
+    pub fn render(&self, answer: &impl CommandAnswer) -> Result<String, Box<Diagnostic>> {
         let statistics = self.statistics(&answer.search_statistics());
-        Ok(match self.request.format {
-            Format::Text if self.verbosity == Verbosity::Quiet => {
-                terminal::headline(&answer.headline(), self.style())
+        match self.request.format {
+            Format::Text => Ok(self.render_text(answer, &statistics)),
+            Format::Json => Ok(self.request.json(answer.object(self.diagnostics(), statistics))),
+            Format::Sarif => Ok(json_text(&sarif::log(&self.diagnostics(), answer.findings()))),
+            Format::Html => Ok(self.render_page(answer, &statistics)),
+            Format::Graph => answer.graph().ok_or_else(nothing_to_draw),
+            Format::Runs(index) => self.render_runs(answer, &FORMATS[index].write),
+        }
+    }
+
+    fn render_text(&self, answer: &impl CommandAnswer, statistics: &Statistics) -> String {
+        if self.verbosity == Verbosity::Quiet {
+            return self.render_headline(answer);
+        }
+        if let Some(text) = answer.text(self) {
+            return text;
+        }
+        let is_verbose = self.verbosity == Verbosity::Verbose;
+        terminal::print(&answer.document(statistics), self.style(), is_verbose)
+    }
+
+    fn render_page(&self, answer: &impl CommandAnswer, statistics: &Statistics) -> String {
+        let mut document = answer.document(statistics);
+        let diagnostics = self.diagnostics();
+        if !diagnostics.is_empty() {
+            let items = diagnostics
+                .iter()
+                .map(|diagnostic| diagnostic_text(diagnostic, answer.sources()))
+                .collect();
+            document
+                .parts
+                .push(Part::new("warnings", vec![Block::List(items)]).shown(Shown::OnPage));
+        }
+
+        let is_verbose = self.verbosity == Verbosity::Verbose;
+        page::write(&document, &self.request.title, &self.request.files, is_verbose)
+    }
+
+    fn render_runs(
+        &self,
+        answer: &impl CommandAnswer,
+        writer: &Write,
+    ) -> Result<String, Box<Diagnostic>> {
+        let runs = answer.runs().filter(|runs| runs.count() > 0).ok_or_else(nothing_to_draw)?;
+        match writer {
+            Write::All(write) => Ok(write(&runs, self.verbosity == Verbosity::Verbose)),
+            Write::One(write) => {
+                let requested = self.request.run.as_deref().unwrap_or("1");
+                Ok(write(&runs, parse_run_index(requested, runs.count())?))
             }
-            Format::Text => answer.text(self).unwrap_or_else(|| {
-                terminal::print(
-                    &answer.document(&statistics),
-                    self.style(),
-                    self.verbosity == Verbosity::Verbose,
-                )
-            }),
-            Format::Json => self.request.json(answer.object(self.diagnostics(), statistics)),
-            Format::Sarif => json_text(&sarif::log(&self.diagnostics(), answer.findings())),
-            Format::Html => {
-                let mut document = answer.document(&statistics);
-                document.parts.extend(warnings(
-                    answer.sources().unwrap_or(&SourceMap::new()),
-                    &self.diagnostics(),
-                ));
-                page::write(
-                    &document,
-                    &self.request.title,
-                    &self.request.files,
-                    self.verbosity == Verbosity::Verbose,
-                )
-            }
-            Format::Graph => answer.graph().ok_or_else(nothing_to_draw)?,
-            Format::Runs(format) => {
-                let runs =
-                    answer.runs().filter(|runs| runs.count() > 0).ok_or_else(nothing_to_draw)?;
-                match FORMATS[format].write {
-                    Write::All(write) => write(&runs, self.verbosity == Verbosity::Verbose),
-                    Write::One(write) => write(
-                        &runs,
-                        chosen(runs.count(), self.request.run.as_deref().unwrap_or("1"))?,
-                    ),
-                }
-            }
-        })
+        }
     }
 
     /// Ends a command whose input is invalid. The diagnostics are already on standard error. For
@@ -187,53 +217,47 @@ impl Session {
                 let refusal =
                     Refusal::new(self.request.files.clone(), self.diagnostics(), statistics);
                 let sizes = self.output().sizes.as_ref().map(SizesObject::stopped);
-                self.print_exactly(
-                    &self.request.json(Refusal { schedule, sizes, ..refusal }),
-                    Exit::Wrong,
-                )
+                let text = self.request.json(Refusal { schedule, sizes, ..refusal });
+                self.print_verbatim(&text, Exit::Invalid)
             }
             Format::Sarif => {
-                self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Wrong)
+                self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Invalid)
             }
-            _ => Exit::Wrong,
+            _ => Exit::Invalid,
         }
     }
 }
 
 fn nothing_to_draw() -> Box<Diagnostic> {
-    let finding = Diagnostic::new(codes::NOTHING_TO_DRAW, "there is no run to draw in this answer");
-    Box::new(finding.help("`watershed run` can draw a run of any program"))
+    let diagnostic =
+        Diagnostic::new(codes::NOTHING_TO_DRAW, "there is no run to draw in this answer");
+    Box::new(diagnostic.help("`watershed run` can draw a run of any program"))
 }
 
-fn chosen(count: usize, asked: &str) -> Result<usize, Box<Diagnostic>> {
-    let number = quantity::number(asked).and_then(|number| usize::try_from(number).ok());
-    number.and_then(|number| number.checked_sub(1)).filter(|&index| index < count).ok_or_else(
-        || {
-            let message = format!(
-                "expected the number of a run, 1 to {count}, after `--run`, found `{asked}`"
-            );
-            Box::new(Diagnostic::new(codes::NO_SUCH_RUN, message))
-        },
-    )
+/// Converts the value of `--run`, which counts from 1, into an index below `count`.
+fn parse_run_index(text: &str, count: usize) -> Result<usize, Box<Diagnostic>> {
+    if let Some(number) = quantity::number(text)
+        && let Ok(number) = usize::try_from(number)
+        && (1..=count).contains(&number)
+    {
+        return Ok(number - 1);
+    }
+    let message =
+        format!("expected the number of a run, 1 to {count}, after `--run`, found `{text}`");
+    Err(Box::new(Diagnostic::new(codes::NO_SUCH_RUN, message)))
 }
 
-/// Returns the part of a page with the diagnostics of a program.
-fn warnings<'a>(sources: &SourceMap, diagnostics: &[DiagnosticObject]) -> Option<Part<'a>> {
-    let item = |DiagnosticObject { code, severity, message, place, help }: &DiagnosticObject| {
-        let file = sources
-            .files()
-            .find(|(_, file)| Some(&file.name) == place.file.as_ref())
-            .map(|(id, _)| id);
-        let link = place.short().zip(file.zip(place.line));
-        let link = link.map(|(name, (file, line))| {
-            Text(vec![Piece::Link(name, Target::Line(file, line))]).and(": ")
-        });
-        let help: String = help.iter().map(|help| format!(" Help: {help}.")).collect();
-        Text::from(format!("{} {code}: ", severity.name()))
-            .and(link.unwrap_or_default())
-            .and(format!("{message}.{help}"))
-    };
-    let items: Vec<Text> = diagnostics.iter().map(item).collect();
-    (!items.is_empty())
-        .then(|| Part::new("warnings", vec![Block::List(items)]).shown(Shown::OnPage))
+/// Returns a diagnostic for a web page, with a link to its line if the page shows its file.
+fn diagnostic_text(diagnostic: &DiagnosticObject, sources: Option<&SourceMap>) -> Text {
+    let DiagnosticObject { code, severity, message, place, help } = diagnostic;
+    let link = sources.and_then(|sources| link_to_line(place, sources)).unwrap_or_default();
+    let help: String = help.iter().map(|help| format!(" Help: {help}.")).collect();
+    Text::from(format!("{} {code}: ", severity.name())).and(link).and(format!("{message}.{help}"))
+}
+
+fn link_to_line(place: &SpanObject, sources: &SourceMap) -> Option<Text> {
+    let name = place.file.as_ref()?;
+    let (file, _) = sources.files().find(|(_, file)| file.name == *name)?;
+    let link = Piece::Link(place.short()?, Target::Line(file, place.line?));
+    Some(Text(vec![link]).and(": "))
 }

@@ -1,6 +1,6 @@
 //! `--checkpoint`: saves a search, so that the same command can resume it after an interruption.
 
-use crate::session::options::{parsed, seconds};
+use crate::session::options::{collect_errors, parse_seconds};
 use dedalus::diagnostic::{Diagnostic, codes};
 use search::checkpoint::Checkpoints;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,11 +25,11 @@ pub struct CheckpointOptions {
 }
 
 /// The default time between two checkpoints.
-const EVERY: Duration = Duration::from_secs(30);
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(30);
 
 impl CheckpointOptions {
     /// Returns whether the search is to be saved.
-    pub fn is_asked(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.checkpoint.is_some()
     }
 
@@ -43,26 +43,32 @@ impl CheckpointOptions {
         &self,
         question: &str,
         model: &Model,
-        is_shared: bool,
+        is_distributed: bool,
     ) -> Result<Option<Checkpoints>, Error> {
-        let every = parsed(|wrong| seconds("--checkpoint-every", &self.checkpoint_every, wrong))?
-            .unwrap_or(EVERY);
+        let interval = collect_errors(|errors| {
+            parse_seconds("--checkpoint-every", &self.checkpoint_every, errors)
+        })?;
         let Some(path) = &self.checkpoint else { return Ok(None) };
-        if is_shared {
+        if is_distributed {
             let message = "a search that is shared among workers or processes cannot be saved";
-            let finding = Diagnostic::new(codes::CHECKPOINT_REFUSED, message);
-            return Err(finding
-                .help("remove `--checkpoint`, or remove `--workers` and `--processes`")
-                .into());
+            let help = "remove `--checkpoint`, or remove `--workers` and `--processes`";
+            return Err(Diagnostic::new(codes::CHECKPOINT_REFUSED, message).help(help).into());
         }
-        let opened = Checkpoints::open(path, &[question, &format!("{:?}", model.program)], every);
-        opened.map(Some).map_err(|why| self.not_resumed(&why.to_string()))
+
+        let program = format!("{:?}", model.program);
+        match Checkpoints::open(path, &[question, &program], interval.unwrap_or(DEFAULT_INTERVAL)) {
+            Ok(checkpoints) => Ok(Some(checkpoints)),
+            Err(error) => Err(self.resume_error(&error.to_string())),
+        }
+    }
+
+    fn file_name(&self) -> String {
+        self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default()
     }
 
     /// Returns the error for a checkpoint from which a search cannot resume.
-    pub fn not_resumed(&self, why: &str) -> Error {
-        let name =
-            self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+    pub fn resume_error(&self, why: &str) -> Error {
+        let name = self.file_name();
         let message = format!("cannot resume from checkpoint `{name}`: {why}");
         let help = "use another file, or delete this one to start over";
         Diagnostic::new(codes::CHECKPOINT_REFUSED, message).help(help).into()
@@ -74,46 +80,44 @@ impl CheckpointOptions {
     /// # Errors
     /// Returns an error if a search could not resume from the file.
     pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
-        let name =
-            self.checkpoint.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
         if let Some(why) = checkpoints.gave_up() {
-            return Err(self.not_resumed(&why));
+            return Err(self.resume_error(&why));
         }
         checkpoints.finish();
-        let warn = |why| {
-            Diagnostic::new(codes::CHECKPOINT_NOT_WRITTEN, format!("cannot write checkpoint `{name}`: {why}")).help(
-                "the answer is the same, but if the command is interrupted, it starts over or from an older checkpoint",
-            )
-        };
-        Ok(checkpoints.unwritten().map(warn))
+
+        let Some(why) = checkpoints.unwritten() else { return Ok(None) };
+        let message = format!("cannot write checkpoint `{}`: {why}", self.file_name());
+        let help = "the answer is the same, but if the command is interrupted, \
+                    it starts over or from an older checkpoint";
+        Ok(Some(Diagnostic::new(codes::CHECKPOINT_NOT_WRITTEN, message).help(help)))
     }
 }
 
 static RESUMING: AtomicBool = AtomicBool::new(false);
 
-/// Returns whether [`resumed`] is running, which catches and reports panics.
+/// Returns whether [`try_resume`] is running, so that the panic hook must stay silent.
 pub fn is_resuming() -> bool {
     RESUMING.load(Ordering::Relaxed)
 }
 
-/// Calls `answer`, and returns `None` if it panics.
+/// Calls `search`, and returns `None` if it panics.
 ///
 /// A search that resumes from a damaged checkpoint may panic. This is not an internal error.
-pub fn resumed<T>(answer: impl FnOnce() -> T) -> Option<T> {
+pub fn try_resume<T>(search: impl FnOnce() -> T) -> Option<T> {
     RESUMING.store(true, Ordering::Relaxed);
-    let answer = catch_unwind(AssertUnwindSafe(answer)).ok();
+    let answer = catch_unwind(AssertUnwindSafe(search)).ok();
     RESUMING.store(false, Ordering::Relaxed);
     answer
 }
 
 #[cfg(test)]
 mod tests {
-    use super::resumed;
+    use super::try_resume;
 
     #[test]
     fn a_panic_is_no_answer() {
-        assert_eq!(resumed(|| 7), Some(7));
-        assert_eq!(resumed(|| -> u32 { panic!("a value that does not fit") }), None);
+        assert_eq!(try_resume(|| 7), Some(7));
+        assert_eq!(try_resume(|| -> u32 { panic!("a value that does not fit") }), None);
         assert!(!super::is_resuming());
     }
 }

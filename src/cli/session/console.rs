@@ -1,4 +1,4 @@
-//! Writes to standard output and standard error: color, width, and readers that close the stream.
+//! Writes to standard output and standard error, and decides on color and width.
 #![expect(clippy::disallowed_methods, reason = "this is the module that prints")]
 
 use clap::ValueEnum;

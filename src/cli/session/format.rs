@@ -3,7 +3,9 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
+use itertools::Itertools as _;
 use report::formats::{FORMATS, Write};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use watershed::json::Envelope;
 
@@ -27,12 +29,17 @@ pub enum Format {
 
 impl Format {
     /// Returns the parser for `--format` of a command with text, JSON and these other formats.
-    pub fn among(
+    pub fn parser(
         others: impl IntoIterator<Item = Format>,
     ) -> impl TypedValueParser<Value = Format> {
-        let all: Vec<Format> = [Format::Text, Format::Json].into_iter().chain(others).collect();
-        PossibleValuesParser::new(all.iter().map(|format| format.value())).map(move |name| {
-            all.iter().copied().find(|format| format.value().get_name() == name).unwrap_or_default()
+        let mut formats = vec![Format::Text, Format::Json];
+        formats.extend(others);
+
+        let name_parser =
+            PossibleValuesParser::new(formats.iter().map(|format| format.possible_value()));
+        name_parser.map(move |name| {
+            let has_name = |format: &Format| format.possible_value().get_name() == name;
+            formats.iter().copied().find(has_name).unwrap_or_default()
         })
     }
 
@@ -47,7 +54,7 @@ impl Format {
         matches!(self, Format::Runs(format) if matches!(FORMATS[format].write, Write::One(_)))
     }
 
-    fn value(self) -> PossibleValue {
+    fn possible_value(self) -> PossibleValue {
         let (name, about) = match self {
             Format::Text => ("text", "Human-readable text"),
             Format::Json => ("json", "One JSON object"),
@@ -66,7 +73,7 @@ impl Format {
 #[derive(Debug, Clone, Args)]
 pub struct FormatOptions {
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([]))]
+    #[arg(long, default_value = "text", value_parser = Format::parser([]))]
     pub format: Format,
 }
 
@@ -74,7 +81,7 @@ pub struct FormatOptions {
 #[derive(Debug, Clone, Args)]
 pub struct GraphOptions {
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among([Format::Graph]))]
+    #[arg(long, default_value = "text", value_parser = Format::parser([Format::Graph]))]
     pub format: Format,
 }
 
@@ -83,7 +90,7 @@ pub struct GraphOptions {
 #[command(next_help_heading = "Output")]
 pub struct PageOptions {
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::among(Format::with_runs()))]
+    #[arg(long, default_value = "text", value_parser = Format::parser(Format::with_runs()))]
     pub format: Format,
     /// Write the answer to this file, such as `page.html`
     ///
@@ -98,7 +105,7 @@ pub struct PageOptions {
 
 /// The part of a command line that says how to print its answer.
 #[derive(Debug, Clone, Default)]
-pub struct Request {
+pub struct OutputRequest {
     /// The name of the subcommand.
     pub command: String,
     /// The arguments, quoted for a shell, for the header of a page.
@@ -119,48 +126,55 @@ pub struct Request {
 
 /// Returns a command line without the name of the program, and without the options that cannot
 /// change the answer.
-fn title(arguments: &[std::ffi::OsString]) -> String {
-    const LEFT_OUT: [&str; 4] = ["--format", "-o", "--output-file", "--threads"];
-    let words: Vec<_> = arguments.iter().map(|word| word.to_string_lossy()).collect();
-    let is_kept = |pair: &&[std::borrow::Cow<'_, str>]| {
-        !pair[1].starts_with("-o")
-            && !LEFT_OUT
-                .iter()
-                .any(|&option| pair[0] == option || pair[1].split('=').next() == Some(option))
-    };
-    Vec::from_iter(words.windows(2).filter(is_kept).map(|pair| dedalus::escape::shell(&pair[1])))
-        .join(" ")
+fn title(arguments: &[OsString]) -> String {
+    const OMITTED: [&str; 4] = ["--format", "-o", "--output-file", "--threads"];
+
+    let mut kept = Vec::new();
+    for (previous, word) in arguments.iter().map(|word| word.to_string_lossy()).tuple_windows() {
+        // A value can be attached to its option, as in `--format=html` and `-opage.html`.
+        let option = word.split('=').next().unwrap_or_default();
+        let is_omitted_option = OMITTED.contains(&option) || word.starts_with("-o");
+        let is_omitted_value = OMITTED.contains(&previous.as_ref());
+        if !is_omitted_option && !is_omitted_value {
+            kept.push(dedalus::escape::shell(&word));
+        }
+    }
+    kept.join(" ")
 }
 
-impl Request {
+/// Returns the values of the argument `id` as text, or none if the command has no such argument.
+fn raw_values(matches: &ArgMatches, id: &str) -> Vec<String> {
+    let Ok(Some(values)) = matches.try_get_raw(id) else { return Vec::new() };
+    values.map(|value| value.to_string_lossy().into_owned()).collect()
+}
+
+impl OutputRequest {
     /// Reads the request from the arguments of a subcommand.
-    pub fn new(command: &str, matches: &ArgMatches, arguments: &[std::ffi::OsString]) -> Self {
-        let values = |id: &str| -> Vec<String> {
-            let values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
-            values.map(|value| value.to_string_lossy().into_owned()).collect()
-        };
-        let named = |file: String| if file == "-" { "<stdin>".to_string() } else { file };
+    pub fn new(command: &str, matches: &ArgMatches, arguments: &[OsString]) -> Self {
+        let files = ["files", "file", "first", "second"]
+            .into_iter()
+            .flat_map(|id| raw_values(matches, id))
+            .map(|file| if file == "-" { "<stdin>".to_string() } else { file })
+            .collect();
         let format = matches.try_get_one("format").ok().flatten().copied().unwrap_or_default();
-        // For these commands, `-o` names the file of the new program.
-        let is_for_program = ["coordinate", "reclaim"].contains(&command) && format != Format::Html;
-        Request {
+
+        // For these commands, `-o` names the file for the rewritten program, not for the answer.
+        let writes_program = matches!(command, "coordinate" | "reclaim") && format != Format::Html;
+        let output_file = if writes_program {
+            None
+        } else {
+            matches.try_get_one("output_file").ok().flatten().cloned()
+        };
+
+        OutputRequest {
             command: command.to_string(),
             title: title(arguments),
-            files: ["files", "file", "first", "second"]
-                .into_iter()
-                .flat_map(values)
-                .map(named)
-                .collect(),
+            files,
             format,
-            output_file: matches
-                .try_get_one("output_file")
-                .ok()
-                .flatten()
-                .cloned()
-                .filter(|_| !is_for_program),
-            run: values("run").pop(),
-            is_silent: values("rank").iter().any(|rank| rank != "0"),
-            denied: values("deny"),
+            output_file,
+            run: raw_values(matches, "run").pop(),
+            is_silent: raw_values(matches, "rank").iter().any(|rank| rank != "0"),
+            denied: raw_values(matches, "deny"),
         }
     }
 
@@ -171,7 +185,7 @@ impl Request {
 
     /// Returns whether `--deny` turns a diagnostic with this code into a failure.
     pub fn denies(&self, code: Code) -> bool {
-        let names = |word: &String| word == "warnings" || word.eq_ignore_ascii_case(code.0);
-        code.severity() == Severity::Warning && self.denied.iter().any(names)
+        let covers_code = |word: &String| word == "warnings" || word.eq_ignore_ascii_case(code.0);
+        code.severity() == Severity::Warning && self.denied.iter().any(covers_code)
     }
 }

@@ -5,8 +5,11 @@
 /// ones are left out.
 pub fn items(text: &str) -> Vec<String> {
     let mut items = Vec::new();
-    let (mut start, mut depth, mut quoted, mut escaped) = (0, 0usize, false, false);
-    for (at, c) in text.char_indices() {
+    let mut start = 0;
+    let mut depth = 0usize;
+    let mut quoted = false;
+    let mut escaped = false;
+    for (offset, c) in text.char_indices() {
         if quoted {
             match c {
                 _ if escaped => escaped = false,
@@ -21,13 +24,14 @@ pub fn items(text: &str) -> Vec<String> {
             '(' => depth += 1,
             ')' => depth = depth.saturating_sub(1),
             ',' if depth == 0 => {
-                items.push(text[start..at].trim());
-                start = at + 1;
+                items.push(text[start..offset].trim());
+                start = offset + 1;
             }
             _ => {}
         }
     }
     items.push(text[start..].trim());
+
     items.into_iter().filter(|item| !item.is_empty()).map(str::to_string).collect()
 }
 

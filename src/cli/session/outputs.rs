@@ -2,7 +2,7 @@
 //! it reads.
 
 use crate::session::Session;
-use crate::session::format::Request;
+use crate::session::format::OutputRequest;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -31,50 +31,55 @@ pub const INPUTS: [&str; 10] = [
 
 /// Returns the command line with the output format that the name of the output file implies, such
 /// as `-o page.html`. Returns `None` if the name implies nothing, or if the format is given.
-pub fn with_format(
+pub fn with_implied_format(
     command: &Command,
     matches: &ArgMatches,
     arguments: &[OsString],
 ) -> Option<Vec<OsString>> {
     let (name, matches) = matches.subcommand()?;
-    let option = command
-        .find_subcommand(name)?
-        .get_arguments()
-        .find(|argument| argument.get_id() == "format")?;
+    let option = find_argument(command.find_subcommand(name)?, "format")?;
     if matches.value_source("format") == Some(ValueSource::CommandLine) {
         return None;
     }
-    let file = matches.try_get_raw("output_file").ok()??.next()?;
-    let end = Path::new(file).extension()?.to_str()?;
-    let format = option
-        .get_possible_values()
-        .into_iter()
-        .find(|value| value.get_name() == end)?
-        .get_name()
-        .to_string();
+
+    let Ok(Some(mut files)) = matches.try_get_raw("output_file") else { return None };
+    let format = Path::new(files.next()?).extension()?.to_str()?;
+    let is_supported = option.get_possible_values().iter().any(|value| value.get_name() == format);
+    if !is_supported {
+        return None;
+    }
     // `coordinate` writes the changed program to the file, unless it writes a page.
     if name == "coordinate" && format != "html" {
         return None;
     }
-    let place = arguments.iter().position(|argument| argument == name)? + 1;
-    let mut complete = arguments.to_vec();
-    complete.splice(place..place, ["--format".into(), format.into()]);
-    Some(complete)
+
+    let after_name = arguments.iter().position(|argument| argument == name)? + 1;
+    let (before, after) = arguments.split_at(after_name);
+    Some([before, &["--format".into(), format.into()], after].concat())
+}
+
+fn find_argument<'a>(command: &'a Command, id: &str) -> Option<&'a clap::Arg> {
+    command.get_arguments().find(|argument| argument.get_id() == id)
 }
 
 /// Returns the errors of output options that the command would have to ignore: `--run` without a
 /// format for one run, and a file name such as `a.dot` that implies a format which only other
 /// commands have.
-fn ignored(command: &Command, matches: &ArgMatches, request: &Request) -> Vec<Diagnostic> {
-    let mut wrong = Vec::new();
+fn ineffective_option_errors(
+    command: &Command,
+    matches: &ArgMatches,
+    request: &OutputRequest,
+) -> Vec<Diagnostic> {
+    let mut errors = Vec::new();
     if request.run.is_some() && !request.format.writes_one_run() {
-        let finding =
+        let diagnostic =
             Diagnostic::new(codes::USAGE, "`--run` selects a run only for `--format itf`");
-        wrong.push(finding.help("add `--format itf`, or remove `--run`"));
+        errors.push(diagnostic.help("add `--format itf`, or remove `--run`"));
     }
+
     let extension =
         request.output_file.as_deref().and_then(Path::extension).and_then(OsStr::to_str);
-    // If the command had this format, `with_format` would have put it on the command line.
+    // If the command had this format, `with_implied_format` would have put it on the command line.
     if let Some(format @ ("dot" | "sarif")) = extension
         && matches.value_source("format") != Some(ValueSource::CommandLine)
     {
@@ -82,17 +87,17 @@ fn ignored(command: &Command, matches: &ArgMatches, request: &Request) -> Vec<Di
             "`{}` cannot write the format `{format}`, which the file name implies",
             command.get_name()
         );
-        wrong.push(
+        errors.push(
             Diagnostic::new(codes::USAGE, message)
                 .help("name another file, or choose a format with `--format`"),
         );
     }
-    wrong
+    errors
 }
 
 /// A file that the command writes.
 #[derive(Debug, Clone)]
-pub struct Output {
+pub struct OutputFile {
     /// The option that names it, such as `--witness`.
     option: String,
     path: PathBuf,
@@ -102,64 +107,70 @@ pub struct Output {
 ///
 /// # Errors
 /// Returns an error for each file that the command also reads, or that two options name, and for
-/// each [`ignored`] option.
-pub fn named(
+/// each option that would have no effect.
+pub fn output_files(
     command: &Command,
     matches: &ArgMatches,
-    request: &Request,
-) -> Result<Vec<Output>, Vec<Diagnostic>> {
-    let paths = |id: &str| -> Vec<PathBuf> {
-        let given = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
-        // Standard input may be redirected from a file.
-        let stdin = Path::new("/dev/stdin");
-        let paths = given.filter(|path| *path != "-" || stdin.is_file());
-        paths
-            .map(|path| if path == "-" { stdin.to_path_buf() } else { PathBuf::from(path) })
-            .collect()
-    };
-    let mut outputs: Vec<Output> = Vec::new();
-    let mut wrong = ignored(command, matches, request);
+    request: &OutputRequest,
+) -> Result<Vec<OutputFile>, Vec<Diagnostic>> {
+    let mut errors = ineffective_option_errors(command, matches, request);
+    let inputs: Vec<PathBuf> = INPUTS.iter().flat_map(|id| paths(matches, id)).collect();
+
+    let mut outputs: Vec<OutputFile> = Vec::new();
     for id in OUTPUTS {
-        let name = command
-            .get_arguments()
-            .find(|argument| argument.get_id() == id)
-            .and_then(clap::Arg::get_long);
-        for path in paths(id) {
-            let output = Output { option: format!("--{}", name.unwrap_or(id)), path };
-            let twice = outputs.iter().find_map(|other| output.meets(&other.path, &other.option));
-            let read = INPUTS
-                .iter()
-                .flat_map(|id| paths(id))
-                .find_map(|input| output.meets(&input, "the command"));
-            wrong.extend(twice.or(read));
+        let name = find_argument(command, id).and_then(clap::Arg::get_long).unwrap_or(id);
+        for path in paths(matches, id) {
+            let output = OutputFile { option: format!("--{name}"), path };
+            let output_conflict =
+                outputs.iter().find_map(|earlier| output.conflict(&earlier.path, &earlier.option));
+            let input_conflict =
+                inputs.iter().find_map(|input| output.conflict(input, "the command"));
+            errors.extend(output_conflict.or(input_conflict));
             outputs.push(output);
         }
     }
-    if wrong.is_empty() { Ok(outputs) } else { Err(wrong) }
+    if errors.is_empty() { Ok(outputs) } else { Err(errors) }
 }
 
-impl Output {
-    /// Returns an error if this file is the same as `other`, which `user` needs.
-    fn meets(&self, other: &Path, user: &str) -> Option<Diagnostic> {
+/// Returns the files that the argument `id` names. `-` counts only if standard input is redirected
+/// from a file.
+fn paths(matches: &ArgMatches, id: &str) -> Vec<PathBuf> {
+    let Ok(Some(values)) = matches.try_get_raw(id) else { return Vec::new() };
+    let stdin = Path::new("/dev/stdin");
+
+    let mut paths = Vec::new();
+    for value in values {
+        if value != "-" {
+            paths.push(PathBuf::from(value));
+        } else if stdin.is_file() {
+            paths.push(stdin.to_path_buf());
+        }
+    }
+    paths
+}
+
+impl OutputFile {
+    /// Returns an error if writing this file would replace `used_file`. `user` says who needs that
+    /// file, such as "the program".
+    fn conflict(&self, used_file: &Path, user: &str) -> Option<Diagnostic> {
+        let OutputFile { option, path } = self;
         // Only regular files are replaced, not `/dev/null`, for example.
-        if self.path.exists() && !self.path.is_file() {
+        if path.exists() && !path.is_file() {
             return None;
         }
-        let (option, shown) = (&self.option, self.path.display());
-        match files::is_same(&self.path, other) {
+
+        match files::is_same(path, used_file) {
             Ok(false) => None,
             Ok(true) => {
-                let message = format!("`{option}` would replace `{shown}`, which {user} also uses");
-                Some(
-                    Diagnostic::new(codes::OUTPUT_IN_USE, message)
-                        .help(format!("name another file after `{option}`")),
-                )
+                let name = path.display();
+                let message = format!("`{option}` would replace `{name}`, which {user} also uses");
+                let help = format!("name another file after `{option}`");
+                Some(Diagnostic::new(codes::OUTPUT_IN_USE, message).help(help))
             }
             Err(error) => {
-                let message = format!(
-                    "cannot tell whether `{option}` would replace `{}`: {error}",
-                    other.display()
-                );
+                let name = used_file.display();
+                let message =
+                    format!("cannot tell whether `{option}` would replace `{name}`: {error}");
                 Some(Diagnostic::new(codes::CANNOT_READ, message))
             }
         }
@@ -169,9 +180,11 @@ impl Output {
 impl Session {
     /// Returns an error for each output file that is one of the files of a program.
     pub fn check_outputs_are_not_inputs(&self, sources: &SourceMap) -> Result<(), Error> {
-        let met = |output: &Output| {
-            sources.files().find_map(|(_, file)| output.meets(Path::new(&file.name), "the program"))
-        };
-        Error::if_any(self.outputs.iter().filter_map(met).collect())
+        let mut errors = Vec::new();
+        for output in &self.outputs {
+            let mut paths = sources.files().map(|(_, file)| Path::new(&file.name));
+            errors.extend(paths.find_map(|path| output.conflict(path, "the program")));
+        }
+        Error::if_any(errors)
     }
 }

@@ -4,52 +4,54 @@ use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use search::explore::Progress;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
+use verify::statistics::SearchStatistics;
 
 /// A line that shows the progress of a search. Dropping it removes the line.
 #[derive(Debug)]
-pub struct Watch {
+pub struct ProgressLine {
     bar: ProgressBar,
-    shown: Instant,
+    last_drawn: Instant,
 }
 
-/// The time between two updates.
-const PAUSE: Duration = Duration::from_millis(200);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The numbers of states and transitions in the latest update.
-static LATEST: [AtomicUsize; 2] = [const { AtomicUsize::new(0) }; 2];
+// The counts of the latest update. They are global so that the watchdog's thread can read them.
+static LATEST_STATES: AtomicUsize = AtomicUsize::new(0);
+static LATEST_TRANSITIONS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns the numbers of states and transitions that a search of this process has last reported.
-pub fn latest() -> [usize; 2] {
-    LATEST.each_ref().map(|count| count.load(Ordering::Relaxed))
+pub fn latest_statistics() -> SearchStatistics {
+    let states = LATEST_STATES.load(Ordering::Relaxed);
+    let transitions = LATEST_TRANSITIONS.load(Ordering::Relaxed);
+    let searches = if states > 0 { 1 } else { 0 };
+    SearchStatistics { states, transitions, searches, ..SearchStatistics::default() }
 }
 
-impl Watch {
-    /// Creates a progress line. It shows nothing if `visible` is false, or if standard error is not
-    /// a terminal.
-    pub fn new(visible: bool) -> Self {
-        let bar = ProgressBar::with_draw_target(
-            None,
-            if visible {
-                ProgressDrawTarget::stderr_with_hz(5)
-            } else {
-                ProgressDrawTarget::hidden()
-            },
-        );
-        bar.set_style(
-            ProgressStyle::with_template("{spinner} {msg} {elapsed}")
-                .expect("a template without mistakes"),
-        );
-        Watch { bar, shown: Instant::now() }
+impl ProgressLine {
+    /// Creates a progress line. It shows nothing unless `is_visible` and standard error is a
+    /// terminal.
+    pub fn new(is_visible: bool) -> Self {
+        let target = if is_visible {
+            ProgressDrawTarget::stderr_with_hz(5)
+        } else {
+            ProgressDrawTarget::hidden()
+        };
+        let style = ProgressStyle::with_template("{spinner} {msg} {elapsed}")
+            .expect("the template is valid");
+        let bar = ProgressBar::with_draw_target(None, target);
+        bar.set_style(style);
+        ProgressLine { bar, last_drawn: Instant::now() }
     }
 
-    /// Updates the line.
+    /// Records the progress, and redraws the line if it is time to.
     pub fn update(&mut self, progress: Progress) {
-        LATEST[0].store(progress.states, Ordering::Relaxed);
-        LATEST[1].store(progress.transitions, Ordering::Relaxed);
-        if self.bar.is_hidden() || self.shown.elapsed() < PAUSE {
+        LATEST_STATES.store(progress.states, Ordering::Relaxed);
+        LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
+        if self.bar.is_hidden() || self.last_drawn.elapsed() < REDRAW_INTERVAL {
             return;
         }
-        self.shown = Instant::now();
+
+        self.last_drawn = Instant::now();
         let violation = if progress.violates_invariant {
             "; a violation was found, and Ctrl-C shows it"
         } else {
@@ -65,7 +67,7 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for ProgressLine {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
     }

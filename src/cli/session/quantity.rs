@@ -19,8 +19,9 @@ pub fn bytes(text: &str) -> Option<usize> {
     let text = text.trim();
     let end =
         text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '_').unwrap_or(text.len());
-    let (amount, unit) = (&text[..end], text[end..].trim().to_ascii_lowercase());
-    let factor: u64 = match unit.as_str() {
+    let (amount, unit) = text.split_at(end);
+
+    let factor: u64 = match unit.trim().to_ascii_lowercase().as_str() {
         "" | "b" => 1,
         "k" | "kb" => 1000,
         "m" | "mb" => 1000 * 1000,
@@ -32,6 +33,7 @@ pub fn bytes(text: &str) -> Option<usize> {
         "ti" | "tib" => 1 << 40,
         _ => return None,
     };
+
     let total = match number(amount) {
         Some(whole) => whole.saturating_mul(factor),
         None if amount.bytes().any(|b| b.is_ascii_digit()) => {
@@ -48,18 +50,20 @@ pub fn bytes(text: &str) -> Option<usize> {
 /// `1h`.
 pub fn seconds(text: &str) -> Option<Duration> {
     let text = text.trim();
-    let units = [('s', 1.0), ('m', 60.0), ('h', 3600.0)];
-    let unit = units
-        .into_iter()
-        .find_map(|(unit, seconds)| text.strip_suffix(unit).map(|text| (text, seconds)));
-    let (text, unit) = unit.unwrap_or((text, 1.0));
-    if !text.bytes().all(|b| b.is_ascii_digit() || b == b'.')
-        || !text.bytes().any(|b| b.is_ascii_digit())
-    {
+    let (amount, seconds_per_unit) = if let Some(hours) = text.strip_suffix('h') {
+        (hours, 3600.0)
+    } else if let Some(minutes) = text.strip_suffix('m') {
+        (minutes, 60.0)
+    } else {
+        (text.strip_suffix('s').unwrap_or(text), 1.0)
+    };
+
+    // The parser of `f64` would also accept signs, exponents, `inf` and `nan`.
+    if !amount.bytes().all(|b| b.is_ascii_digit() || b == b'.') {
         return None;
     }
-    let seconds: f64 = text.parse().ok()?;
-    Some(Duration::try_from_secs_f64(seconds * unit).unwrap_or(Duration::MAX))
+    let amount: f64 = amount.parse().ok()?;
+    Some(Duration::try_from_secs_f64(amount * seconds_per_unit).unwrap_or(Duration::MAX))
 }
 
 #[cfg(test)]
@@ -73,8 +77,8 @@ mod tests {
         assert_eq!(bytes("3GiB"), Some(3 << 30));
         assert_eq!(bytes("1.5 kib"), Some(1536));
         assert_eq!(bytes("99999999999999999999T"), Some(usize::MAX));
-        for wrong in ["", "M", "3XB", "-1", "1.2.3", "three", ".", "1e3"] {
-            assert_eq!(bytes(wrong), None, "{wrong}");
+        for invalid in ["", "M", "3XB", "-1", "1.2.3", "three", ".", "1e3"] {
+            assert_eq!(bytes(invalid), None, "{invalid}");
         }
     }
 
@@ -86,8 +90,8 @@ mod tests {
             ["2s", "1.5m", "1h"].map(seconds),
             [2, 90, 3600].map(|n| Some(Duration::from_secs(n)))
         );
-        for wrong in ["-1", "nan", "inf", "", ".", "s", "1 day"] {
-            assert_eq!(seconds(wrong), None, "{wrong}");
+        for invalid in ["-1", "nan", "inf", "", ".", "s", "1 day"] {
+            assert_eq!(seconds(invalid), None, "{invalid}");
         }
     }
 

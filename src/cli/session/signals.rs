@@ -2,8 +2,8 @@
 //! the watchdog ends it.
 //!
 //! Programs such as `timeout` send a signal to the process and to its group, so two signals can
-//! arrive at once. The second one ends the process only if the watchdog is already waiting for a
-//! file.
+//! arrive at once. The second one ends the process only if the watchdog has begun to end it, and
+//! is waiting for a write to finish.
 
 use crate::commands::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -19,9 +19,11 @@ pub fn listen(interrupted: &Arc<AtomicBool>, ending: &Arc<AtomicBool>) {
     const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, signal_hook::consts::SIGHUP];
     #[cfg(not(unix))]
     const SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
+
+    let code = i32::from(Exit::Interrupted.code());
     for signal in SIGNALS {
-        let code = i32::from(Exit::Interrupted.code());
-        let _ = flag::register_conditional_shutdown(signal, code, ending.clone())
-            .and_then(|_| flag::register(signal, interrupted.clone()));
+        if flag::register_conditional_shutdown(signal, code, ending.clone()).is_ok() {
+            let _ = flag::register(signal, interrupted.clone());
+        }
     }
 }

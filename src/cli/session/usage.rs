@@ -1,9 +1,9 @@
 //! Prints the help, the version, and the errors of command lines that clap rejects.
 
-use crate::commands::{Exit, Meter};
+use crate::commands::{Exit, MemoryMeter};
 use crate::session::Session;
 use crate::session::console::{Color, Verbosity, write_stderr, write_stdout};
-use crate::session::format::{Format, Request};
+use crate::session::format::{Format, OutputRequest};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
@@ -16,68 +16,72 @@ use watershed::json::DiagnosticObject;
 ///
 /// With `--format json` or `--format sarif`, a usage error is also printed as an object on standard
 /// output.
-pub fn explain(error: &clap::Error, arguments: &[OsString], meter: Meter) -> Exit {
-    let text = error.render();
+pub fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMeter) -> Exit {
     if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
-        let shown =
-            if Color::Auto.on_stdout() { text.ansi().to_string() } else { text.to_string() };
-        return if write_stdout(&shown).is_ok() { Exit::Yes } else { Exit::Wrong };
+        let text = render(error, Color::Auto.on_stdout());
+        return if write_stdout(&text).is_ok() { Exit::Yes } else { Exit::Invalid };
     }
-    let file = match error.get(ContextKind::InvalidSubcommand) {
-        Some(ContextValue::String(name))
-            if Path::new(name).extension().is_some_and(|end| end == "ded") =>
-        {
-            Some(name)
-        }
-        _ => None,
-    };
-    let mut shown =
-        if Color::Auto.on_stderr() { text.ansi().to_string() } else { text.to_string() };
-    for hidden in arguments
-        .iter()
-        .map(|word| word.to_string_lossy())
-        .filter(|word| word.contains(escape::is_hidden))
-    {
-        shown = shown.replace(&*hidden, &escape::line(&hidden));
-    }
-    if let Some(file) = file {
-        shown.push_str(&format!(
-            "To check this program, run `watershed check {}`.\n",
-            escape::line(file)
-        ));
-    }
-    write_stderr(&shown);
-    let Some(format) = asked_format(arguments) else { return Exit::Wrong };
-    let plain = text.to_string();
+
+    write_stderr(&error_text(error, arguments));
+    let Some(format) = machine_readable_format(arguments) else { return Exit::Invalid };
+
+    let plain = error.render().to_string();
     let message = plain.lines().next().unwrap_or_default().trim_start_matches("error: ");
     let diagnostic = Diagnostic::new(codes::USAGE, message);
-    let mut session = Session::new(Color::Never, Verbosity::Normal, meter);
-    session.output().diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
     let command =
         arguments.get(1).map(|word| word.to_string_lossy().into_owned()).unwrap_or_default();
-    session.request = Request { command, format, ..Request::default() };
+
+    let mut session = Session::new(Color::Never, Verbosity::Normal, meter);
+    session.output().diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
+    session.request = OutputRequest { command, format, ..OutputRequest::default() };
     session.refuse(None)
 }
 
-/// Returns the last `--format json` or `--format sarif` of an invalid command line, if its command
-/// has this format.
-fn asked_format(arguments: &[OsString]) -> Option<Format> {
-    let named = |name: &str| {
-        [("json", Format::Json), ("sarif", Format::Sarif)]
-            .into_iter()
-            .find(|one| one.0 == name)
-            .map(|one| one.1)
-    };
-    let mut asked = None;
-    let mut before = false;
-    for argument in arguments.iter().map(|argument| argument.to_string_lossy()) {
-        if before {
-            asked = named(&argument);
-        } else if let Some(name) = argument.strip_prefix("--format=") {
-            asked = named(name);
+fn render(error: &clap::Error, use_color: bool) -> String {
+    let text = error.render();
+    if use_color { text.ansi().to_string() } else { text.to_string() }
+}
+
+/// Returns clap's message, with a hint for users who typed `watershed program.ded`.
+fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
+    let mut text = render(error, Color::Auto.on_stderr());
+
+    // The message quotes arguments, whose control characters must not reach the terminal.
+    for argument in arguments {
+        let argument = argument.to_string_lossy();
+        if argument.contains(escape::is_hidden) {
+            text = text.replace(&*argument, &escape::line(&argument));
         }
-        before = argument == "--format";
     }
-    let has_sarif = arguments.iter().any(|word| word == "check" || word == "test");
-    asked.filter(|&format| format != Format::Sarif || has_sarif)
+
+    if let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand)
+        && Path::new(name).extension().is_some_and(|extension| extension == "ded")
+    {
+        let file = escape::line(name);
+        text.push_str(&format!("To check this program, run `watershed check {file}`.\n"));
+    }
+    text
+}
+
+/// Returns the last `--format` of an invalid command line, if it is JSON, or SARIF for a command
+/// that supports it.
+fn machine_readable_format(arguments: &[OsString]) -> Option<Format> {
+    let mut last_value = None;
+    let mut follows_option = false;
+    for argument in arguments {
+        let argument = argument.to_string_lossy();
+        if follows_option {
+            last_value = Some(argument.to_string());
+        } else if let Some(value) = argument.strip_prefix("--format=") {
+            last_value = Some(value.to_string());
+        }
+        follows_option = argument == "--format";
+    }
+
+    let supports_sarif = arguments.iter().any(|word| word == "check" || word == "test");
+    match last_value?.as_str() {
+        "json" => Some(Format::Json),
+        "sarif" if supports_sarif => Some(Format::Sarif),
+        _ => None,
+    }
 }

@@ -1,16 +1,16 @@
 //! Ends a command that exceeds its limits and does not stop by itself.
 //!
 //! Long computations check their budget, stop in time, and report what they found. Some steps
-//! cannot check: reading a pipe, a question inside Z3, drawing a large answer. The watchdog is the
+//! cannot check: reading a pipe, a Z3 query, drawing a large answer. The watchdog is the
 //! safety net for these steps. It is a thread that prints the answer so far and ends the process.
 //!
-//! The command holds the lock of [`Output`] while it writes an answer or a file, and so does the
-//! watchdog. So no output is cut or printed twice.
+//! The command holds the lock of [`OutputState`] while it writes an answer or a file, and so does
+//! the watchdog. So no output is cut or printed twice.
 #![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
 
-use crate::commands::{Exit, Meter};
+use crate::commands::{Exit, MemoryMeter};
 use crate::session::console::Verbosity;
-use crate::session::format::{Format, Request};
+use crate::session::format::{Format, OutputRequest};
 use crate::session::{console, json_text, progress};
 use dedalus::diagnostic::codes;
 use report::document::Headline;
@@ -24,32 +24,35 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::thread;
 use std::time::{Duration, Instant};
-use verify::statistics::SearchStatistics;
 use watershed::check::sizes::Sizes;
-use watershed::json::{DiagnosticObject, Refusal, SizesObject};
+use watershed::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
 use watershed::view::advice;
 use watershed::{machine, sarif, view};
 
 /// How long a command may take to stop by itself after the time limit or a signal.
-const GRACE: Duration = Duration::from_millis(700);
+const GRACE_PERIOD: Duration = Duration::from_millis(700);
 
 /// How long the watchdog waits after a signal if a command cannot finish writing, because nobody
 /// reads its output.
 const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// The maximum time between two checks.
-const PAUSE: Duration = Duration::from_millis(50);
+// The bounds on the time between two checks.
+const MIN_PAUSE: Duration = Duration::from_millis(1);
+const MAX_PAUSE: Duration = Duration::from_millis(50);
 
 /// The maximum speed at which a process can allocate memory, in bytes per second.
-const FASTEST: f64 = 4e9;
+const MAX_ALLOCATION_RATE: f64 = 4e9;
 
 /// The minimum limit that the watchdog enforces, in bytes, because the process itself needs this
 /// much. Computations still respect a smaller limit.
-const LEAST_MEMORY: usize = 96 << 20;
+const MIN_MEMORY_LIMIT: usize = 96 << 20;
+
+/// The escape sequence that erases the current line of a terminal.
+const ERASE_LINE: &str = "\r\u{1b}[2K";
 
 /// The limits of a command, and its output so far.
 #[derive(Debug, Default)]
-pub struct Output {
+pub struct OutputState {
     /// The time at which the command must end (`--timeout`).
     pub deadline: Option<Instant>,
     /// The maximum number of bytes (`--max-memory`).
@@ -58,17 +61,24 @@ pub struct Output {
     pub checkpoints: Option<Checkpoints>,
     /// The diagnostics that are already reported.
     pub diagnostics: Vec<DiagnosticObject>,
-    /// The line with the verdict, and its exit code, as soon as the verdict is known. Writing the
-    /// details may still take a long time.
-    pub headline: Option<(String, Exit)>,
+    /// The verdict, as soon as it is known. Writing the details may still take a long time.
+    pub verdict: Option<KnownVerdict>,
     /// The whole answer in the requested format, once its verdict is known and other work goes on.
     pub fallback: Option<String>,
-    /// Before there is a verdict: the goals that are decided so far, in one version for each limit.
+    /// The goals that are decided so far, while there is no verdict. An answer names the limit that
+    /// ended the command, so one is prepared for each limit.
     pub partial: BTreeMap<Bound, PartialAnswer>,
     /// The size that is being checked, if `--const` has a range.
     pub sizes: Option<Sizes>,
     /// The exit code of the answer, once the answer is printed.
-    pub answered: Option<Exit>,
+    pub printed_exit: Option<Exit>,
+}
+
+/// The first line of an answer, and its exit code.
+#[derive(Debug)]
+pub struct KnownVerdict {
+    pub headline: String,
+    pub exit: Exit,
 }
 
 /// An inconclusive answer, to which the watchdog adds the statistics at the time when it ends the
@@ -81,22 +91,23 @@ pub struct PartialAnswer {
     pub object: Option<serde_json::Value>,
 }
 
-impl Output {
-    /// Returns `exit`, or [`Exit::Wrong`] if a warning was denied and the command was not
+impl OutputState {
+    /// Returns `exit`, or [`Exit::Invalid`] if a warning was denied and the command was not
     /// interrupted.
     pub fn unless_denied(&self, exit: Exit) -> Exit {
-        let is_denied = self.diagnostics.iter().any(|finding| finding.code == codes::DENIED.0);
-        if is_denied && exit != Exit::Interrupted { Exit::Wrong } else { exit }
+        let is_denied =
+            self.diagnostics.iter().any(|diagnostic| diagnostic.code == codes::DENIED.0);
+        if is_denied && exit != Exit::Interrupted { Exit::Invalid } else { exit }
     }
 }
 
 /// The thread that watches a command.
 #[derive(Debug)]
 pub struct Watchdog {
-    /// The command line of the command.
-    pub request: Request,
+    /// How to print the answer.
+    pub request: OutputRequest,
     /// The output state, which the command shares.
-    pub output: Arc<Mutex<Output>>,
+    pub output: Arc<Mutex<OutputState>>,
     /// Set by a signal. The computations check it.
     pub interrupted: Arc<AtomicBool>,
     /// Set when the watchdog starts to end the process. From then on, a signal ends it immediately.
@@ -104,7 +115,7 @@ pub struct Watchdog {
     /// When the command started.
     pub started: Instant,
     /// Measures the allocated memory.
-    pub meter: Meter,
+    pub meter: MemoryMeter,
     /// How to write text.
     pub style: Style,
     /// How much text to write.
@@ -112,7 +123,7 @@ pub struct Watchdog {
 }
 
 /// Locks the output of a command.
-pub fn lock(output: &Mutex<Output>) -> MutexGuard<'_, Output> {
+pub fn lock(output: &Mutex<OutputState>) -> MutexGuard<'_, OutputState> {
     output.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -123,161 +134,169 @@ impl Watchdog {
     }
 
     fn watch(self) {
-        let mut interrupted: Option<Instant> = None;
+        let is_overdue = |since: Instant| since.elapsed() >= GRACE_PERIOD;
+        let mut interrupted_at = None;
         loop {
-            if interrupted.is_none() && self.interrupted.load(Ordering::Relaxed) {
-                interrupted = Some(Instant::now());
+            if interrupted_at.is_none() && self.interrupted.load(Ordering::Relaxed) {
+                interrupted_at = Some(Instant::now());
             }
-            let (deadline, most) = {
-                let output = lock(&self.output);
-                (
-                    output.deadline,
-                    output.max_memory.map_or(usize::MAX, |most| most.max(LEAST_MEMORY)),
-                )
-            };
-            let used = machine::resident().unwrap_or_else(self.meter.allocated);
-            let is_over =
-                |since: Option<Instant>| since.is_some_and(|since| since.elapsed() >= GRACE);
-            if is_over(interrupted) {
-                self.end(Bound::Interrupt);
-            } else if is_over(deadline) {
-                self.end(Bound::Time);
-            } else if used > most {
-                self.end(Bound::Memory);
+
+            let output = lock(&self.output);
+            let deadline = output.deadline;
+            let max_memory = output.max_memory.unwrap_or(usize::MAX).max(MIN_MEMORY_LIMIT);
+            drop(output);
+
+            let used_memory = machine::resident().unwrap_or_else(self.meter.allocated);
+            if interrupted_at.is_some_and(is_overdue) {
+                self.end_process(Bound::Interrupt);
+            } else if deadline.is_some_and(is_overdue) {
+                self.end_process(Bound::Time);
+            } else if used_memory > max_memory {
+                self.end_process(Bound::Memory);
             }
-            let soonest = Duration::from_secs_f64(most.saturating_sub(used) as f64 / FASTEST);
-            thread::sleep(soonest.clamp(Duration::from_millis(1), PAUSE));
+
+            // Check again before the command can have used up the remaining memory.
+            let free_memory = max_memory.saturating_sub(used_memory);
+            let time_to_fill = Duration::from_secs_f64(free_memory as f64 / MAX_ALLOCATION_RATE);
+            thread::sleep(time_to_fill.clamp(MIN_PAUSE, MAX_PAUSE));
         }
     }
 
     /// Prints an answer if there is none yet, and ends the process.
-    ///
-    /// Exit handlers do not run. Those of Z3 must not run while another thread uses Z3.
-    fn end(&self, bound: Bound) -> ! {
+    fn end_process(&self, bound: Bound) -> ! {
         self.ending.store(true, Ordering::Relaxed);
-        let output = self.lock_soon(bound);
-        if let Some(checkpoints) = output.as_ref().and_then(|output| output.checkpoints.as_ref()) {
+
+        // The lock is held until the process ends, so the command prints nothing after this answer.
+        let Some(output) = self.wait_for_output(bound) else { exit_now(Exit::Interrupted) };
+        if let Some(checkpoints) = &output.checkpoints {
             checkpoints.wait();
         }
-        // The lock is held until the process ends, so the command prints nothing after this answer.
-        let answered = output
-            .as_ref()
-            .and_then(|output| output.answered.or_else(|| self.answer(bound, output)));
-        let exit = match bound {
-            Bound::Interrupt if answered != Some(Exit::No) => Exit::Interrupted,
-            _ => answered.unwrap_or(Exit::Inconclusive),
+        let answer_exit = match output.printed_exit {
+            Some(exit) => exit,
+            None => self.print_answer(bound, &output),
         };
-        let exit = output.as_ref().map_or(exit, |output| output.unless_denied(exit));
-        signal_hook::low_level::exit(i32::from(exit.code()))
+
+        // A counterexample stands even if the command is interrupted.
+        let is_interrupted = bound == Bound::Interrupt && answer_exit != Exit::No;
+        exit_now(if is_interrupted { Exit::Interrupted } else { output.unless_denied(answer_exit) })
     }
 
-    /// Waits until the command writes nothing. After a signal, gives up after [`WRITE_TIMEOUT`],
-    /// because nobody may read the output.
-    fn lock_soon(&self, bound: Bound) -> Option<MutexGuard<'_, Output>> {
+    /// Locks the output once the command has finished writing. After a signal, gives up after
+    /// [`WRITE_TIMEOUT`], because the command may be blocked on a pipe that nobody reads.
+    fn wait_for_output(&self, bound: Bound) -> Option<MutexGuard<'_, OutputState>> {
         let start = Instant::now();
         loop {
             match self.output.try_lock() {
                 Ok(output) => return Some(output),
                 Err(TryLockError::Poisoned(poisoned)) => return Some(poisoned.into_inner()),
-                Err(TryLockError::WouldBlock)
-                    if bound == Bound::Interrupt && start.elapsed() > WRITE_TIMEOUT =>
-                {
-                    return None;
-                }
-                Err(TryLockError::WouldBlock) => thread::sleep(Duration::from_millis(5)),
+                Err(TryLockError::WouldBlock) => {}
             }
+            if bound == Bound::Interrupt && start.elapsed() > WRITE_TIMEOUT {
+                return None;
+            }
+            thread::sleep(Duration::from_millis(5));
         }
     }
 
-    /// Prints an `inconclusive` answer, or the verdict if it is already known. Returns the exit
-    /// code of a known verdict.
-    fn answer(
-        &self,
-        bound: Bound,
-        Output { diagnostics, headline, fallback, partial, sizes, .. }: &Output,
-    ) -> Option<Exit> {
-        let Request { command, files, format, output_file, is_silent, .. } = &self.request;
-        // Standard output is for a picture or a program then, and not for the verdict.
-        let draws =
-            command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
-        let format = if draws || output_file.is_some() { Format::Text } else { *format };
+    /// Prints the best answer that the command has prepared, and returns its exit code.
+    fn print_answer(&self, bound: Bound, output: &OutputState) -> Exit {
         if std::io::stderr().is_terminal() {
             // Remove the line that shows the progress of the search.
-            console::write_stderr("\r\u{1b}[2K");
+            console::write_stderr(ERASE_LINE);
         }
-        if let Some((text, (_, exit))) = fallback.as_ref().zip(headline.as_ref()) {
+        if let Some(text) = &output.fallback
+            && let Some(verdict) = &output.verdict
+        {
             let _ = console::write_stdout(text);
-            return Some(*exit);
+            return verdict.exit;
         }
-        let [states, transitions] = progress::latest();
-        let search = SearchStatistics {
-            states,
-            transitions,
-            searches: (states > 0).into(),
-            ..Default::default()
-        };
-        let statistics = machine::statistics(&search, self.started, self.meter.peak);
-        let why = advice::meaning(bound);
-        let known = headline.as_ref().filter(|_| format == Format::Text);
-        let partial = partial.get(&bound);
-        let text = match format {
-            Format::Json => match partial.and_then(|partial| partial.object.clone()) {
-                Some(mut object) => {
-                    object["statistics"] = serde_json::json!(statistics);
-                    self.request.json(object)
-                }
-                None => {
-                    let refusal = Refusal::inconclusive(
-                        bound,
-                        files.clone(),
-                        diagnostics.clone(),
-                        statistics,
-                    );
-                    self.request.json(Refusal {
-                        sizes: sizes.as_ref().map(SizesObject::stopped),
-                        ..refusal
-                    })
-                }
-            },
-            Format::Sarif => json_text(&sarif::log(
-                diagnostics,
-                vec![sarif::of_bound(bound).at_size(sizes.as_ref())],
-            )),
-            _ => {
-                let headline = match (known, partial) {
-                    (None | Some((_, Exit::Inconclusive | Exit::Interrupted)), Some(partial)) => {
-                        partial.text.clone()
-                    }
-                    (Some((known, _)), _) => {
-                        format!("{known}  The details are missing, because {why}.\n")
-                    }
-                    (None, None) => {
-                        let mut no_answer = Headline::new(
-                            "inconclusive",
-                            Tone::Open,
-                            advice::no_answer(bound, why),
-                        );
-                        if let Some(sizes) = sizes {
-                            no_answer.meaning = sizes.qualify(&no_answer.meaning);
-                        }
-                        terminal::headline(&no_answer, self.style)
-                    }
-                };
-                match self.verbosity {
-                    Verbosity::Quiet => headline,
-                    _ => format!("{headline}{}\n", view::statistics(&statistics, Some(&search))),
-                }
-            }
-        };
+
+        // If standard output is reserved for a picture or a program, the verdict must not go there.
+        let OutputRequest { command, format, output_file, is_silent, .. } = &self.request;
+        let is_stdout_reserved =
+            command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
+        let format =
+            if is_stdout_reserved || output_file.is_some() { Format::Text } else { *format };
+        let text = self.render(format, bound, output);
+
         if *is_silent {
+            let why = advice::meaning(bound);
             console::write_stderr(&format!(
                 "watershed: this process leaves the search, because {why}\n"
             ));
-        } else if draws && format == Format::Text {
+        } else if is_stdout_reserved {
             console::write_stderr(&text);
         } else {
             let _ = console::write_stdout(&text);
         }
-        known.map(|(_, exit)| *exit)
+
+        // Only text can show a verdict without its details.
+        match &output.verdict {
+            Some(verdict) if format == Format::Text => verdict.exit,
+            _ => Exit::Inconclusive,
+        }
     }
+
+    /// Renders the answer of a command that has no complete [`OutputState::fallback`].
+    fn render(&self, format: Format, bound: Bound, output: &OutputState) -> String {
+        let search = progress::latest_statistics();
+        let statistics = machine::statistics(&search, self.started, self.meter.peak);
+        match format {
+            Format::Json => self.render_json(bound, output, statistics),
+            Format::Sarif => {
+                let result = sarif::of_bound(bound).at_size(output.sizes.as_ref());
+                json_text(&sarif::log(&output.diagnostics, vec![result]))
+            }
+            _ => {
+                let text = self.render_text(bound, output);
+                if self.verbosity == Verbosity::Quiet {
+                    text
+                } else {
+                    format!("{text}{}\n", view::statistics(&statistics, Some(&search)))
+                }
+            }
+        }
+    }
+
+    fn render_json(&self, bound: Bound, output: &OutputState, statistics: Statistics) -> String {
+        if let Some(partial) = output.partial.get(&bound)
+            && let Some(mut object) = partial.object.clone()
+        {
+            object["statistics"] = serde_json::json!(statistics);
+            return self.request.json(object);
+        }
+
+        let files = self.request.files.clone();
+        let refusal = Refusal::inconclusive(bound, files, output.diagnostics.clone(), statistics);
+        let sizes = output.sizes.as_ref().map(SizesObject::stopped);
+        self.request.json(Refusal { sizes, ..refusal })
+    }
+
+    /// Returns the text of the answer, without the statistics.
+    fn render_text(&self, bound: Bound, output: &OutputState) -> String {
+        let is_undecided = output
+            .verdict
+            .as_ref()
+            .is_none_or(|verdict| matches!(verdict.exit, Exit::Inconclusive | Exit::Interrupted));
+        if is_undecided && let Some(partial) = output.partial.get(&bound) {
+            return partial.text.clone();
+        }
+
+        let why = advice::meaning(bound);
+        if let Some(KnownVerdict { headline, .. }) = &output.verdict {
+            return format!("{headline}  The details are missing, because {why}.\n");
+        }
+
+        let mut headline = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
+        if let Some(sizes) = &output.sizes {
+            headline.meaning = sizes.qualify(&headline.meaning);
+        }
+        terminal::headline(&headline, self.style)
+    }
+}
+
+/// Ends the process without running exit handlers, because those of Z3 must not run while another
+/// thread uses Z3.
+fn exit_now(exit: Exit) -> ! {
+    signal_hook::low_level::exit(i32::from(exit.code()))
 }

@@ -1,9 +1,10 @@
 //! Prints the answer of `check` and `explore`, with the explanations that the options request.
 
-use super::Asking;
+use super::CheckRequest;
 use crate::commands::Exit;
+use crate::commands::serve::answer::verdict_response;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
@@ -11,10 +12,8 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline};
 use report::formats::Drawable;
-use report::terminal;
 use serde::Serialize;
 use verify::probe::SMALL;
-use verify::read::Model;
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
@@ -41,101 +40,136 @@ fn instance_options(decided: &Decided<'_>, program: &ProgramOptions) -> ProgramO
 /// Adds the explanations to an answer, and prints it. They use the rest of the time limit, not a
 /// new one.
 pub fn show(
-    asking: &Asking<'_>,
+    request: &CheckRequest<'_>,
     decided: Decided<'_>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
-    let Asking { command, question, ref budget, .. } = *asking;
-    let names = [asking.program.names(), instance_options(&decided, &asking.program).shell_words()];
-    let is_refuted = matches!(decided.answer.verdict, Verdict::Diffluent | Verdict::Violated);
-    if is_refuted {
+    let CheckRequest { command, question, ref budget, .. } = *request;
+    let names =
+        [request.program.names(), instance_options(&decided, &request.program).shell_words()];
+    let case = decided.case(command, &names);
+    let Case { program, analysis, answer, .. } = case;
+    let sizes = request.sizes.as_ref();
+    if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
         // The verdict stands, even if a limit ends the command while it looks for the race.
-        let headline =
-            Case { sizes: asking.sizes.as_ref(), ..decided.case(command, &names) }.headline();
-        session.output().headline =
-            Some((terminal::headline(&headline, session.style()), Exit::No));
+        session.set_verdict(&Case { sizes, ..case }, Exit::No);
     }
-    let is_single = decided.valuations.is_none();
-    let Model { program, analysis, .. } = &*decided.model;
+
+    // The vacuity check can take long, so the watchdog gets the answer first. After a small search
+    // without a deadline, rendering that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
-    let examines = is_single && (is_verbose || !doubtful(program, &decided.answer).is_empty())
-        || !unreached(program, &decided.answer).is_empty();
-    // Beside a small search, preparing the answer for the watchdog would cost more than the
-    // examination.
-    let may_be_ended =
-        budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL;
-    if examines && may_be_ended {
-        secure(asking, &decided.case(command, &names), session);
+    let checks_vacuity = needs_vacuity_check(&case, is_verbose);
+    let may_be_ended = budget.deadline.is_some() || answer.known.statistics.transitions > SMALL;
+    if checks_vacuity && may_be_ended {
+        set_fallback(request, &case, session);
     }
-    let answer = &decided.answer;
-    let is_read = matches!(question.page.format, Format::Text | Format::Html)
+
+    let shows_prose = matches!(question.page.format, Format::Text | Format::Html)
         && session.verbosity > Verbosity::Quiet;
-    let race =
-        if is_single && is_read { first_race(program, analysis, answer, budget) } else { None };
-    let reductions = asking.checker.limits.reductions;
-    let vacuity =
-        examines.then(|| examine(&decided.case(command, &names), reductions, is_verbose, budget));
-    let case = Case {
+    let race = if shows_prose && case.valuations.is_none() {
+        first_race(program, analysis, answer, budget)
+    } else {
+        None
+    };
+    let vacuity = if checks_vacuity {
+        Some(examine(&case, request.checker.limits.reductions, is_verbose, budget))
+    } else {
+        None
+    };
+
+    let explained = Case {
         in_depth: question.why,
-        sizes: asking.sizes.as_ref(),
+        sizes,
         race: race.as_ref(),
         vacuity: vacuity.as_ref(),
-        needs_timely: is_read && needs_timely(&decided.case(command, &names), budget),
-        ..decided.case(command, &names)
+        needs_timely: shows_prose && needs_timely(&case, budget),
+        ..case
     };
-    conclude(asking, &case, session)
+    conclude(request, &explained, session)
+}
+
+/// Returns whether to look for rules that never fire. Such a rule may be the reason why a
+/// `reachable` property fails, or why another property holds vacuously.
+fn needs_vacuity_check(case: &Case<'_>, is_verbose: bool) -> bool {
+    if !unreached(case.program, case.answer).is_empty() {
+        return true;
+    }
+    let is_single_instance = case.valuations.is_none();
+    let may_hold_vacuously = !doubtful(case.program, case.answer).is_empty();
+    is_single_instance && (is_verbose || may_hold_vacuously)
 }
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
-pub fn secure(asking: &Asking<'_>, case: &Case<'_>, session: &Session) {
-    let case = &Case { sizes: asking.sizes.as_ref(), ..*case };
+pub fn set_fallback(request: &CheckRequest<'_>, case: &Case<'_>, session: &Session) {
+    let case = &Case { sizes: request.sizes.as_ref(), ..*case };
     if case.answer.verdict != Verdict::Inconclusive {
-        return session.secure(case);
+        session.set_fallback(case);
+        return;
     }
+
+    // An inconclusive answer names its limit, and we cannot know yet which one will be reached.
     let mut answer = case.answer.clone();
     for bound in SUDDEN_LIMITS {
         answer.basis = Basis::Bound(bound);
-        session.secure_partial(&Case { answer: &answer, ..*case }, bound);
+        session.set_partial_fallback(&Case { answer: &answer, ..*case }, bound);
     }
 }
 
 /// Prints the answer and writes the witness.
-fn conclude(asking: &Asking<'_>, case: &Case<'_>, session: &mut Session) -> Result<Exit, Error> {
-    // One warning must not hide another that is denied, or that is about another size.
-    let mut reported = Vec::new();
-    if session.request.denied.is_empty() && case.sizes.is_none() {
-        reported.extend(session.diagnostics().iter().map(|finding| codes::Code(finding.code)));
+fn conclude(
+    request: &CheckRequest<'_>,
+    case: &Case<'_>,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    report_warnings(request, case, session);
+
+    let mut exit = case.exit();
+    if let Some(path) = &request.question.witness
+        && let Some(file) = witness_file(case)
+    {
+        let is_written = session.write_file(path, &file.to_json());
+        if !is_written {
+            exit = Exit::Invalid;
+        }
     }
-    asking.warn(case.sources, warnings(case, &reported), session);
-    session.report_without_span(
-        missing_run(case, asking.question.why || asking.question.witness.is_some()).as_slice(),
-    );
-    let witness =
-        asking.question.witness.as_ref().and_then(|path| Some((path, witness_file(case)?)));
-    let is_written = witness.is_none_or(|(path, file)| session.write_file(path, &file.to_json()));
-    let exit = if is_written { case.exit() } else { Exit::Wrong };
-    session.output().headline = Some((terminal::headline(&case.headline(), session.style()), exit));
-    if asking.question.is_served {
+    session.set_verdict(case, exit);
+
+    if request.question.is_served {
         let statistics = session.statistics(&case.search_statistics());
         let page = session.render(case)?;
-        let text = crate::commands::serve::answer::verdict(case, &statistics, &page, session);
-        return Ok(session.print_exactly(&text, exit));
+        let response = verdict_response(case, &statistics, &page, session);
+        return Ok(session.print_verbatim(&response, exit));
     }
+
     let prints_picture =
         matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
     if case.sizes.is_some() && prints_picture && !runs::of_case(case).is_empty() {
         // A picture does not say which size it shows.
-        session.print_aside(&terminal::headline(&case.headline(), session.style()));
+        session.print_note(&session.render_headline(case));
     }
-    Ok(session.answer(case))
+    Ok(session.print_answer(case))
 }
 
-impl Answer for Case<'_> {
+fn report_warnings(request: &CheckRequest<'_>, case: &Case<'_>, session: &mut Session) {
+    // `warnings` leaves out what the codes in `reported` make redundant. That must not hide a
+    // warning that is denied, or that is about another size.
+    let mut reported = Vec::new();
+    if session.request.denied.is_empty() && case.sizes.is_none() {
+        reported.extend(session.diagnostics().iter().map(|earlier| codes::Code(earlier.code)));
+    }
+    request.warn(case.sources, warnings(case, &reported), session);
+
+    if request.question.why || request.question.witness.is_some() {
+        session.report_without_span(missing_run_warning(case).as_slice());
+    }
+}
+
+impl CommandAnswer for Case<'_> {
     fn exit(&self) -> Exit {
         match (self.answer.verdict, self.answer.basis) {
             (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
             (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
-            (Verdict::Inconclusive, Basis::Bound(bound)) => Exit::at(bound),
+            (Verdict::Inconclusive, Basis::Bound(bound)) => Exit::at_limit(bound),
             (Verdict::Inconclusive, _) => Exit::Inconclusive,
         }
     }
@@ -171,33 +205,25 @@ impl Answer for Case<'_> {
 
 /// Returns the file with the runs of an answer, or `None` if it has none.
 pub fn witness_file(case: &Case<'_>) -> Option<WitnessFile> {
-    (case.answer.witness.is_some() || !case.answer.property_runs().is_empty()).then(|| {
-        WitnessFile {
-            instance: case.instance.map(str::to_string),
-            valuation: case
-                .valuations
-                .and_then(valuations::Searched::valuation)
-                .map(str::to_string),
-            ..WitnessFile::new(
-                case.program,
-                case.command,
-                json::witness(case),
-                json::invariants(case),
-            )
-        }
+    if case.answer.witness.is_none() && case.answer.property_runs().is_empty() {
+        return None;
+    }
+    Some(WitnessFile {
+        instance: case.instance.map(str::to_string),
+        valuation: case.valuations.and_then(valuations::Searched::valuation).map(str::to_string),
+        ..WitnessFile::new(case.program, case.command, json::witness(case), json::invariants(case))
     })
 }
 
-/// Returns a warning if options need a run, and the answer has none because only `reachable` is
-/// violated.
-pub fn missing_run(case: &Case<'_>, wants_run: bool) -> Option<Diagnostic> {
+/// Returns the warning for `--why` and `--witness` if there is no counterexample, because only
+/// `reachable` properties are violated.
+pub fn missing_run_warning(case: &Case<'_>) -> Option<Diagnostic> {
     let answer = case.answer;
-    let needs_run = wants_run && answer.witness.is_none();
-    (needs_run && answer.verdict == Verdict::Violated && answer.violations.is_empty()).then(|| {
-        Diagnostic::new(
-            codes::NO_RUN,
-            "there is no run to explain or save: no run satisfies the `reachable` property",
-        )
-        .help("`check --property` selects other properties")
-    })
+    let has_counterexample = answer.witness.is_some() || !answer.violations.is_empty();
+    if answer.verdict != Verdict::Violated || has_counterexample {
+        return None;
+    }
+    let message = "there is no run to explain or save: no run satisfies the `reachable` property";
+    let help = "`check --property` selects other properties";
+    Some(Diagnostic::new(codes::NO_RUN, message).help(help))
 }

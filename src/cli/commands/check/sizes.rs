@@ -1,11 +1,11 @@
 //! `watershed check --const n=2..5`: checks each size from the smallest, and shows the answer for
-//! the last one that it tries.
+//! the last one that it tries. A *size* gives one value to each constant that has a range.
 
 use super::show::show;
-use super::{Asking, CommandHost};
+use super::{CheckRequest, CommandHost};
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::cluster::Cluster;
+use crate::session::cluster::SearchBackend;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::Input;
@@ -23,17 +23,19 @@ pub fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Er
     constants.extract_if(.., is_range).map(|text| parse_range(&text)).collect()
 }
 
+/// Parses `NAME=FIRST..LAST`.
+fn split_range(text: &str) -> Option<ConstantRange> {
+    let (name, values) = text.split_once('=')?;
+    let (first, last) = values.split_once("..")?;
+    Some(ConstantRange {
+        name: name.trim().to_string(),
+        first: first.trim().parse().ok()?,
+        last: last.trim().parse().ok()?,
+    })
+}
+
 fn parse_range(text: &str) -> Result<ConstantRange, Error> {
-    let parse = || {
-        let (name, values) = text.split_once('=')?;
-        let (first, last) = values.split_once("..")?;
-        Some(ConstantRange {
-            name: name.trim().to_string(),
-            first: first.trim().parse().ok()?,
-            last: last.trim().parse().ok()?,
-        })
-    };
-    let Some(range) = parse() else {
+    let Some(range) = split_range(text) else {
         let message = format!(
             "expected a name and a range of 64-bit integers after `--const`, found `{text}`"
         );
@@ -51,75 +53,75 @@ fn parse_range(text: &str) -> Result<ConstantRange, Error> {
     Ok(range)
 }
 
-/// Checks one size after the other, until one is not verified. The constants of `asking` must not
+/// Checks one size after the other, until one is not verified. The constants of `request` must not
 /// include the ranges.
-pub fn answer(
-    mut asking: Asking<'_>,
+pub fn run(
+    mut request: CheckRequest<'_>,
     ranges: Vec<ConstantRange>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
     let mut sizes = Sizes::new(ranges);
-    if asking.question.checkpoint.is_asked() || asking.shape.is_some() {
-        let message = "`--checkpoint`, `--workers` and `--processes` work on a single search, but `--const` has a range";
+    if request.needs_single_search() {
+        let message = "`--checkpoint`, `--workers` and `--processes` work on a single search, \
+                       but `--const` has a range";
         let help = format!("check one size at a time, such as `--const {}`", sizes.current()[0]);
         return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
     }
 
-    let fixed = asking.program.reading.constants.clone();
+    let fixed = request.program.reading.constants.clone();
     let mut is_first = true;
     loop {
-        select(&mut asking, &fixed, &sizes);
+        tracing::info!("checking with {}", describe(&sizes.current()));
+        select_size(&mut request, &fixed, &sizes);
         session.output().sizes = Some(sizes.clone());
         session.output().partial.clear();
 
         let mut subject =
-            asking.checker.load().map_err(|error| name_size(error, &sizes, session))?;
+            request.checker.load().map_err(|error| mention_size(error, &sizes, session))?;
         retain_new_warnings(&mut subject.warnings, &subject.model.sources, &sizes, session);
         let subject = session.accept(subject)?;
         if is_first {
-            pin_sources(&mut asking.checker.inputs, &subject.model.sources);
+            pin_sources(&mut request.checker.inputs, &subject.model.sources);
             is_first = false;
         }
 
-        let mut host = CommandHost {
-            asking: &asking,
-            watch: session.progress(),
-            session,
-            cluster: Cluster::Alone(None),
-        };
-        let decided = asking.checker.decide(&subject, asking.plan, &asking.budget, &mut host);
-        drop(host);
-        let mut decided = decided.map_err(|error| name_size(error, &sizes, session))?;
+        let mut host = CommandHost::new(&request, SearchBackend::Local(None), session);
+        let decided = request.checker.decide(&subject, request.plan, &request.budget, &mut host);
+        host.finish();
+        let mut decided = decided.map_err(|error| mention_size(error, &sizes, session))?;
 
         let no_names = Default::default();
-        let case = decided.case(asking.command, &no_names);
+        let case = decided.case(request.command, &no_names);
         if !case.is_verified() {
-            return show(&asking, decided, session);
+            return show(&request, decided, session);
         }
-        if !sizes.advance() {
+        let has_next_size = sizes.advance();
+        if !has_next_size {
             // Even if this size has a proof for every network, the others may not.
             decided.answer.scope = Scope::ThisInstance;
             decided.answer.restrictions = restriction::of_instance(&decided.model.program);
             if let Some(open) = &subject.open {
                 valuations::cover_all_values(&mut decided.answer, open);
             }
-            return show(&asking, decided, session);
+            return show(&request, decided, session);
         }
-        // This does not look for rules that never fire, which are normal in the smaller sizes.
-        asking.warn(case.sources, warnings(&case, &[]), session);
+
+        // Unlike `show`, this does not look for rules that never fire, which are normal in the
+        // smaller sizes.
+        request.warn(case.sources, warnings(&case, &[]), session);
     }
 }
 
 /// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the
 /// current size.
-fn select(asking: &mut Asking<'_>, fixed: &[String], sizes: &Sizes) {
+fn select_size(request: &mut CheckRequest<'_>, fixed: &[String], sizes: &Sizes) {
     let mut constants = fixed.to_vec();
     constants.extend(sizes.current().iter().map(ToString::to_string));
 
-    asking.checker.inputs.retain(|input| !matches!(input, Input::Constant(_)));
-    asking.checker.inputs.extend(constants.iter().cloned().map(Input::Constant));
-    asking.program.reading.constants = constants;
-    asking.sizes = Some(sizes.clone());
+    request.checker.inputs.retain(|input| !matches!(input, Input::Constant(_)));
+    request.checker.inputs.extend(constants.iter().cloned().map(Input::Constant));
+    request.program.reading.constants = constants;
+    request.sizes = Some(sizes.clone());
 }
 
 /// Makes later sizes use the texts that the first one has read, because standard input can be read
@@ -155,18 +157,18 @@ pub fn retain_new_warnings(
             .unwrap_or_default();
         reported.iter().any(|earlier| earlier.code == warning.code.0 && earlier.place == place)
     };
-    diagnostics.retain(|finding| finding.is_error() || !is_reported(finding));
+    diagnostics.retain(|diagnostic| diagnostic.is_error() || !is_reported(diagnostic));
 
-    for warning in diagnostics.iter_mut().filter(|finding| !finding.is_error()) {
+    for warning in diagnostics.iter_mut().filter(|diagnostic| !diagnostic.is_error()) {
         warning.help.push(format!("this was found with {}", describe(&sizes.current())));
     }
 }
 
 /// Adds to an error at which size it happened, and which sizes are verified.
-fn name_size(mut error: Error, sizes: &Sizes, session: &Session) -> Error {
+fn mention_size(mut error: Error, sizes: &Sizes, session: &Session) -> Error {
     for (sources, diagnostics) in &mut error.reports {
         retain_new_warnings(diagnostics, sources, sizes, session);
-        if let Some(last) = diagnostics.iter_mut().rfind(|finding| finding.is_error()) {
+        if let Some(last) = diagnostics.iter_mut().rfind(|diagnostic| diagnostic.is_error()) {
             last.help.push(sizes.qualify("this error ended the check"));
         }
     }

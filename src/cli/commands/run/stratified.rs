@@ -4,11 +4,13 @@
 //! The model is not a run: it has no steps, and the outcome of a fair run may differ from it.
 
 use crate::commands::Exit;
-use crate::commands::run::Arguments;
+use crate::commands::run::RunArguments;
 use crate::session::Session;
-use crate::session::answer::Answer;
+use crate::session::answer::CommandAnswer;
+use crate::session::format::Format;
 use analysis::{Class, Reason, ReasonKind};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::unsupported;
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline, Row};
 use report::style::Tone;
@@ -25,45 +27,70 @@ use watershed::view::advice;
 use watershed::view::runs::{Requested, document};
 use watershed::{Error, view};
 
+/// Adds an error for the options and the formats that make sense only for a run.
+pub fn reject_schedule_options(
+    arguments: &RunArguments,
+    format: Format,
+    errors: &mut Vec<Diagnostic>,
+) {
+    if arguments.fifo || arguments.seed.is_some() {
+        let message =
+            "`--semantics stratified` has no schedule, so it does not accept `--seed` and `--fifo`";
+        errors.push(Diagnostic::new(codes::USAGE, message).help("remove these options"));
+    }
+    if matches!(format, Format::Runs(_)) {
+        let message =
+            "`--semantics stratified` has no schedule, so there is no run to write in this format";
+        let help = "choose the format `text`, `json` or `html`";
+        errors.push(Diagnostic::new(codes::USAGE, message).help(help));
+    }
+}
+
 /// Runs `watershed run --semantics stratified`.
 pub fn run(
-    arguments: &Arguments,
-    model: &Model,
+    arguments: &RunArguments,
     budget: &Budget,
     session: &mut Session,
 ) -> Result<Exit, Error> {
-    let outcome = match stratified_model(&model.program, budget) {
-        None => {
-            let against = model.analysis.classification.against(Class::DedalusS);
-            // A column that merges is no obstacle.
-            let findings: Vec<Diagnostic> =
-                against.filter(|reason| reason.kind != ReasonKind::Merges).map(outside).collect();
-            return Err(Error::new(&model.sources, findings));
-        }
-        Some(Err(error)) => match (error.bound(), error) {
-            (None, EvalError::RuntimeError { rule, error }) => {
-                let span = model.program.rules[rule.0 as usize].span;
-                return Err(Error::new(
-                    &model.sources,
-                    [rule_failure(error, Some(span), "in the stratified model")],
-                ));
-            }
-            (bound, _) => Err(bound.unwrap_or(Bound::Facts)),
-        },
-        Some(Ok(facts)) => Ok(shown(&model.program, &facts)),
+    session.unsupported = Some(&unsupported::STRATIFIED);
+    let model = &session.load_instance(&arguments.program)?;
+
+    let Some(evaluation) = stratified_model(&model.program, budget) else {
+        let reasons = model.analysis.classification.against(Class::DedalusS);
+        // A column that merges is outside DedalusS too, but does not prevent a stratified model.
+        let errors: Vec<Diagnostic> = reasons
+            .filter(|reason| reason.kind != ReasonKind::Merges)
+            .map(not_in_dedalus_s)
+            .collect();
+        return Err(Error::new(&model.sources, errors));
     };
+    let outcome = match evaluation {
+        Ok(facts) => Ok(shown(&model.program, &facts)),
+        Err(error) => {
+            let bound = error.bound();
+            if bound.is_none()
+                && let EvalError::RuntimeError { rule, error } = error
+            {
+                let span = model.program.rules[rule.0 as usize].span;
+                let failure = rule_failure(error, Some(span), "in the stratified model");
+                return Err(Error::new(&model.sources, [failure]));
+            }
+            Err(bound.unwrap_or(Bound::Facts))
+        }
+    };
+
     if let Some(property) = model.program.properties.first() {
         let message =
             "the stratified model is not a run, so the properties of the program are not checked";
-        let finding =
+        let diagnostic =
             Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
-        session.report(&model.sources, &[finding.help("`watershed check` checks them")]);
+        session.report(&model.sources, &[diagnostic.help("`watershed check` checks them")]);
     }
 
-    Ok(session.answer(&Evaluated { arguments, model, outcome }))
+    Ok(session.print_answer(&StratifiedAnswer { arguments, model, outcome }))
 }
 
-fn outside(reason: &Reason) -> Diagnostic {
+fn not_in_dedalus_s(reason: &Reason) -> Diagnostic {
     let message = format!(
         "{}, so the program is not in DedalusS and has no stratified model",
         reason.message
@@ -71,16 +98,19 @@ fn outside(reason: &Reason) -> Diagnostic {
     Diagnostic::at(codes::OUTSIDE_DEDALUS_S, reason.span, message, "").help(reason.remedy.clone())
 }
 
-struct Evaluated<'a> {
-    arguments: &'a Arguments,
+struct StratifiedAnswer<'a> {
+    arguments: &'a RunArguments,
     model: &'a Model,
-    /// The facts of the stratified model.
+    /// The facts of the stratified model, or the limit that ended its evaluation.
     outcome: Result<Vec<String>, Bound>,
 }
 
-impl Answer for Evaluated<'_> {
+impl CommandAnswer for StratifiedAnswer<'_> {
     fn exit(&self) -> Exit {
-        self.outcome.as_ref().map_or_else(|&bound| Exit::at(bound), |_| Exit::Yes)
+        match self.outcome {
+            Ok(_) => Exit::Yes,
+            Err(bound) => Exit::at_limit(bound),
+        }
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
@@ -97,10 +127,13 @@ impl Answer for Evaluated<'_> {
                 format!("no stratified model, because {}", advice::meaning(bound)),
             ),
         };
-        let outcome = self.outcome.iter().map(|facts| {
-            Row::new("outcome", view::facts(facts.clone(), "in the stratified model"))
-        });
-        let rows = outcome.chain(view::network(program)).collect();
+
+        let mut rows = Vec::new();
+        if let Ok(facts) = &self.outcome {
+            rows.push(Row::new("outcome", view::facts(facts.clone(), "in the stratified model")));
+        }
+        rows.extend(view::network(program));
+
         document(&Requested {
             headline,
             runs: Vec::new(),
@@ -112,14 +145,21 @@ impl Answer for Evaluated<'_> {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let verdict = match self.outcome {
+        let (verdict, basis) = match self.outcome {
             Ok(_) => (RunVerdict::Ended, "evaluated".to_string()),
             Err(bound) => (RunVerdict::Inconclusive, format!("bound:{bound}")),
         };
         let ultimate_model = self.outcome.clone().ok();
         RunObject {
             ultimate_model,
-            ..super::object(self.arguments, self.model, verdict, diagnostics, statistics)
+            ..super::base_object(
+                self.arguments,
+                self.model,
+                verdict,
+                basis,
+                diagnostics,
+                statistics,
+            )
         }
     }
 

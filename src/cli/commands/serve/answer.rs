@@ -8,6 +8,7 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::Input;
+use report::document::Document;
 use report::style::Tone;
 use semantics::budget::Budget;
 use serde::Deserialize;
@@ -18,13 +19,17 @@ use watershed::Error;
 use watershed::check::{Case, view};
 use watershed::json::Statistics;
 use web::walk::{Walk, walk};
+use witness::trace::Trace;
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
-const OPTIONS: [&str; 7] =
+const ALLOWED_OPTIONS: [&str; 7] =
     ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
 
+/// The maximum number of facts in each list of the summary.
+const MAX_LISTED_FACTS: usize = 8;
+
 #[derive(Deserialize)]
-struct Request {
+struct PageRequest {
     /// The names and texts of the files. The first file can include the others.
     files: Vec<(String, String)>,
     options: BTreeMap<String, String>,
@@ -33,109 +38,147 @@ struct Request {
 }
 
 #[derive(Parser)]
-struct Check {
+struct CheckCommandLine {
     #[command(flatten)]
-    arguments: check::Arguments,
+    arguments: check::CheckArguments,
 }
 
 /// Reads a request from standard input, and prints the answer. `limits` are the options that
 /// `budget` was made from.
 pub fn run(limits: &[String], budget: &Budget, session: &mut Session) -> Exit {
     match respond(limits, budget, session) {
-        Ok(Exit::Wrong) => {}
+        Ok(Exit::Invalid) => {}
         Ok(exit) => return exit,
         Err(error) => session.report_error(&error),
     }
-    session.print_json(&json!({ "diagnostics": session.diagnostics(), "view": null }), Exit::Wrong)
+    session
+        .print_json(&json!({ "diagnostics": session.diagnostics(), "view": null }), Exit::Invalid)
 }
 
 fn respond(limits: &[String], budget: &Budget, session: &mut Session) -> Result<Exit, Error> {
-    let invalid =
-        |reason| Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"));
-    let (arguments, request) = read(limits, &mut session.request.title).map_err(invalid)?;
-    let Some(request) = request else {
+    let ParsedRequest { arguments, title, run } = read_request(limits).map_err(|reason| {
+        Diagnostic::new(codes::BAD_REQUEST, format!("invalid request: {reason}"))
+    })?;
+    session.request.title = title;
+
+    let Some(run) = run else {
         session.request.files = arguments.program.names();
         session.request.format = format::Format::Html;
         return check::run(&arguments, session);
     };
-    let model = session.load_instance(&arguments.question.faults.apply(&arguments.program)?)?;
-    let view = walk(&model.program, &model.sources, &request, budget);
-    Ok(session
-        .print_json(&json!({ "diagnostics": session.diagnostics(), "view": view }), Exit::Yes))
+
+    let options = arguments.question.faults.apply(&arguments.program)?;
+    let model = session.load_instance(&options)?;
+    let view = walk(&model.program, &model.sources, &run, budget);
+    let response = json!({ "diagnostics": session.diagnostics(), "view": view });
+    Ok(session.print_json(&response, Exit::Yes))
 }
 
-/// Reads a request, and returns its program and options as arguments of `check`. `title` gets them
-/// as a command line.
-fn read(limits: &[String], title: &mut String) -> Result<(check::Arguments, Option<Walk>), String> {
-    let request: Request =
+/// A [`PageRequest`], translated into a command line of `check`.
+struct ParsedRequest {
+    arguments: check::CheckArguments,
+    /// The command line as a user would type it, for the header of the report.
+    title: String,
+    /// The run to show, if the request is not for the verdict.
+    run: Option<Walk>,
+}
+
+/// Reads a request from standard input. The error says why it is invalid.
+fn read_request(limits: &[String]) -> Result<ParsedRequest, String> {
+    let request: PageRequest =
         serde_json::from_reader(std::io::stdin().lock()).map_err(|error| error.to_string())?;
     let mut files = request.files.into_iter();
     let (name, text) = files.next().ok_or("there is no program")?;
-    let mut words = [&["check".to_string(), "--format=html".to_string()], limits].concat();
-    *title = format!("check {}", escape::shell(&name));
+
+    let mut words = vec!["check".to_string(), "--format=html".to_string()];
+    words.extend_from_slice(limits);
+    let mut title = format!("check {}", escape::shell(&name));
     for (option, value) in &request.options {
-        if !OPTIONS.contains(&option.as_str()) {
+        if !ALLOWED_OPTIONS.contains(&option.as_str()) {
             return Err(format!("the page has no option `{option}`"));
         }
         words.push(format!("--{option}={value}"));
         title.push_str(&format!(" --{option} {}", escape::shell(value)));
     }
     words.extend(["--".to_string(), name.clone()]);
-    let Check { mut arguments } =
-        Check::try_parse_from(words).map_err(|error| error.kind().to_string())?;
+
+    let CheckCommandLine { mut arguments } =
+        CheckCommandLine::try_parse_from(words).map_err(|error| error.kind().to_string())?;
     arguments.program.reading.served =
         Some(Input::Isolated { name, text, others: files.collect() });
     arguments.question.is_served = true;
-    Ok((arguments, request.walk))
+    Ok(ParsedRequest { arguments, title, run: request.walk })
 }
 
-/// Returns the answer to a request for the verdict. `report` is the web page of `check`.
-pub fn verdict(
+/// Returns the JSON response to a request for the verdict. `report` is the web page of `check`.
+pub fn verdict_response(
     case: &Case<'_>,
     statistics: &Statistics,
     report: &str,
     session: &Session,
 ) -> String {
-    let run = |label: String, schedule: &Schedule, at: Option<usize>| json!({ "label": label, "schedule": schedule.show(case.program), "at": at });
     let trace = watershed::view::runs::of_case(case).first().map(|subject| subject.trace(false));
-    let mut runs = Vec::new();
-    for found in case.answer.property_runs() {
-        let verb =
-            if found.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
-        let label =
-            format!("Load the run that {verb} `{}`", case.program.show_property(&found.property));
-        runs.push(run(label, &found.schedule, None));
-    }
-    if let Some([first, second]) = case.answer.witness.as_ref().map(|witness| &witness.schedules)
-        && runs.is_empty()
-    {
-        let [one, other] = [0, 1].map(|run| Some(trace.as_ref()?.parting?[run] + 1));
-        runs.extend([
-            run("Load run A".to_string(), first, one),
-            run("Load run B".to_string(), second, other),
-        ]);
-    }
+    let runs = loadable_runs(case, trace.as_ref());
     let document = view::document(case, statistics);
-    let claim = trace
-        .iter()
-        .flat_map(|trace| [&trace.conditions, &trace.race])
-        .filter(|parts| !parts.is_empty());
-    let rule = trace.iter().flat_map(|trace| &trace.rule).map(|rule| rule.text.clone());
-    let summary = rule
-        .chain(claim.map(|parts| parts.join("; ")))
-        .chain(document.summary.iter().map(|sentence| sentence.plain(8)));
+    let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);
+    let tone = match document.headline.tone {
+        Tone::Good => "good",
+        Tone::Bad => "bad",
+        _ => "open",
+    };
+
     let verdict = json!({
-        "headline": escape::line(&format!("{}: {}", document.headline.verdict, document.headline.meaning)),
-        "tone": match document.headline.tone {
-            Tone::Good => "good",
-            Tone::Bad => "bad",
-            _ => "open",
-        },
-        "summary": summary.map(|sentence| escape::line(&sentence)).collect::<Vec<_>>(),
+        "headline": escape::line(&headline),
+        "tone": tone,
+        "summary": summary(&document, trace.as_ref()),
         "statistics": document.statistics,
         "runs": runs,
         "valuation": case.valuations.and_then(Searched::valuation),
         "report": report,
     });
     json_text(&json!({ "diagnostics": session.diagnostics(), "verdict": verdict }))
+}
+
+/// Returns the runs that the page offers to load: those for properties, or else the two runs of a
+/// divergence.
+fn loadable_runs(case: &Case<'_>, trace: Option<&Trace>) -> Vec<serde_json::Value> {
+    let button = |label: &str, schedule: &Schedule, steps_taken: Option<usize>| {
+        let schedule = schedule.show(case.program);
+        json!({ "label": label, "schedule": schedule, "at": steps_taken })
+    };
+
+    let mut buttons = Vec::new();
+    for run in case.answer.property_runs() {
+        let verb = if run.property.kind == PropertyKind::Reachable { "shows" } else { "violates" };
+        let label =
+            format!("Load the run that {verb} `{}`", case.program.show_property(&run.property));
+        buttons.push(button(&label, &run.schedule, None));
+    }
+
+    if buttons.is_empty()
+        && let Some(divergence) = &case.answer.witness
+    {
+        // Each run opens just after the step in which the two part ways.
+        let parting = trace.and_then(|trace| trace.parting);
+        for (index, label) in ["Load run A", "Load run B"].into_iter().enumerate() {
+            let steps_taken = parting.map(|steps| steps[index] + 1);
+            buttons.push(button(label, &divergence.schedules[index], steps_taken));
+        }
+    }
+    buttons
+}
+
+/// Returns the sentences below the headline.
+fn summary(document: &Document<'_>, trace: Option<&Trace>) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if let Some(trace) = trace {
+        sentences.extend(trace.rule.iter().map(|rule| rule.text.clone()));
+        for clauses in [&trace.conditions, &trace.race] {
+            if !clauses.is_empty() {
+                sentences.push(clauses.join("; "));
+            }
+        }
+    }
+    sentences.extend(document.summary.iter().map(|sentence| sentence.plain(MAX_LISTED_FACTS)));
+    sentences.iter().map(|sentence| escape::line(sentence)).collect()
 }

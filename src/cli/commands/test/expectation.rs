@@ -31,7 +31,7 @@ pub enum Expectation {
     Class(String),
     /// The program is confluent.
     Confluent,
-    /// The program is diffluent, and these facts are contested.
+    /// The program is diffluent, and these facts are contested: in some outcomes, but not in all.
     Diffluent(Vec<String>),
     /// These properties hold. If none is given, the verdict is `holds`.
     Holds(Vec<String>),
@@ -47,123 +47,184 @@ pub enum Expectation {
     Transitions(usize),
     /// The effect of faults in synchronous rounds.
     Faults(FaultExpectation),
-    /// An expectation about the program with some options, which [`options`] reads.
-    With(String, Box<Expectation>),
-    /// There is a diagnostic with this code and text on this line.
-    Diagnostic {
-        /// The code of the diagnostic.
-        code: String,
-        /// A part of the message. May be empty.
-        text: String,
-        /// The number of the line, counted from 1.
-        line: usize,
-    },
+    /// An expectation about the program with the options in the text, which [`parse_options`]
+    /// reads.
+    WithOptions(String, Box<Expectation>),
+    /// The program has this error or warning.
+    Diagnostic(ExpectedDiagnostic),
+}
+
+/// What `// error[CODE]: text` or `// warning[CODE]: text` expects.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpectedDiagnostic {
+    pub code: String,
+    /// A part of the message. May be empty.
+    pub text: String,
+    /// The number of the line, counted from 1, or [`NO_LINE`].
+    pub line: usize,
+}
+
+/// The line of an expected diagnostic for which no line of code has been found.
+const NO_LINE: usize = 0;
+
+impl ExpectedDiagnostic {
+    /// Returns whether `diagnostic` has the expected code, text and line.
+    pub fn matches(&self, sources: &SourceMap, diagnostic: &Diagnostic) -> bool {
+        let Some(label) = &diagnostic.primary else { return false };
+        let (line, _) = sources.line_column(label.span);
+        diagnostic.code.0 == self.code
+            && diagnostic.message.contains(&self.text)
+            && line == self.line
+    }
 }
 
 /// Parses the expectations of a file. Returns each one with its place, and an error for each one
 /// that is invalid.
 pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec<Diagnostic>) {
-    let (mut expectations, mut broken) = (Vec::new(), Vec::new());
-    let mut pending: Vec<(String, String)> = Vec::new();
-    let mut start = 0;
+    let mut expectations = Vec::new();
+    let mut errors = Vec::new();
+    // Expected diagnostics wait here for the line of code that they are about.
+    let mut pending = Vec::new();
+    let mut offset = 0;
     for (index, line) in sources.file(file).text.split_inclusive('\n').enumerate() {
-        let here = Span::new(file, start, start + line.trim_end().len());
-        start += line.len();
-        let number = index + 1;
-        if let Some(read) = stated(line, here) {
-            match read {
-                Ok(expectation) => expectations.push((expectation, here)),
-                Err(wrong) => broken.push(wrong.help("`watershed explain E0609` lists all forms")),
+        let span = Span::new(file, offset, offset + line.trim_end().len());
+        offset += line.len();
+
+        if let Some(comment) = ExpectComment::find(line) {
+            match comment.parse(span) {
+                Ok(expectation) => expectations.push((expectation, span)),
+                Err(error) => errors.push(*error),
             }
             continue;
         }
-        let found = inline(line);
-        let alone = line.trim_start().starts_with("//");
-        match found {
-            Some(expected) if alone => pending.push(expected),
-            None if alone || line.trim().is_empty() => {}
-            found => {
-                let of_line = pending.drain(..).chain(found);
-                expectations.extend(of_line.map(|(code, text)| {
-                    (Expectation::Diagnostic { code, text, line: number }, here)
-                }));
+
+        pending.extend(parse_expected_diagnostic(line));
+        let has_code = !line.trim().is_empty() && !line.trim_start().starts_with("//");
+        if has_code {
+            for mut expected in pending.drain(..) {
+                expected.line = index + 1;
+                expectations.push((Expectation::Diagnostic(expected), span));
             }
         }
     }
+
     // Comments after the last line of the program are about no line, so they always fail.
-    let end = Span::new(file, start, start);
-    expectations.extend(
-        pending
-            .into_iter()
-            .map(|(code, text)| (Expectation::Diagnostic { code, text, line: 0 }, end)),
-    );
-    (expectations, broken)
+    let end = Span::new(file, offset, offset);
+    for expected in pending {
+        expectations.push((Expectation::Diagnostic(expected), end));
+    }
+    (expectations, errors)
 }
 
-/// Parses the expectation in a line. Returns `None` if no comment in the line looks like one.
-fn stated(line: &str, here: Span) -> Option<Result<Expectation, Diagnostic>> {
-    let (before, word, rest) = line.match_indices(['/', '*']).find_map(|(at, _)| {
-        let text = line[at + 1..].trim_start();
-        let (word, rest) =
-            text.split_at(text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len()));
-        let is_word =
-            ["expect", "expects", "expected"].iter().any(|known| word.eq_ignore_ascii_case(known));
-        let is_comment =
-            line[..=at].ends_with("//") || line[..=at].ends_with("/*") || line[..=at].trim() == "*";
-        let first = rest.split_whitespace().next().unwrap_or_default();
-        let is_stated = first.starts_with([':', '[', '(', '='])
-            || word == "expect" && expectation(rest.trim()).is_some();
-        (is_word && is_comment && is_stated).then_some((&line[..=at], word, rest))
-    })?;
-    let wrong = |message: String, help: &str| {
-        Some(Err(Diagnostic::at(codes::MALFORMED_EXPECTATION, here, message, "cannot be parsed")
-            .help(help)))
-    };
-    let parts = rest.strip_prefix(':').map(|words| (None, words));
-    let parts = parts.or_else(|| {
-        rest.strip_prefix('[')?.split_once("]:").map(|(with, words)| (Some(with.trim()), words))
-    });
-    let Some((with, words)) = parts.filter(|_| before.trim_start() == "//" && word == "expect")
-    else {
-        let message =
-            "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line".to_string();
-        return wrong(message, "example: `// expect: confluent`");
-    };
-    if let Some(parameters) = with.and_then(|with| with.strip_prefix("faults")) {
-        let help = "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, such as `// expect[faults 4/2/1]: counterexample 2`";
-        return match faults::read(parameters, words) {
-            Some(expectation) => Some(Ok(Expectation::Faults(expectation))),
-            None => wrong("this expectation about faults is invalid".to_string(), help),
-        };
-    }
-    let Some(expectation) = expectation(words.trim()) else {
-        let message =
-            format!("expected a class, a verdict or a number of states, found `{}`", words.trim());
-        return wrong(
-            message,
-            "examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`",
-        );
-    };
-    match with.map(|with| if with == "fifo" { "--network fifo" } else { with }) {
-        None => Some(Ok(expectation)),
-        Some(_) if matches!(expectation, Expectation::Class(_) | Expectation::Error(_)) => wrong(
-            "a class or an error does not depend on options".to_string(),
-            "remove the options in brackets",
-        ),
-        Some(with) if options(with).is_some() => {
-            Some(Ok(Expectation::With(with.to_string(), Box::new(expectation))))
+/// A comment that looks like an expectation, although it may be malformed.
+struct ExpectComment<'a> {
+    /// The line up to and including the comment marker.
+    prefix: &'a str,
+    /// The first word of the comment, which should be `expect`.
+    keyword: &'a str,
+    /// The text after the keyword.
+    rest: &'a str,
+}
+
+impl<'a> ExpectComment<'a> {
+    /// Finds the first such comment in a line, including near misses such as `/* Expected: … */`.
+    fn find(line: &'a str) -> Option<Self> {
+        for (offset, _) in line.match_indices(['/', '*']) {
+            let (prefix, text) = line.split_at(offset + 1);
+            let text = text.trim_start();
+            let keyword_end = text.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(text.len());
+            let (keyword, rest) = text.split_at(keyword_end);
+
+            let is_comment =
+                prefix.ends_with("//") || prefix.ends_with("/*") || prefix.trim() == "*";
+            let is_keyword = ["expect", "expects", "expected"]
+                .iter()
+                .any(|spelling| keyword.eq_ignore_ascii_case(spelling));
+            if !is_comment || !is_keyword {
+                continue;
+            }
+
+            // Leave prose alone, such as `// expect nothing of this node`.
+            let has_punctuation = rest.trim_start().starts_with([':', '[', '(', '=']);
+            let only_lacks_colon = keyword == "expect" && parse_answer(rest.trim()).is_some();
+            if has_punctuation || only_lacks_colon {
+                return Some(ExpectComment { prefix, keyword, rest });
+            }
         }
-        Some(with) => wrong(
-            format!("expected options for faults, deliveries or constants, found `{with}`"),
-            "examples: `// expect[--omissions 1 --faulty a]: violated`, `// expect[fifo]: confluent`",
-        ),
+        None
     }
+
+    /// Returns the parts of `// expect[OPTIONS]: ANSWER` or `// expect: ANSWER`, or `None` if the
+    /// comment has neither form.
+    fn options_and_answer(&self) -> Option<(Option<&'a str>, &'a str)> {
+        if self.prefix.trim_start() != "//" || self.keyword != "expect" {
+            return None;
+        }
+        if let Some(answer) = self.rest.strip_prefix(':') {
+            return Some((None, answer.trim()));
+        }
+        let (options, answer) = self.rest.strip_prefix('[')?.split_once("]:")?;
+        Some((Some(options.trim()), answer.trim()))
+    }
+
+    fn parse(&self, span: Span) -> Result<Expectation, Box<Diagnostic>> {
+        let Some((options, answer)) = self.options_and_answer() else {
+            let message = "expected `// expect:` or `// expect[OPTIONS]:` at the start of a line";
+            return Err(malformed(span, message, "example: `// expect: confluent`"));
+        };
+
+        if let Some(parameters) = options.and_then(|options| options.strip_prefix("faults")) {
+            let Some(expectation) = faults::read(parameters, answer) else {
+                let help = "write `// expect[faults EOT/EFF/CRASHES]: VERDICT`, \
+                            such as `// expect[faults 4/2/1]: counterexample 2`";
+                return Err(malformed(span, "this expectation about faults is invalid", help));
+            };
+            return Ok(Expectation::Faults(expectation));
+        }
+
+        let Some(expectation) = parse_answer(answer) else {
+            let message =
+                format!("expected a class, a verdict or a number of states, found `{answer}`");
+            let help = "examples: `// expect: confluent`, `// expect: diffluent runaway(#n1)`";
+            return Err(malformed(span, &message, help));
+        };
+        match options {
+            None => Ok(expectation),
+            Some("fifo") => with_options(expectation, "--network fifo", span),
+            Some(options) => with_options(expectation, options, span),
+        }
+    }
+}
+
+/// Attaches options to an expectation, if they are valid for it.
+fn with_options(
+    expectation: Expectation,
+    options: &str,
+    span: Span,
+) -> Result<Expectation, Box<Diagnostic>> {
+    if matches!(expectation, Expectation::Class(_) | Expectation::Error(_)) {
+        let message = "a class or an error does not depend on options";
+        return Err(malformed(span, message, "remove the options in brackets"));
+    }
+    if parse_options(options).is_none() {
+        let message =
+            format!("expected options for faults, deliveries or constants, found `{options}`");
+        let help = "examples: `// expect[--omissions 1 --faulty a]: violated`, \
+                    `// expect[fifo]: confluent`";
+        return Err(malformed(span, &message, help));
+    }
+    Ok(Expectation::WithOptions(options.to_string(), Box::new(expectation)))
+}
+
+fn malformed(span: Span, message: &str, help: &str) -> Box<Diagnostic> {
+    let error = Diagnostic::at(codes::MALFORMED_EXPECTATION, span, message, "cannot be parsed");
+    Box::new(error.help(help).help("`watershed explain E0609` lists all forms"))
 }
 
 /// The options that an expectation can have. None of them names a file.
 #[derive(Parser)]
 #[command(no_binary_name = true, disable_help_flag = true)]
-struct Options {
+struct ExpectationOptions {
     #[command(flatten)]
     faults: FaultOptions,
     #[arg(long, value_parser = ["any", "fifo"])]
@@ -176,24 +237,23 @@ struct Options {
     constants: Vec<String>,
 }
 
-/// Parses the options of an expectation. The inputs are the values of constants. Returns `None` if
-/// they are invalid.
-pub fn options(text: &str) -> Option<(resolve::Options, Vec<Input>)> {
-    let Options { faults, network, delivery, drift, constants } =
-        Options::try_parse_from(text.split_whitespace()).ok()?;
-    let (order, serial) =
-        (network.and_then(|name| Order::named(&name)), delivery.map(|name| name == "one"));
+/// Parses the options of an expectation into those of the resolver, and an [`Input::Constant`] for
+/// each `--const`. Returns `None` if they are invalid.
+pub fn parse_options(text: &str) -> Option<(resolve::Options, Vec<Input>)> {
+    let ExpectationOptions { faults, network, delivery, drift, constants } =
+        ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;
     let options = resolve::Options {
         faults: faults.limits().ok()?,
-        order,
-        serial,
+        order: network.and_then(|name| Order::named(&name)),
+        serial: delivery.map(|name| name == "one"),
         drift,
         ..resolve::Options::default()
     };
     Some((options, constants.into_iter().map(Input::Constant).collect()))
 }
 
-fn expectation(words: &str) -> Option<Expectation> {
+/// Parses the words after the colon, such as `diffluent p(#a)`.
+fn parse_answer(words: &str) -> Option<Expectation> {
     let (word, rest) = words.split_once(char::is_whitespace).unwrap_or((words, ""));
     let rest = rest.trim();
     match word {
@@ -216,12 +276,16 @@ fn expectation(words: &str) -> Option<Expectation> {
 }
 
 /// Parses `// error[CODE]: text` or `// warning[CODE]: text` in a line.
-fn inline(line: &str) -> Option<(String, String)> {
+fn parse_expected_diagnostic(line: &str) -> Option<ExpectedDiagnostic> {
     let (_, comment) =
         ["// error[", "// warning["].iter().find_map(|mark| line.split_once(mark))?;
     let (code, rest) = comment.split_once(']')?;
     let text = rest.trim_start().strip_prefix(':').unwrap_or(rest).trim();
-    Some((code.trim().to_string(), text.to_string()))
+    Some(ExpectedDiagnostic {
+        code: code.trim().to_string(),
+        text: text.to_string(),
+        line: NO_LINE,
+    })
 }
 
 #[cfg(test)]
@@ -231,17 +295,18 @@ mod tests {
     fn read_text(text: &str) -> (Vec<Expectation>, Vec<Diagnostic>) {
         let mut sources = SourceMap::new();
         let file = sources.add("a.ded", text);
-        let (expectations, broken) = read(&sources, file);
-        (expectations.into_iter().map(|(expectation, _)| expectation).collect(), broken)
+        let (expectations, errors) = read(&sources, file);
+        (expectations.into_iter().map(|(expectation, _)| expectation).collect(), errors)
     }
 
     #[test]
     fn each_kind_is_read() {
-        let (expectations, broken) = read_text(
-            "// expect: class dedalus-s\n// expect: diffluent p(#n, a), q(#n)\n// expect: states 7\n\
+        let (expectations, errors) = read_text(
+            "// expect: class dedalus-s\n// expect: diffluent p(#n, a), q(#n)\n\
+             // expect: states 7\n\
              // expect: inconclusive bound:copies\n// expect: error E0203, E0204\n",
         );
-        assert_eq!(broken, []);
+        assert_eq!(errors, []);
         assert_eq!(
             expectations,
             [
@@ -255,18 +320,19 @@ mod tests {
     }
 
     #[test]
-    fn verdicts_and_numbers_may_be_of_ordered_channels() {
-        let (expectations, broken) =
+    fn fifo_applies_only_to_verdicts_and_counts() {
+        let (expectations, errors) =
             read_text("// expect[fifo]: confluent\n  // expect[fifo]: states 3\n");
-        let fifo =
-            |expectation| Expectation::With("--network fifo".to_string(), Box::new(expectation));
+        let fifo = |expectation| {
+            Expectation::WithOptions("--network fifo".to_string(), Box::new(expectation))
+        };
         assert_eq!(
-            (expectations, broken),
+            (expectations, errors),
             (vec![fifo(Expectation::Confluent), fifo(Expectation::States(3))], vec![])
         );
-        let (expectations, broken) =
+        let (expectations, errors) =
             read_text("// expect[fifo]: class dedalus\n// expect[fifo]: nothing\n");
-        assert_eq!((expectations.len(), broken.len()), (0, 2));
+        assert_eq!((expectations.len(), errors.len()), (0, 2));
     }
 
     #[test]
@@ -284,8 +350,8 @@ mod tests {
             "/* expect: confluent */",
             "p(a); // expect: confluent",
         ] {
-            let (expectations, broken) = read_text(line);
-            assert_eq!((expectations.len(), broken.len()), (0, 1), "{line}");
+            let (expectations, errors) = read_text(line);
+            assert_eq!((expectations.len(), errors.len()), (0, 1), "{line}");
         }
         assert_eq!(
             read_text("// expect nothing of this node\n// We expect: little\nexpect(a);"),
@@ -294,14 +360,17 @@ mod tests {
     }
 
     #[test]
-    fn comments_speak_of_their_line_or_of_the_next() {
+    fn a_diagnostic_is_expected_on_the_same_or_the_next_line() {
         let (expectations, _) = read_text(
-            "p(a); // error[E0202]: no column\n// warning[W0201]\n// a comment\nq(X) :- r(X);\n// error[E1]\n",
+            "p(a); // error[E0202]: no column\n// warning[W0201]\n// a comment\n\
+             q(X) :- r(X);\n// error[E1]\n",
         );
-        let at = |code: &str, text: &str, line| Expectation::Diagnostic {
-            code: code.into(),
-            text: text.into(),
-            line,
+        let at = |code: &str, text: &str, line| {
+            Expectation::Diagnostic(ExpectedDiagnostic {
+                code: code.into(),
+                text: text.into(),
+                line,
+            })
         };
         assert_eq!(
             expectations,
@@ -310,12 +379,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_expectation_is_reported_with_its_line() {
-        let (expectations, broken) = read_text(
+    fn unknown_answers_are_errors() {
+        let (expectations, errors) = read_text(
             "\n// expect: deadlock\n// expect: states many\n// expect: class dedalus++\n",
         );
         assert_eq!(expectations, []);
-        assert_eq!(broken.len(), 3);
-        assert!(broken.iter().all(|finding| finding.code == codes::MALFORMED_EXPECTATION));
+        assert_eq!(errors.len(), 3);
+        assert!(errors.iter().all(|diagnostic| diagnostic.code == codes::MALFORMED_EXPECTATION));
     }
 }

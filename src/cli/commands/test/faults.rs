@@ -1,8 +1,9 @@
 //! Expectations about faults, such as `// expect[faults 4/2/1]: counterexample 2`.
 //!
-//! After `faults` come EOT, EFF and the number of crashes, and then optionally `stop` and
-//! `baseline`. The expected answer is a verdict. The number after `counterexample` is the number of
-//! faults in the first minimal counterexample.
+//! After `faults` come the values of `--eot`, `--eff` and `--crashes` of `watershed faults`, and
+//! then optionally `stop` (for `--crash-effect`) and `baseline` (for `--verdict`). The expected
+//! answer is a verdict. The number after `counterexample` is the number of faults in the first
+//! minimal counterexample.
 
 use dedalus::program::Program;
 use ldfi::{CrashMode, MAX_LINEAGE_RUNS, Question, Specification, VerdictRule, investigate};
@@ -27,63 +28,58 @@ pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
     let numbers: Vec<u64> =
         parameters.next()?.split('/').map(|n| n.parse().ok()).collect::<Option<_>>()?;
     let &[eot, eff, crashes] = &numbers[..] else { return None };
-    let mut expected = FaultExpectation {
-        specification: Specification {
-            eot,
-            eff,
-            crashes: usize::try_from(crashes).ok()?,
-            crash_mode: CrashMode::LosesSends,
-        },
-        rule: VerdictRule::Invariant,
-        verdict: "",
-        size: None,
-    };
+    if eot == 0 || eff > eot {
+        return None;
+    }
+    let crashes = usize::try_from(crashes).ok()?;
+
+    let mut crash_mode = CrashMode::LosesSends;
+    let mut rule = VerdictRule::Invariant;
     for word in parameters {
         match word {
-            "stop" => expected.specification.crash_mode = CrashMode::Stops,
-            "baseline" => expected.rule = VerdictRule::Baseline,
+            "stop" => crash_mode = CrashMode::Stops,
+            "baseline" => rule = VerdictRule::Baseline,
             _ => return None,
         }
     }
-    let mut words = words.split_whitespace();
-    let verdict = words.next()?;
-    expected.verdict =
-        ["counterexample", "certified", "vacuous"].into_iter().find(|name| *name == verdict)?;
-    if let Some(size) = words.next() {
-        expected.size = Some(size.parse().ok()?).filter(|_| expected.verdict == "counterexample");
-        expected.size?;
-    }
-    (words.next().is_none() && eot > 0 && eff <= eot).then_some(expected)
+    let specification = Specification { eot, eff, crashes, crash_mode };
+
+    let words: Vec<&str> = words.split_whitespace().collect();
+    let (verdict, size) = match words[..] {
+        ["certified"] => ("certified", None),
+        ["vacuous"] => ("vacuous", None),
+        ["counterexample"] => ("counterexample", None),
+        ["counterexample", size] => ("counterexample", Some(size.parse().ok()?)),
+        _ => return None,
+    };
+    Some(FaultExpectation { specification, rule, verdict, size })
 }
 
-/// Returns why an expectation fails, or `None` if it is met.
-pub fn failure(
+/// Checks an expectation, and returns a message if it fails. `program` is `None` if it cannot run
+/// in synchronous rounds.
+pub fn check(
     expected: &FaultExpectation,
     program: Option<&Program>,
     budget: &Budget,
-) -> Option<String> {
+) -> Result<(), String> {
     let FaultExpectation { specification, rule, verdict, size } = *expected;
-    let Some(program) = program else { return Some(format!("expected {verdict}, found error")) };
-    let answer = match investigate(
-        program,
-        &Question { specification, rule, most: 1, max_lineage_runs: MAX_LINEAGE_RUNS },
-        budget,
-    ) {
-        Ok(answer) => answer,
-        Err(failure) => {
-            return Some(format!(
-                "expected {verdict}, found a rule that fails in round {}",
-                failure.error.round
-            ));
-        }
-    };
+    let Some(program) = program else { return Err(format!("expected {verdict}, found error")) };
+
+    let question = Question { specification, rule, most: 1, max_lineage_runs: MAX_LINEAGE_RUNS };
+    let answer = investigate(program, &question, budget).map_err(|failure| {
+        format!("expected {verdict}, found a rule that fails in round {}", failure.error.round)
+    })?;
     if answer.verdict.name() != verdict {
-        return Some(format!("expected {verdict}, found {}", answer.verdict.name()));
+        return Err(format!("expected {verdict}, found {}", answer.verdict.name()));
     }
-    let found = answer.counterexamples.first().map(|found| found.faults.len());
-    (size.is_some() && size != found).then(|| {
-        format!("expected {} faults, found {}", size.unwrap_or_default(), found.unwrap_or_default())
-    })
+
+    let actual_size = answer.counterexamples.first().map(|first| first.faults.len());
+    if let Some(size) = size
+        && actual_size != Some(size)
+    {
+        return Err(format!("expected {size} faults, found {}", actual_size.unwrap_or_default()));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

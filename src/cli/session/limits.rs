@@ -1,0 +1,236 @@
+//! The options that limit a command (docs/interface.md, *Limits*), and the [`Budget`] that they
+//! give.
+//!
+//! Each group includes the one before it, and a command takes the group that applies to it:
+//! [`ResourceOptions`], [`StepLimitOptions`], [`RunLimitOptions`] or [`LimitOptions`].
+
+use crate::session::options::{collect_errors, malformed, parse_count, parse_seconds, parse_size};
+use crate::session::{Session, list};
+use clap::Args;
+use dedalus::diagnostic::Diagnostic;
+use explorer::reduction::Reductions;
+use itertools::Itertools as _;
+use semantics::budget::Budget;
+use std::num::NonZeroUsize;
+use std::time::Instant;
+use watershed::limits::Limits;
+use watershed::{Error, machine};
+
+/// Options that limit the memory and time of a command.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct ResourceOptions {
+    /// Maximum memory, such as `3GiB` or `500M` [default: three quarters of the memory of the
+    /// machine or container]
+    #[arg(long, value_name = "BYTES", allow_hyphen_values = true)]
+    pub max_memory: Option<String>,
+    /// Maximum time in seconds, such as `90` or `0.5` [default: no limit]
+    #[arg(long, value_name = "SECONDS", allow_hyphen_values = true)]
+    pub timeout: Option<String>,
+}
+
+impl ResourceOptions {
+    /// Hands these limits to the watchdog, for a command whose computations take no budget. Returns
+    /// an error if one is invalid.
+    pub fn enforce(&self, session: &Session) -> Result<(), Error> {
+        self.budget(session)?;
+        Ok(())
+    }
+
+    /// Returns a budget with these limits, or an error if one is invalid.
+    pub fn budget(&self, session: &Session) -> Result<Budget, Error> {
+        let limits = collect_errors(|errors| self.parse(errors))?;
+        Ok(session.budget(&limits))
+    }
+
+    fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_memory: parse_size("--max-memory", &self.max_memory, errors),
+            timeout: parse_seconds("--timeout", &self.timeout, errors),
+            ..Limits::default()
+        }
+    }
+}
+
+/// Options that limit a command that takes given steps.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct StepLimitOptions {
+    /// Maximum number of facts in one local step [default: 1000000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_facts: Option<String>,
+    #[command(flatten)]
+    /// Options that limit memory and time.
+    pub resources: ResourceOptions,
+}
+
+impl StepLimitOptions {
+    /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_facts: parse_count("--max-facts", &self.max_facts, errors),
+            ..self.resources.parse(errors)
+        }
+    }
+}
+
+/// Options that limit a command that looks for a single run.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct RunLimitOptions {
+    /// Maximum number of states to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_states: Option<String>,
+    /// Maximum number of transitions to explore [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_transitions: Option<String>,
+    #[command(flatten)]
+    /// Options that limit each step, memory and time.
+    pub steps: StepLimitOptions,
+}
+
+impl RunLimitOptions {
+    /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_states: parse_count("--max-states", &self.max_states, errors),
+            max_transitions: parse_count("--max-transitions", &self.max_transitions, errors),
+            ..self.steps.parse(errors)
+        }
+    }
+}
+
+/// Options that limit a search.
+///
+/// The values are strings here. [`LimitOptions::limits`] parses them, so that an invalid number is
+/// an ordinary diagnostic.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct LimitOptions {
+    #[command(flatten)]
+    /// Options that limit states, steps, memory and time.
+    pub runs: RunLimitOptions,
+    /// Maximum number of outcomes or counterexamples to list [default: 1000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub max_models: Option<String>,
+    /// Number of threads for the search. The answer does not depend on it [default: one per
+    /// processor]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    pub threads: Option<String>,
+    /// Use the reference search, which explores every choice in every state on one thread
+    #[arg(long, help_heading = "Search")]
+    pub no_reduction: bool,
+    /// Use only these reductions besides `tables`, such as `eager,symmetry` [default: all]
+    #[arg(
+        long,
+        value_name = "NAMES",
+        allow_hyphen_values = true,
+        help_heading = "Search",
+        conflicts_with = "no_reduction"
+    )]
+    pub reduce: Option<String>,
+}
+
+/// Options that limit a search in synchronous rounds, which has no transitions, threads or
+/// reductions.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Limits")]
+pub struct RoundLimitOptions {
+    /// Maximum number of runs to simulate for a program with columns that merge, tuples, sets or
+    /// maps [default: no limit]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_states: Option<String>,
+    /// Maximum number of facts in one round [default: 1000000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_facts: Option<String>,
+    #[command(flatten)]
+    resources: ResourceOptions,
+    /// Maximum number of counterexamples that `--all` lists [default: 1000]
+    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    max_models: Option<String>,
+}
+
+impl RoundLimitOptions {
+    /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_states: parse_count("--max-states", &self.max_states, errors),
+            max_facts: parse_count("--max-facts", &self.max_facts, errors),
+            max_models: parse_count("--max-models", &self.max_models, errors),
+            ..self.resources.parse(errors)
+        }
+    }
+}
+
+impl LimitOptions {
+    /// Parses the options.
+    ///
+    /// # Errors
+    /// Returns one diagnostic for each invalid option.
+    pub fn limits(&self) -> Result<Limits, Vec<Diagnostic>> {
+        collect_errors(|errors| self.parse(errors))
+    }
+
+    /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> Limits {
+        Limits {
+            max_models: parse_count("--max-models", &self.max_models, errors),
+            reductions: self.reductions(errors),
+            threads: parse_threads(&self.threads, errors),
+            ..self.runs.parse(errors)
+        }
+    }
+
+    fn reductions(&self, errors: &mut Vec<Diagnostic>) -> Reductions {
+        let Some(text) = &self.reduce else {
+            return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
+        };
+        let expected = format!("one of the reductions {}", Reductions::names().join(", "));
+
+        let mut reductions = Reductions::NONE;
+        for name in list::items(text) {
+            match Reductions::only(&name) {
+                Some(reduction) => reductions = reductions.and(reduction),
+                None => errors.push(malformed("--reduce", &name, &expected)),
+            }
+        }
+        reductions
+    }
+}
+
+fn parse_threads(text: &Option<String>, errors: &mut Vec<Diagnostic>) -> Option<NonZeroUsize> {
+    let count = parse_count("--threads", text, errors)?;
+    if count == 0 {
+        errors.push(malformed("--threads", "0", "at least 1"));
+    }
+    NonZeroUsize::new(count)
+}
+
+impl Session {
+    /// Returns a budget whose time starts with the command. The watchdog enforces it.
+    pub fn budget(&self, limits: &Limits) -> Budget {
+        self.budget_from(limits, self.started)
+    }
+
+    /// Returns a budget whose time starts at `start`. The watchdog enforces it.
+    pub fn budget_from(&self, limits: &Limits, start: Instant) -> Budget {
+        let budget = limits.starting_at(start);
+        let max_memory = limits
+            .max_memory
+            .or_else(|| machine::memory().map(|total| total / 4 * 3))
+            .unwrap_or(usize::MAX);
+
+        let mut output = self.output();
+        output.deadline = budget.deadline;
+        output.max_memory = Some(max_memory);
+
+        Budget {
+            // Computations see only allocated bytes, so keep an eighth in reserve for the
+            // executable, Z3 and fragmentation.
+            max_memory: max_memory / 8 * 7,
+            interrupted: self.interrupted.clone(),
+            memory: self.meter.allocated,
+            ..budget
+        }
+    }
+}
