@@ -1,38 +1,58 @@
 //! The axioms about one run: the schemas of `theories/runs.smt2` for each predicate, and one axiom
 //! for each clause.
 //!
+//! The core is *Clark's completion* (Clark, *Negation as Failure*, 1978,
+//! <https://doi.org/10.1007/978-1-4684-3384-5_11>): a fact holds if and only if one of its clauses
+//! derives it. We add a time to each fact, and axioms about messages and clocks. For example:
+//!
+//! ```text
+//! keep asked;
+//! asked(#N, P) :- start(#N, P);
+//! ping(#P, N)@async :- start(#N, P);
+//! pong(#N, P)@async :- ping(#P, N);
+//! ```
+//!
+//! Suppose that node a has `pong(b)` but not `asked(b)`. Facts have causes, so b had `ping(a)`
+//! earlier in the run, and a had `start(b)` before that. True bodies have their heads, so a had
+//! `asked(b)` in that step, and kept it. This is a contradiction, however many other nodes exist.
+//!
+//! This file has the vocabulary of such formulas. [`clauses`] writes the completion, [`schemas`]
+//! selects the schemas that are true of a predicate, and [`scope`] says what their symbols mean.
+//! [`snapshots`] and [`values`] cover observers and data. The proof strategies that use the axioms
+//! are in [`safety`], [`guess`] and [`confluence`].
+//!
+//! **Instantiation.** Triggers, costs and [`Term::asked`] only guide quantifier instantiation
+//! (`theories/README.md`). They can be ignored when checking that an axiom is true.
+//!
 //! **Names.** The solver identifies functions by their names, so two that share a name would be a
-//! false axiom. A name such as `only-row!12@2.m` consists of a word of the theory, `!` and a
+//! false axiom. A name such as `only-row!12@2.m` consists of a symbol of the theory, `!` and a
 //! column, `@2` for the second run, and `.` and a predicate. Functions of values continue with `/`
-//! and their sorts, symbols start with `^`, and the Skolem functions of an axiom continue its name
-//! with `?`. No part contains a separator that can follow it, because the names of relations and
-//! symbols are escaped ([`crate::translate::rules::escaped`]). So a name can be taken apart in only
-//! one way.
+//! and their sorts, constants start with `^`, and the Skolem functions of an axiom continue its
+//! name with `?`. No part contains a separator that can follow it, because the names of relations
+//! and constants are escaped ([`crate::translate::rules::escaped`]). So a name can be taken apart
+//! in only one way.
 
+mod clauses;
 pub(crate) mod confluence;
 pub(crate) mod guess;
 pub(crate) mod safety;
+mod schemas;
 mod scope;
 pub(crate) mod snapshots;
 mod values;
 
-use crate::axioms::snapshots::ReadAt;
-use crate::smt::terms::{Axiom, Sort, Source, Term, Theory, Trigger};
-use crate::translate::rules::{
-    Arrival, Atom, Clause, Literal, Role, Rules, Statement, Structure, Summary, Time,
-};
-use dedalus::program::RuleKind;
+use crate::smt::terms::{Axiom, Head, Sort, Term, Theory, Trigger};
+use crate::translate::rules::{Atom, Literal, PredicateIndex, Role, Rules, Structure, Time};
+use snapshots::ReadAt;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-/// The cost of going once around a cycle of rules, back to an earlier step.
-const CYCLE_COST: u8 = 4;
-
-/// The further cost of the causes of an atom that a body negates.
-pub const NEGATED: u8 = 4;
+/// The extra cost of looking at the causes of an atom that a body negates.
+pub const NEGATION_COST: u8 = 4;
 
 /// What all runs of a query have in common.
 #[derive(Debug, Clone, Copy)]
+// RENAME: RunSetting
 pub struct Setting<'s> {
     pub rules: &'s Rules,
     pub structure: &'s Structure,
@@ -42,657 +62,250 @@ pub struct Setting<'s> {
     /// Whether all steps after [`now`] are idle.
     pub is_cut_off: bool,
     /// Whether messages can be duplicated.
-    pub duplicates: bool,
+    pub has_duplicates: bool,
 }
 
-/// The vocabulary of one run.
+/// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.
+// RENAME: SymbolicRun
 pub struct Run<'s> {
     pub setting: Setting<'s>,
-    /// Distinguishes the functions of the second run.
-    mark: &'static str,
-    /// The predicates about which some formula says that a fact holds at some time.
-    remembered: RefCell<BTreeSet<usize>>,
-    /// The local predicates that some formula reads in a snapshot.
-    observed: RefCell<BTreeSet<usize>>,
+    /// What is appended to symbols: nothing for the first run, and `@2` for the second.
+    suffix: &'static str,
+    /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
+    used_in_ever: RefCell<BTreeSet<PredicateIndex>>,
+    /// The predicates that were passed to [`Self::shows`], and so need the axioms about snapshots.
+    used_in_snapshot: RefCell<BTreeSet<PredicateIndex>>,
 }
 
+/// Returns a variable of the sort `Int`.
+// RENAME: integer_variable
 pub fn integer(name: &str) -> Term {
     Term::variable(name, Sort::Int)
 }
 
+/// Returns the constant for a *late* step. The axioms about fair runs are true if it is any large
+/// enough number, so what follows for this step is true from some step on.
 pub fn late() -> Term {
     Term::apply("late", Vec::new(), Sort::Int)
 }
 
-/// The position of the first counterexample.
+/// Returns the constant for the position of the counterexample. In an induction, it is the first.
 pub fn now() -> Term {
     Term::apply("now", Vec::new(), Sort::Int)
 }
 
-/// A body as a formula, with the triggers that bind its variables.
+/// When the atoms of a body must hold.
+#[derive(Clone, Copy)]
+pub enum BodyTime<'t> {
+    /// Each at some time of its own.
+    Ever,
+    /// In a step of their node. Global atoms, such as history, hold at the position just before it.
+    Step { step: &'t Term, position_before: &'t Term },
+    /// In the snapshot at this position.
+    Snapshot(&'t Term),
+}
+
+/// A body as a conjunction, with the triggers that bind its variables.
 #[derive(Default)]
-pub struct Reading {
-    pub formulas: Vec<Term>,
+pub struct BodyFormula {
+    pub conjuncts: Vec<Term>,
     pub triggers: Vec<Trigger>,
 }
 
-impl Reading {
-    /// Adds an atom that must be true.
+impl BodyFormula {
+    /// Adds an atom that must be true, and makes it a trigger.
     pub fn require(&mut self, atom: Term) {
         self.triggers.push(Trigger::Present(atom.clone()));
-        self.formulas.push(atom);
+        self.conjuncts.push(atom);
     }
 
-    /// Returns the axiom that the body implies a conclusion, unless its triggers lack a variable.
+    /// Returns the axiom that the body implies a conclusion. Returns `None` if it could not be
+    /// instantiated, because one of its variables is in no trigger.
     pub fn implying(mut self, name: String, conclusion: Term) -> Option<Axiom> {
-        let is_pattern = |term: &Term| {
-            let mut is_plain = true;
-            term.visit(&mut |part| {
-                is_plain &= !matches!(part.head(), crate::smt::terms::Head::Operator(_))
-            });
-            is_plain
-        };
-        self.triggers.retain(|trigger| is_pattern(trigger.term()));
+        // Matching cannot invert an operator, as a trigger such as `r(X + 1)` would require.
+        self.triggers.retain(|trigger| !contains_operator(trigger.term()));
         let mut bound = Vec::new();
-        self.triggers.iter().for_each(|trigger| trigger.term().add_variables(&mut bound));
-        let axiom = Axiom::new(name, self.triggers, Term::all(self.formulas), conclusion);
-        axiom.variables().iter().all(|variable| bound.contains(variable)).then_some(axiom)
+        for trigger in &self.triggers {
+            trigger.term().add_variables(&mut bound);
+        }
+
+        let axiom = Axiom::new(name, self.triggers, Term::all(self.conjuncts), conclusion);
+        let binds_all = axiom.variables().iter().all(|variable| bound.contains(variable));
+        if binds_all { Some(axiom) } else { None }
     }
 
     /// Returns the formula that the body has a match.
+    // RENAME: into_existential
     pub fn matched(self) -> Term {
-        let (formula, mut variables) = (Term::all(self.formulas), Vec::new());
-        formula.add_variables(&mut variables);
-        formula.for_some(variables)
+        existential_closure(Term::all(self.conjuncts))
     }
 }
 
+/// Returns the formula that `formula` is true for some values of its free variables.
+pub fn existential_closure(formula: Term) -> Term {
+    let mut variables = Vec::new();
+    formula.add_variables(&mut variables);
+    formula.for_some(variables)
+}
+
+fn contains_operator(term: &Term) -> bool {
+    matches!(term.head(), Head::Operator(_)) || term.parts().iter().any(contains_operator)
+}
+
 impl<'s> Run<'s> {
-    pub fn new(setting: Setting<'s>, mark: &'static str) -> Self {
-        Run { setting, mark, remembered: RefCell::default(), observed: RefCell::default() }
+    /// Creates the first run of a query if `suffix` is empty, and otherwise the second.
+    pub fn new(setting: Setting<'s>, suffix: &'static str) -> Self {
+        Run {
+            setting,
+            suffix,
+            used_in_ever: RefCell::default(),
+            used_in_snapshot: RefCell::default(),
+        }
     }
 
-    /// Applies a function that belongs to a predicate.
-    pub fn function(
+    fn is_first_run(&self) -> bool {
+        self.suffix.is_empty()
+    }
+
+    /// Whether this is the second run, and a predicate is the same as in the first, whose axioms
+    /// already define it.
+    fn inherits(&self, predicate: PredicateIndex) -> bool {
+        !self.is_first_run() && self.setting.structure.is_common[predicate]
+    }
+
+    /// Applies a function that exists for each predicate, such as `received` or `first`.
+    fn predicate_function(
         &self,
-        word: &str,
-        predicate: usize,
+        symbol: &str,
+        predicate: PredicateIndex,
         arguments: Vec<Term>,
         result: Sort,
     ) -> Term {
-        let mark = if self.setting.structure.is_common[predicate] { "" } else { self.mark };
-        Term::apply(
-            format!("{word}{mark}.{}", self.setting.rules.predicates[predicate].name),
-            arguments,
-            result,
-        )
+        let suffix = if self.inherits(predicate) { "" } else { self.suffix };
+        let name = &self.setting.rules.predicates[predicate].name;
+        Term::apply(format!("{symbol}{suffix}.{name}"), arguments, result)
     }
 
-    /// Applies `step`, `clock`, `cut` or another function of the whole run.
-    pub fn global(&self, word: &str, arguments: impl Into<Vec<Term>>) -> Term {
-        let result = if ["clock", "cut", "next", "during", "only-relation"].contains(&word) {
-            Sort::Int
-        } else {
-            Sort::Bool
+    /// Applies `step`, `clock`, `cut` or another function that belongs to no predicate.
+    /// `theories/runs.smt2` says what they mean.
+    pub fn global(&self, symbol: &str, arguments: impl Into<Vec<Term>>) -> Term {
+        let result = match symbol {
+            "clock" | "cut" | "next" | "during" | "only-relation" => Sort::Int,
+            _ => Sort::Bool,
         };
-        let mark = if ["node", "moment", "between"].contains(&word) { "" } else { self.mark };
-        Term::apply(format!("{word}{mark}"), arguments.into(), result)
+        let is_same_in_all_runs = matches!(symbol, "node" | "moment" | "between");
+        let suffix = if is_same_in_all_runs { "" } else { self.suffix };
+        Term::apply(format!("{symbol}{suffix}"), arguments.into(), result)
     }
 
-    /// Returns the formula that a fact holds at a time. Static facts ignore the time.
-    pub fn holds(&self, Atom { predicate, arguments }: &Atom, time: &Term) -> Term {
-        let own = &self.setting.rules.predicates[*predicate];
-        let arguments: Vec<Term> =
-            arguments.iter().chain((own.time != Time::Static).then_some(time)).cloned().collect();
-        match own.role {
-            Role::BuiltIn(word) => self.global(word, arguments),
-            _ => self.function("r", *predicate, arguments, Sort::Bool),
+    /// Returns the formula that a fact holds at a time, which is a step for a local fact and a
+    /// position for a global one. Static facts ignore the time.
+    pub fn holds(&self, atom: &Atom, time: &Term) -> Term {
+        let predicate = &self.setting.rules.predicates[atom.predicate];
+        let arguments: Vec<Term> = match predicate.time {
+            Time::Static => atom.arguments.clone(),
+            Time::Local | Time::Global => atom.arguments.iter().chain([time]).cloned().collect(),
+        };
+        match predicate.role {
+            Role::BuiltIn(symbol) => self.global(symbol, arguments),
+            _ => self.predicate_function("r", atom.predicate, arguments, Sort::Bool),
         }
     }
 
     /// Returns the formula that a fact holds at some time.
     pub fn ever(&self, atom: &Atom) -> Term {
         if self.setting.rules.predicates[atom.predicate].time == Time::Static {
-            return self.holds(atom, &late());
+            let any_time = late();
+            return self.holds(atom, &any_time);
         }
-        self.remembered.borrow_mut().insert(atom.predicate);
-        self.function("ever", atom.predicate, atom.arguments.clone(), Sort::Bool)
+        self.used_in_ever.borrow_mut().insert(atom.predicate);
+        self.predicate_function("ever", atom.predicate, atom.arguments.clone(), Sort::Bool)
+    }
+
+    /// Returns the first time at which a fact holds, if it ever does.
+    pub fn first_time(&self, atom: &Atom) -> Term {
+        self.predicate_function("first", atom.predicate, atom.arguments.clone(), Sort::Int)
+    }
+
+    /// Converts the time of a fact to a position in the run.
+    pub fn position(&self, atom: &Atom, time: &Term) -> Term {
+        match self.setting.rules.predicates[atom.predicate].time {
+            Time::Local => self.global("clock", [atom.location().clone(), time.clone()]),
+            Time::Static | Time::Global => time.clone(),
+        }
     }
 
     /// Returns the formula that the snapshot at a position shows a local fact.
+    // RENAME: snapshot_shows
     pub fn shows(&self, atom: &Atom, position: &Term) -> Term {
         let Setting { rules, structure, is_fair, .. } = self.setting;
-        let in_step = |word| {
-            self.holds(atom, &self.global(word, [atom.arguments[0].clone(), position.clone()]))
-        };
-        self.observed.borrow_mut().insert(atom.predicate);
+        self.used_in_snapshot.borrow_mut().insert(atom.predicate);
+
+        let step = |symbol| self.global(symbol, [atom.location().clone(), position.clone()]);
         match structure.read_at(rules, atom.predicate, is_fair) {
-            ReadAt::During => in_step("during"),
-            ReadAt::Next => in_step("next"),
+            ReadAt::During => self.holds(atom, &step("during")),
+            ReadAt::Next => self.holds(atom, &step("next")),
             ReadAt::Either => {
                 let arguments = atom.arguments.iter().chain([position]).cloned().collect();
-                self.function("shown", atom.predicate, arguments, Sort::Bool)
+                self.predicate_function("shown", atom.predicate, arguments, Sort::Bool)
             }
         }
     }
 
-    /// Returns the axioms about the snapshot at [`now`]. Formulas with [`Self::shows`] must exist
-    /// by now.
-    fn of_snapshot(&self, cone: &BTreeSet<usize>) -> Vec<Axiom> {
-        let Setting { rules, structure, is_fair, .. } = self.setting;
-        let observed = self.observed.take();
-        let mut axioms = Vec::new();
-        for &predicate in cone {
-            let own = &rules.predicates[predicate];
-            let mut laws = Vec::from_iter(
-                (self.setting.is_cut_off && own.arrival.is_some())
-                    .then_some("later-steps-are-idle"),
-            );
-            if observed.contains(&predicate)
-                && structure.read_at(rules, predicate, is_fair) == ReadAt::Either
-            {
-                laws.push(if structure.grows[predicate] {
-                    "growing-facts-are-shown"
-                } else {
-                    "lasting-facts-are-shown"
-                });
-                laws.extend(
-                    (!structure.shows_joins(rules, predicate)).then_some("shown-facts-hold"),
-                );
-            }
-            let about = About { run: self, predicate, cancellation: 0, sets: None };
-            axioms.extend(self.schemas(&laws, &about, &format!(".{}", own.name)));
-        }
-        axioms
-    }
-
-    /// Returns the formula that a node takes a step.
+    /// Returns the formula that a node exists, and takes a step with this number.
     pub fn is_step(&self, node: &Term, step: &Term) -> Term {
-        let (is_node, is_counted) =
-            (self.global("node", [node.clone()]), Term::integer(1).at_most(step.clone()));
-        Term::all([self.global("step", [node.clone(), step.clone()]), is_node, is_counted])
+        Term::all([
+            self.global("step", [node.clone(), step.clone()]),
+            self.global("node", [node.clone()]),
+            Term::integer(1).at_most(step.clone()),
+        ])
     }
 
-    /// Adds literals that are read at a time. `moment` is the position for global atoms in a local
-    /// body. `cost` says how much it costs to look at the causes of an atom.
-    pub fn read(
+    /// Adds literals to `body`. `cause_cost` gives the cost of looking at the causes of an atom.
+    pub fn add_literals(
         &self,
+        body: &mut BodyFormula,
         literals: &[Literal],
-        at: (Time, &Term, &Term),
-        cost: &dyn Fn(usize) -> u8,
-        reading: &mut Reading,
+        time: BodyTime<'_>,
+        cause_cost: impl Fn(PredicateIndex) -> u8,
     ) {
-        let ((context, time, moment), rules) = (at, self.setting.rules);
-        let formula = |atom: &Atom| match (context, rules.predicates[atom.predicate].time) {
-            (Time::Static, _) => self.ever(atom),
-            (Time::Global, Time::Local) => self.shows(atom, time),
-            (Time::Local, Time::Global) => self.holds(atom, moment),
-            _ => self.holds(atom, time),
-        };
         for literal in literals {
-            let (formula, trigger) = match literal {
+            match literal {
                 Literal::Positive(atom) => {
-                    (formula(atom).asked(cost(atom.predicate)), Some(formula(atom)))
+                    let holds = self.holds_in_body(atom, time);
+                    body.conjuncts.push(holds.clone().asked(cause_cost(atom.predicate)));
+                    body.triggers.push(Trigger::Present(holds));
                 }
                 Literal::Negative(atom) => {
-                    (formula(atom).asked(cost(atom.predicate) + NEGATED).negated(), None)
+                    let cost = cause_cost(atom.predicate) + NEGATION_COST;
+                    body.conjuncts.push(self.holds_in_body(atom, time).asked(cost).negated());
                 }
-                Literal::Test(formula) => (formula.clone(), None),
-                Literal::Match(formula, pattern) => (formula.clone(), Some(pattern.clone())),
-            };
-            reading.formulas.push(formula);
-            reading.triggers.extend(trigger.map(Trigger::Present));
+                Literal::Test(formula) => body.conjuncts.push(formula.clone()),
+                Literal::Match(formula, pattern) => {
+                    body.conjuncts.push(formula.clone());
+                    body.triggers.push(Trigger::Present(pattern.clone()));
+                }
+            }
+        }
+    }
+
+    fn holds_in_body(&self, atom: &Atom, time: BodyTime<'_>) -> Term {
+        match (time, self.setting.rules.predicates[atom.predicate].time) {
+            (BodyTime::Ever, _) => self.ever(atom),
+            (BodyTime::Snapshot(position), Time::Local) => self.shows(atom, position),
+            (BodyTime::Snapshot(position), _) => self.holds(atom, position),
+            (BodyTime::Step { position_before, .. }, Time::Global) => {
+                self.holds(atom, position_before)
+            }
+            (BodyTime::Step { step, .. }, _) => self.holds(atom, step),
         }
     }
 
     /// Returns a body whose atoms mean "at some time".
-    pub fn read_ever(&self, literals: &[Literal]) -> Reading {
-        let mut reading = Reading::default();
-        self.read(literals, (Time::Static, &late(), &late()), &|_| 0, &mut reading);
-        reading
+    // RENAME: untimed_body
+    pub fn read_ever(&self, literals: &[Literal]) -> BodyFormula {
+        let mut body = BodyFormula::default();
+        self.add_literals(&mut body, literals, BodyTime::Ever, |_| 0);
+        body
     }
-
-    /// Returns the body of a clause at the time `Time_`, and the time of its head. With `is_cause`,
-    /// it says more about the step.
-    fn body(&self, clause: &Clause, is_cause: bool) -> (Reading, Term) {
-        let (Setting { rules, structure, .. }, head) = (self.setting, clause.head.predicate);
-        let (time, moment, mut reading) =
-            (integer("Time_"), integer("Moment_"), Reading::default());
-        let is_history = rules.predicates[head].time == Time::Global && clause.place.is_some();
-        let context = if is_history { Time::Local } else { rules.predicates[head].time };
-        match (context, &clause.place) {
-            (Time::Local, Some(place)) if is_cause => {
-                reading.formulas.push(self.is_step(place, &time))
-            }
-            (Time::Local, Some(place)) => {
-                reading.require(self.global("step", [place.clone(), time.clone()]))
-            }
-            (Time::Static, Some(place)) => reading.require(self.global("node", [place.clone()])),
-            (Time::Global, _) => reading.require(self.global("moment", [time.clone()])),
-            (_, None) => {}
-        }
-        let is_global = |literal: &Literal| {
-            literal.atom().is_some_and(|atom| rules.predicates[atom.predicate].time == Time::Global)
-        };
-        if let Some(place) = clause
-            .place
-            .clone()
-            .filter(|_| context == Time::Local && (is_history || clause.body.iter().any(is_global)))
-        {
-            reading.require(self.global("moment", [moment.clone()]));
-            reading
-                .formulas
-                .push(moment.clone().plus(1).equals(self.global("clock", [place, time.clone()])));
-        }
-        reading.formulas.extend(
-            clause.step.map(|step| {
-                time.clone().equals(Term::integer(step.try_into().unwrap_or(i64::MAX)))
-            }),
-        );
-        let cost = |read: usize| {
-            let is_earlier = clause.kind != RuleKind::Deductive || is_history;
-            let numbers = if is_earlier { &structure.component } else { &structure.within_step };
-            if numbers[read] == numbers[head] { CYCLE_COST } else { 0 }
-        };
-        self.read(&clause.body, (context, &time, &moment), &cost, &mut reading);
-        (
-            reading,
-            if is_history {
-                moment.plus(1)
-            } else if clause.kind == RuleKind::Inductive {
-                time.plus(1)
-            } else {
-                time
-            },
-        )
-    }
-
-    /// Returns the formula that a clause derives a row. `images` fixes some of its terms, such as
-    /// its time.
-    fn derives(
-        &self,
-        clause: &Clause,
-        row: &[Term],
-        at: Option<&Term>,
-        sender: Option<&Term>,
-    ) -> Term {
-        let ((Reading { mut formulas, .. }, head_time), mut images) =
-            (self.body(clause, true), Vec::<(Term, Term)>::new());
-        let mut pairs: Vec<(Term, Term)> =
-            clause.place.clone().zip(sender.cloned()).into_iter().collect();
-        pairs.extend(clause.head.arguments.iter().cloned().zip(row.iter().cloned()));
-        match at {
-            Some(at) if !head_time.is_variable() => {
-                pairs.push((head_time.parts()[0].clone(), at.clone().plus(-1)))
-            }
-            at => pairs.extend(at.map(|at| (head_time, at.clone()))),
-        }
-        let mut equations = Vec::new();
-        for (term, value) in pairs {
-            match term.is_variable() && images.iter().all(|(known, _)| *known != term) {
-                true => images.push((term, value)),
-                false => equations.push((term, value)),
-            }
-        }
-        let mut variables = Vec::new();
-        formulas
-            .iter()
-            .chain(equations.iter().map(|(term, _)| term))
-            .for_each(|term| term.add_variables(&mut variables));
-        variables.retain(|variable| images.iter().all(|(known, _)| known != variable));
-        formulas.iter_mut().for_each(|formula| *formula = formula.replacing(&images));
-        formulas.splice(
-            0..0,
-            equations.into_iter().map(|(term, value)| term.replacing(&images).equals(value)),
-        );
-        Term::all(formulas).for_some(variables)
-    }
-
-    /// Returns the axiom that the head of a clause holds, or is sent, if its body does.
-    fn forward(&self, number: usize, clause: &Clause) -> Option<Axiom> {
-        let (Setting { rules, structure, is_fair, .. }, head) =
-            (self.setting, clause.head.predicate);
-        let (reading, time) = self.body(clause, false);
-        let conclusion = match (clause.kind, &clause.place) {
-            (RuleKind::Async, Some(sender)) if is_fair && self.is_delivered(head) => self.function(
-                "sends",
-                head,
-                [&clause.head.arguments[..], &[sender.clone(), time]].concat(),
-                Sort::Bool,
-            ),
-            (RuleKind::Async, _) => return None,
-            _ if rules.predicates[head].role == Role::Subset => return None,
-            _ => self.holds(&clause.head, &time),
-        };
-        let is_dear = |literal: &Literal| match literal {
-            Literal::Positive(atom) => {
-                structure.within_step[atom.predicate] == structure.within_step[head]
-            }
-            literal => matches!(literal, Literal::Negative(_)),
-        };
-        let name = format!("rule{}.{}.{number}", self.mark, rules.predicates[head].name);
-        let axiom = Axiom {
-            is_lazy: true,
-            cost: clause.body.iter().any(is_dear).into(),
-            ..reading.implying(name, conclusion)?
-        };
-        Some(axiom.because(Source::Runs, origins(std::iter::once(clause))))
-    }
-
-    /// Returns the number of the assumption that a run takes only one input of a predicate, if
-    /// there is one.
-    fn input_limit(&self, predicate: usize) -> Option<usize> {
-        let mut assumptions = self.setting.rules.assumptions.iter();
-        assumptions.position(
-            |(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate),
-        )
-    }
-
-    fn is_delivered(&self, predicate: usize) -> bool {
-        let own = &self.setting.rules.predicates[predicate];
-        matches!(own.arrival, Some(Arrival::Message | Arrival::Timer))
-            && own.cancellations.is_empty()
-    }
-
-    fn schemas(&self, names: &[&str], scope: &About<'_, '_>, suffix: &str) -> Vec<Axiom> {
-        names
-            .iter()
-            .map(|name| self.setting.theory.axiom(name, &format!("{}{suffix}", self.mark), scope))
-            .collect()
-    }
-
-    /// Returns the names of the schemas that are true of a predicate without an aggregate.
-    fn laws(&self, predicate: usize) -> Vec<&'static str> {
-        let Setting { rules, structure, is_fair, duplicates, .. } = self.setting;
-        let (own, mut laws) = (&rules.predicates[predicate], Vec::new());
-        let mut add =
-            |applies: bool, names: &[&'static str]| laws.extend(names.iter().filter(|_| applies));
-        let (is_carried, is_finite) =
-            (structure.is_carried[predicate], is_fair && structure.is_finite[predicate]);
-        add(own.is_kept, &["kept-facts-began"]);
-        add(!own.is_kept, &["facts-have-causes"]);
-        add(
-            is_carried,
-            &[
-                "carried-facts-began",
-                "stretches-are-unbroken",
-                "carried-facts-last",
-                "carried-facts-end",
-            ],
-        );
-        add(is_carried && !own.is_projection, &["stretches-have-causes"]);
-        add(own.is_kept, &["kept-facts-have-a-first-step", "kept-facts-hold-from-then"]);
-        add(!own.is_kept && structure.grows[predicate], &["facts-stay"]);
-        add(
-            is_finite && structure.grows[predicate] && own.time == Time::Local,
-            &["growing-relations-settle"],
-        );
-        add(
-            rules.clauses_of(predicate).any(|clause| clause.kind == RuleKind::Inductive),
-            &["steps-have-predecessors"],
-        );
-        add(is_fair && own.ends, &["events-end"]);
-        add(own.arrival.is_some(), &["arrivals-hold"]);
-        let has_offers =
-            rules.predicates.iter().any(|other| matches!(other.arrival, Some(Arrival::Offer)));
-        match own.arrival {
-            Some(Arrival::Offer) => {
-                add(true, &["inputs-were-offered"]);
-                add(self.input_limit(predicate).is_some(), &["one-input-in-all"]);
-            }
-            Some(arrival) => {
-                add(true, &["arrivals-were-sent"]);
-                add(!duplicates || arrival == Arrival::Timer, &["copies-arrive-once"]);
-                add(arrival == Arrival::Timer, &["timers-are-local"]);
-                add(has_offers, &["messages-exclude-inputs"]);
-                add(is_fair && self.is_delivered(predicate), &["messages-arrive"]);
-                add(is_finite && self.is_delivered(predicate), &["late-messages-arrive-late"]);
-                add(is_finite && !own.is_kept, &["late-arrivals-are-sent-late"]);
-            }
-            None => {}
-        }
-        laws
-    }
-
-    fn aggregate_laws(&self, predicate: usize, summary: Summary) -> Vec<&'static str> {
-        let is_static = self.setting.rules.predicates[predicate].time == Time::Static;
-        match summary {
-            _ if !self.mark.is_empty() && self.setting.structure.is_common[predicate] => Vec::new(),
-            Summary::Join(_) => vec![
-                "groups-have-values",
-                "joins-are-facts",
-                "groups-are-not-empty",
-                "the-best-is-a-bound",
-                "joins-are-ordered",
-                "joins-are-least",
-            ],
-            Summary::Least | Summary::Greatest => {
-                vec!["groups-have-values", "the-best-is-a-member", "the-best-is-a-bound"]
-            }
-            _ => {
-                let mut laws =
-                    vec!["results-come-from-groups", "causes-matter", "groups-are-not-empty"];
-                laws.extend(["members-are-in-groups", "groups-have-only-members"]);
-                laws.extend(
-                    (summary == Summary::Collection && is_static).then_some("unions-are-sets"),
-                );
-                laws.extend(if is_static {
-                    ["groups-have-values", "static-groups-are-fixed"]
-                } else {
-                    ["groups-have-results", "other-groups-vary"]
-                });
-                laws.extend(
-                    (self.setting.is_fair && !is_static).then_some("late-groups-have-results"),
-                );
-                laws
-            }
-        }
-    }
-
-    fn of_predicate(&self, predicate: usize) -> Vec<Axiom> {
-        let Setting { rules, structure, .. } = self.setting;
-        let (own, about) = (
-            &rules.predicates[predicate],
-            About { run: self, predicate, cancellation: 0, sets: None },
-        );
-        let (suffix, comment) = (format!(".{}", own.name), origins(rules.clauses_of(predicate)));
-        let mut axioms = match own.role {
-            Role::BuiltIn(_) => Vec::new(),
-            Role::Aggregate(summary, _) => {
-                self.schemas(&self.aggregate_laws(predicate, summary), &about, &suffix)
-            }
-            _ => self.schemas(&self.laws(predicate), &about, &suffix),
-        };
-        for axiom in &mut axioms {
-            if axiom.name.starts_with("facts-have-causes") && structure.is_carried[predicate] {
-                // The start of its stretch usually says more than the step before.
-                axiom.cost = if own.is_projection { 2 } else { 10 };
-            } else if axiom.name.starts_with("copies-arrive-once")
-                && own.arrival == Some(Arrival::Message)
-            {
-                axiom.source = Source::NoDuplicates;
-            } else if axiom.name.starts_with("one-input-in-all")
-                && let Some(number) = self.input_limit(predicate)
-            {
-                axiom.source = Source::Assumption(number);
-            }
-            axiom.comment.clone_from(&comment);
-        }
-        for cancellation in 0..own.cancellations.len() {
-            axioms.extend(self.schemas(
-                &["timers-stayed-set"],
-                &About { cancellation, ..about.clone() },
-                &format!("{suffix}.{cancellation}"),
-            ));
-        }
-        axioms.extend(
-            rules
-                .clauses_of(predicate)
-                .enumerate()
-                .filter_map(|(number, clause)| self.forward(number, clause)),
-        );
-        axioms
-    }
-
-    fn of_assumption(&self, number: usize, cone: &BTreeSet<usize>) -> Vec<Axiom> {
-        let (rules, name) = (self.setting.rules, format!("assumption{}.{number}", self.mark));
-        let about = |predicate| About { run: self, predicate, cancellation: 0, sets: None };
-        let mut axioms = match &rules.assumptions[number].1 {
-            Statement::Serial(_) => {
-                let arrives = |&&at: &&usize| {
-                    !rules.predicates[at].is_part
-                        && matches!(
-                            rules.predicates[at].arrival,
-                            Some(Arrival::Message | Arrival::Timer)
-                        )
-                };
-                let law = |&at: &usize| {
-                    self.schemas(
-                        &["serial-steps-take-one-message"],
-                        &about(at),
-                        &format!(".{}", rules.predicates[at].name),
-                    )
-                };
-                cone.iter().filter(arrives).flat_map(law).collect()
-            }
-            // These are part of the vocabulary, of the transition system, and of the laws of a
-            // predicate.
-            Statement::Shared(_) | Statement::Fifo | Statement::OneInput(_) => Vec::new(),
-            _ if !self.mark.is_empty() => Vec::new(),
-            Statement::Never(body) => {
-                self.read_ever(body).implying(name, Term::truth(false)).into_iter().collect()
-            }
-            Statement::Some(body) => vec![Axiom::fact(name, self.read_ever(body).matched())],
-            Statement::Once(predicate) => {
-                self.schemas(&["events-happen-once"], &about(*predicate), &format!(".{number}"))
-            }
-            Statement::Ring(predicate) => {
-                // `between` is about the first ring.
-                let is_first = !rules.assumptions[..number]
-                    .iter()
-                    .any(|other| matches!(other.1, Statement::Ring(_)));
-                self.schemas(
-                    &RING[..if is_first { RING.len() } else { 3 }],
-                    &about(*predicate),
-                    &format!(".{number}"),
-                )
-            }
-            Statement::Key(predicate, columns) => {
-                let (one, mut other, mut reading) = (
-                    rules.general(*predicate, "X_"),
-                    rules.general(*predicate, "Y_"),
-                    Reading::default(),
-                );
-                columns
-                    .iter()
-                    .for_each(|&column| other.arguments[column] = one.arguments[column].clone());
-                [&one, &other]
-                    .iter()
-                    .for_each(|atom| reading.require(self.holds(atom, &integer("Time_"))));
-                reading
-                    .implying(name, Term::equal_rows(&one.arguments, &other.arguments))
-                    .into_iter()
-                    .collect()
-            }
-        };
-        axioms.iter_mut().for_each(|axiom| axiom.source = Source::Assumption(number));
-        axioms
-    }
-
-    /// Returns the axioms about some predicates, which include all that they read. Formulas with
-    /// [`Self::ever`] must exist by now.
-    pub fn axioms(&self, cone: &BTreeSet<usize>) -> Vec<Axiom> {
-        let Setting { rules, structure, is_fair, .. } = self.setting;
-        let mut laws = vec![
-            "steps-have-nodes",
-            "steps-start-at-one",
-            "steps-go-on",
-            "clocks-grow",
-            "cuts-are-past",
-            "cuts-are-latest",
-        ];
-        let of_predicates: Vec<Axiom> =
-            cone.iter().flat_map(|&predicate| self.of_predicate(predicate)).collect();
-        let reads_snapshot = !self.observed.borrow().is_empty();
-        laws.extend(
-            ["cuts-have-successors", "events-have-a-step"].iter().filter(|_| reads_snapshot),
-        );
-        let has_history = cone
-            .iter()
-            .any(|&at| rules.predicates[at].time == Time::Global && rules.predicates[at].is_kept);
-        laws.extend(["steps-take-turns", "steps-follow-moments"].iter().filter(|_| has_history));
-        laws.extend(
-            ["first-steps"]
-                .iter()
-                .filter(|_| is_fair || rules.clauses.iter().any(|clause| clause.step.is_some())),
-        );
-        laws.extend(
-            self.mark
-                .is_empty()
-                .then_some("moments-exist")
-                .into_iter()
-                .chain(is_fair.then_some("late-steps")),
-        );
-        let mut axioms = self.schemas(
-            &laws,
-            &About { run: self, predicate: rules.node, cancellation: 0, sets: None },
-            "",
-        );
-        axioms.extend(
-            (0..rules.assumptions.len()).flat_map(|number| self.of_assumption(number, cone)),
-        );
-        axioms.extend(of_predicates);
-        if reads_snapshot {
-            axioms.extend(self.of_snapshot(cone));
-        }
-        for predicate in self.remembered.take() {
-            let (own, about) = (
-                &rules.predicates[predicate],
-                About { run: self, predicate, cancellation: 0, sets: None },
-            );
-            let mut laws =
-                vec!["facts-hold-at-some-time", "facts-have-a-first-cause", "first-is-first"];
-            laws.extend(
-                (is_fair && structure.is_finite[predicate] && own.time == Time::Local)
-                    .then_some("facts-begin-early"),
-            );
-            laws.truncate(if own.has_first_step() { laws.len() } else { 1 });
-            let comment = origins(rules.clauses_of(predicate));
-            axioms.extend(
-                self.schemas(&laws, &about, &format!(".{}", own.name))
-                    .into_iter()
-                    .map(|one| one.because(Source::Runs, &comment)),
-            );
-        }
-        axioms
-    }
-}
-
-const RING: [&str; 7] = [
-    "rings-go-on",
-    "rings-have-nodes",
-    "rings-do-not-branch",
-    "successors-come-first",
-    "rings-are-cyclic",
-    "rings-are-transitive",
-    "rings-are-total",
-];
-
-/// Returns a comment that says where clauses come from. The certificate replaces each mark by a
-/// file and a line.
-fn origins<'c>(clauses: impl Iterator<Item = &'c Clause>) -> String {
-    let spans: BTreeSet<_> =
-        clauses.filter_map(|clause| clause.span).map(|span| (span.file.0, span.start)).collect();
-    spans.iter().map(|(file, start)| format!("@{file}:{start}")).collect::<Vec<_>>().join(" ")
-}
-
-/// What the schemas mean for one predicate, or for one sort of sets.
-#[derive(Clone)]
-struct About<'a, 's> {
-    run: &'a Run<'s>,
-    predicate: usize,
-    /// For a timer, the index of a `delete` rule.
-    cancellation: usize,
-    /// The sorts of elements, and of their sets.
-    sets: Option<(Vec<Sort>, Sort)>,
 }

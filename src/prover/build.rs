@@ -8,11 +8,12 @@ use std::path::Path;
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     println!("cargo::rerun-if-env-changed=Z3_LIBRARY_PATH_OVERRIDE");
-    let folder = std::env::var("Z3_LIBRARY_PATH_OVERRIDE")
-        .ok()
-        .filter(|_| std::env::var_os("CARGO_FEATURE_Z3").is_some());
-    // Without this variable, the library of the system is used.
-    let Some(folder) = folder else { return };
+    if std::env::var_os("CARGO_FEATURE_Z3").is_none() {
+        return;
+    }
+    // Without this variable, the system's library is used.
+    let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
+
     println!("cargo::rerun-if-changed={folder}");
     let output = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
     match copy_libraries(Path::new(&folder), Path::new(&output)) {
@@ -24,8 +25,8 @@ fn main() {
 fn copy_libraries(from: &Path, to: &Path) -> io::Result<()> {
     for entry in std::fs::read_dir(from)? {
         let path = entry?.path();
-        if let Some(name) =
-            path.file_name().filter(|name| name.to_string_lossy().starts_with("libz3"))
+        if let Some(name) = path.file_name()
+            && name.to_string_lossy().starts_with("libz3")
         {
             std::fs::copy(&path, to.join(name))?;
         }

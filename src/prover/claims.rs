@@ -1,85 +1,137 @@
-//! Claims about all runs, and the queries that prove them.
+//! The state of a proof attempt: its claims, and which of them are proved.
 //!
-//! A query has the axioms about one or two runs, the claims that were proved before, and a
-//! counterexample to its own claim.
+//! A *claim* is a statement about all runs of all instances. It can be a property or a lemma of the
+//! program, a guess, or a step toward confluence. A *hint* is a lemma of the program with a word
+//! such as `earlier` or `kept`, which only proofs read (semantics §1, *Lemmas*).
+//!
+//! [`query`] turns a claim into axioms that the solver must refute, and [`portfolio`] picks subsets
+//! of them that may be easier. [`strengthen`] derives further claims from a property.
 
-pub(crate) mod parts;
+mod portfolio;
+mod query;
+pub(crate) mod strengthen;
 
-use crate::axioms::{NEGATED, Reading, Run, Setting, integer, late, now};
+pub use query::{QueryExtent, assumed, complete};
+
+use crate::axioms::Setting;
 use crate::induction::cubes::Facts;
 use crate::induction::{Outline, cubes};
-use crate::instances::samples;
-use crate::instances::samples::{Batch, Doubts};
+use crate::instances::samples::{self, Batch, Doubts};
 use crate::smt::instantiation::{Effort, Picture, Refutation, Refuted, refute};
-use crate::smt::terms::{Axiom, Sort, Source, Term, Theory, Trigger};
-use crate::translate::rules::{Atom, Literal, Role, Rules, Statement, Structure, Time};
+use crate::smt::terms::{Axiom, Source, Term, Theory};
+use crate::translate::rules::{
+    Atom, Literal, PredicateIndex, Rules, Structure, Time, predicate_of,
+};
 use crate::translate::translate;
-use crate::{Limits, Task};
+use crate::{Limits, Story, Task};
 use dedalus::program::cube::Cube;
-use dedalus::program::{Feature, Promise, PropertyKind};
+use dedalus::program::{Feature, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
-use std::collections::BTreeSet;
 use std::rc::Rc;
+use strengthen::StrengthenedFrom;
+
+/// The maximum cost of an axiom instance in a query about a goal.
+const GOAL_DEPTH: u32 = 90;
+
+/// An index into [`Prover::entries`].
+pub type ClaimIndex = usize;
 
 /// The statement that a body has no match in any run.
 #[derive(Debug, Clone)]
 pub struct Lemma {
-    /// The atom on whose time the induction is.
+    /// The atom whose position in the run orders the violations, for an induction.
     pub subject: Option<Atom>,
     /// Atoms at the node of the subject that hold in its step or before.
     pub earlier: Vec<Atom>,
     /// The other literals. Their atoms mean "at some time".
     pub body: Vec<Literal>,
-    /// Whether negated local atoms only need to be false until the subject holds. The lemma then
-    /// says more.
+    /// Whether negated local atoms mean "not up to the subject" instead of "at no time". The body
+    /// then has more matches, so the lemma says more.
     pub looks_back: bool,
-    /// If it is about fair runs only: the arguments of [`Lemma::spreading`].
-    pub spreads: Option<(usize, Option<usize>)>,
+    /// Set by [`Lemma::from_spreading`]. Such a lemma is about fair runs only.
+    pub spreading: Option<Spreading>,
+}
+
+/// The statement that, in a fair run, a fact at one replica holds at each other one at some time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Spreading {
+    /// The local predicate whose facts spread.
+    pub predicate: PredicateIndex,
+    /// The role of the replicas, or `None` for all nodes.
+    pub among: Option<PredicateIndex>,
 }
 
 impl Lemma {
-    /// Returns the lemma for a body. The subject is its first atom that can change.
+    /// Returns the lemma that forbids a body. The subject is its first positive atom that can
+    /// change.
     pub fn new(rules: &Rules, mut body: Vec<Literal>) -> Lemma {
-        let changes = |one: &Literal| matches!(one, Literal::Positive(atom) if rules.predicates[atom.predicate].time != Time::Static);
-        let subject = body.iter().position(changes).and_then(|at| body.remove(at).atom().cloned());
-        Lemma { subject, earlier: Vec::new(), body, looks_back: false, spreads: None }
+        let subject_index = body.iter().position(|literal| {
+            matches!(literal, Literal::Positive(_)) && rules.time_of(literal) != Time::Static
+        });
+        let subject = match subject_index {
+            Some(index) => body.remove(index).atom().cloned(),
+            None => None,
+        };
+        Lemma { subject, earlier: Vec::new(), body, looks_back: false, spreading: None }
     }
 
-    /// Returns the lemma that, in a fair run, a fact of a local predicate at one node of a role
-    /// also holds at the others at some time.
-    pub fn spreading(rules: &Rules, predicate: usize, role: Option<usize>) -> Lemma {
-        let [own, mut other] = [predicate; 2].map(|at| rules.general(at, "X_"));
-        other.arguments[0] = Term::variable("Other_", rules.node_sort());
+    /// Returns `never replica(N), replica(M), r(#N, X), notin r(#M, X)`. Queries rely on the
+    /// negation being last.
+    pub fn from_spreading(rules: &Rules, spreading: Spreading) -> Lemma {
+        let here = rules.general(spreading.predicate, "X_");
+        let mut elsewhere = here.clone();
+        elsewhere.arguments[0] = Term::variable("Other_", rules.node_sort());
+
         let mut body = Vec::new();
-        for predicate in role.into_iter().chain([rules.node]) {
-            body.extend([&own, &other].map(|atom| {
-                Literal::Positive(Atom { predicate, arguments: atom.arguments[..1].to_vec() })
-            }));
+        for predicate in spreading.among.into_iter().chain([rules.node]) {
+            for node in [here.location(), elsewhere.location()] {
+                body.push(Literal::Positive(Atom { predicate, arguments: vec![node.clone()] }));
+            }
         }
-        body.extend([Literal::Positive(own), Literal::Negative(other)]);
-        Lemma { spreads: Some((predicate, role)), ..Lemma::new(rules, body) }
+        body.extend([Literal::Positive(here), Literal::Negative(elsewhere)]);
+        Lemma { spreading: Some(spreading), ..Lemma::new(rules, body) }
     }
 }
 
-/// A statement about all runs. The numbers are those of predicates.
+/// A statement about all runs of all instances.
 #[derive(Debug, Clone)]
+// RENAME: ProofClaim
 pub enum Claim {
+    /// A body has no match.
     Never(Lemma),
-    /// A property about global snapshots.
-    Snapshots(PropertyKind, usize),
+    /// A property that reads this predicate in global snapshots holds.
+    Snapshots(PropertyKind, PredicateIndex),
     /// A fact that holds at some time in one fair run holds at some time in each.
-    Ever(usize),
+    Ever(PredicateIndex),
     /// From some step on, two fair runs have the same facts in the same steps.
-    Late(usize),
+    Late(PredicateIndex),
     /// A fact that holds at some time in a fair run holds from some step on.
-    Stays(usize),
-    /// As soon as a group of this aggregate has a member, it has all those that it has from some
-    /// step on.
-    Complete(usize),
+    Stays(PredicateIndex),
+    /// Whenever a group of this aggregate has one member, it has all members that it has in late
+    /// steps.
+    Complete(PredicateIndex),
 }
 
 impl Claim {
-    pub fn predicates(&self) -> Vec<usize> {
+    /// Returns the claim that a property holds, or `None` for `reachable`, which a run must show.
+    fn from_property(property: &Property, rules: &Rules) -> Option<Claim> {
+        if let Some((_, body)) = rules.lemmas.iter().find(|(lemma, _)| *lemma == property.relation)
+        {
+            return Some(Claim::Never(Lemma::new(rules, body.clone())));
+        }
+        let predicate = predicate_of(property.relation);
+        match property.kind {
+            PropertyKind::Reachable => None,
+            PropertyKind::Never if rules.predicates[predicate].has_first_step() => {
+                let any_fact = Literal::Positive(rules.general(predicate, "X_"));
+                Some(Claim::Never(Lemma::new(rules, vec![any_fact])))
+            }
+            kind => Some(Claim::Snapshots(kind, predicate)),
+        }
+    }
+
+    /// Returns the predicates that the claim mentions. The subject of a lemma comes first.
+    pub fn predicates(&self) -> Vec<PredicateIndex> {
         match self {
             Claim::Never(Lemma { subject, earlier, body, .. }) => subject
                 .iter()
@@ -87,72 +139,91 @@ impl Claim {
                 .chain(body.iter().filter_map(Literal::atom))
                 .map(|atom| atom.predicate)
                 .collect(),
-            Claim::Snapshots(_, at)
-            | Claim::Ever(at)
-            | Claim::Late(at)
-            | Claim::Stays(at)
-            | Claim::Complete(at) => {
-                vec![*at]
-            }
+            Claim::Snapshots(_, predicate)
+            | Claim::Ever(predicate)
+            | Claim::Late(predicate)
+            | Claim::Stays(predicate)
+            | Claim::Complete(predicate) => vec![*predicate],
         }
     }
 
-    pub fn is_fair(&self) -> bool {
-        !matches!(
-            self,
-            Claim::Never(Lemma { spreads: None, .. }) | Claim::Snapshots(PropertyKind::Never, _)
-        )
+    /// If this is a lemma of [`Lemma::from_spreading`], returns what it says.
+    pub fn spreading(&self) -> Option<Spreading> {
+        if let Claim::Never(lemma) = self { lemma.spreading } else { None }
     }
-}
 
-/// The predicates about which a query has axioms.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Extent {
-    /// Those that its claims read.
-    Near,
-    /// All of them. A certificate needs this, because its query may have used those of a claim that
-    /// was then left out.
-    All,
+    /// Whether the claim is only about fair runs. All others are *safety claims*.
+    pub fn is_about_fair_runs(&self) -> bool {
+        match self {
+            Claim::Never(lemma) => lemma.spreading.is_some(),
+            Claim::Snapshots(kind, _) => *kind != PropertyKind::Never,
+            Claim::Ever(_) | Claim::Late(_) | Claim::Stays(_) | Claim::Complete(_) => true,
+        }
+    }
 }
 
 /// Why a claim is true.
 #[derive(Debug)]
+// RENAME: ClaimEvidence
 pub enum Evidence {
-    /// A refuted query.
+    /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
-    /// An argument without a query, and the claims that it rests on.
-    Argument(&'static str, Vec<usize>),
+    /// It follows from other claims without a query.
+    Argument { reason: &'static str, premises: Vec<ClaimIndex> },
     /// A proof from obligations about a few steps, with a title and a refuted query for each of
     /// them.
     Steps(Outline, Vec<(String, Refutation)>),
 }
 
-#[derive(Debug)]
-pub struct Entry {
-    pub claim: Claim,
-    pub evidence: Option<Evidence>,
-    /// The index of the property that it is.
-    pub property: Option<usize>,
-    /// Lemmas that say about the same. The claim is tried only after they are proved.
-    pub instead: Vec<usize>,
-    /// The guess that it is.
-    pub guess: Option<Cube>,
-    /// The index of the hint that it is.
-    pub hint: Option<usize>,
-    /// Why it follows from commuting updates, in words.
-    pub reason: Option<String>,
-    /// Whether that rule is still worth trying.
-    pub may_commute: bool,
-    /// The counterexample to an obligation about steps, if a proof has ended with one.
-    pub story: Option<crate::Story>,
-    /// If it comes from [`Prover::stronger`]: the arguments, and its index in the result.
-    pub stronger: Option<(usize, bool, usize)>,
-    /// The last model of the latest failed query.
-    pub picture: Option<Picture>,
-    /// The work that this query was given, and the number of proved claims at that time.
-    pub tried: (u64, usize),
+/// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
+pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimIndex> + use<> {
+    refutation.sources().into_iter().filter_map(|source| match source {
+        Source::Claim(claim) => Some(claim),
+        _ => None,
+    })
 }
 
+/// A claim, where it comes from, and how far its proof has got.
+#[derive(Debug)]
+// RENAME: ClaimEntry
+pub struct Entry {
+    pub claim: Claim,
+    /// `None` while the claim is open.
+    pub evidence: Option<Evidence>,
+
+    /// If the claim is a property of the program, its index.
+    pub property: Option<usize>,
+    /// If the claim is a hint, its index in [`Rules::hints`].
+    pub hint: Option<usize>,
+    /// If the claim is a guess, the body that it forbids.
+    pub guess: Option<Cube>,
+    pub strengthened_from: Option<StrengthenedFrom>,
+
+    /// Lemmas that say about the same, and are easier. The claim is tried only once they are
+    /// proved.
+    pub prerequisites: Vec<ClaimIndex>,
+    pub last_query: LastQuery,
+    /// Whether a proof from updates that commute is still worth trying.
+    pub may_commute: bool,
+    /// If a proof from updates that commute has succeeded, its summary for the user.
+    pub reason: Option<String>,
+    /// The counterexample to an obligation about steps, if a proof has ended with one.
+    // RENAME: counterexample
+    pub story: Option<Story>,
+}
+
+/// The latest query that tried to prove a claim from the axioms about runs.
+#[derive(Debug, Default)]
+pub struct LastQuery {
+    /// The work that it was allowed.
+    pub work_limit: u64,
+    /// The number of claims that were proved at that time.
+    pub proved_claims: usize,
+    /// The solver's last model in the latest query that failed. It is not kept for guesses.
+    pub model: Option<Picture>,
+}
+
+/// One attempt at a task. Each proof method adds its own `impl` block.
 pub struct Prover<'p> {
     pub task: Task<'p>,
     pub theory: &'p Theory,
@@ -160,135 +231,164 @@ pub struct Prover<'p> {
     pub budget: &'p Budget,
     pub rules: Rules,
     pub structure: Structure,
+    /// All claims so far, beginning with the properties and the hints of the program.
     pub entries: Vec<Entry>,
-    /// The simulated states of each batch, as soon as they are needed.
-    pub states: [Option<Rc<[Facts]>>; 2],
-    /// What simulated fair runs say, as soon as that is needed.
+    /// The cache of [`Self::sampled_states`], indexed by [`Batch`].
+    states_by_batch: [Option<Rc<[Facts]>>; 2],
+    /// The claims that simulated fair runs speak against. `None` until they are needed.
     pub doubts: Option<Doubts>,
+    /// The number of queries so far.
     pub queries: u64,
+    /// The work so far, in the units of [`Limits`].
     pub work: u64,
 }
 
 impl<'p> Prover<'p> {
+    /// Translates the program, and adds open claims for its properties and its hints about runs.
     pub fn new(task: Task<'p>, theory: &'p Theory, limits: Limits, budget: &'p Budget) -> Self {
-        let (program, mut rules) = (task.program, translate(task.program));
-        // A rule with a brief atom applies finitely often, so it cannot count forever.
-        let brief = crate::commutativity::brief(&rules);
-        let counters =
-            task.analysis.counters.iter().map(|counter| &program.rules[counter.rule.0 as usize]);
-        for rule in counters.filter(|rule| {
-            !rule.positive.iter().any(|atom| brief.contains(&(atom.relation.0 as usize)))
-        }) {
-            let head = rule.head.relation.0 as usize;
-            let parts = rules.written(head);
-            [head, parts]
-                .into_iter()
-                .for_each(|predicate| rules.predicates[predicate].is_endless = true);
-        }
+        let mut rules = translate(task.program);
+        mark_counters(&mut rules, task);
         rules.add_histories();
         if task.outcome {
             rules.separate_latches();
-            rules.choices = program.choices.iter().map(|choice| choice.0 as usize).collect();
+            rules.choices = task.program.choices.iter().copied().map(predicate_of).collect();
         }
-        let structure = Structure::of(&rules);
+        tracing::debug!(
+            predicates = rules.predicates.len(),
+            clauses = rules.clauses.len(),
+            untranslated = rules.untranslated.len(),
+            "translated the program for the prover"
+        );
+
         let mut prover = Prover {
             task,
             theory,
             limits,
             budget,
+            structure: Structure::of(&rules),
             rules,
-            structure,
             entries: Vec::new(),
-            states: [None, None],
+            states_by_batch: [None, None],
             doubts: None,
             queries: 0,
             work: 0,
         };
-        for (index, property) in program.properties.iter().enumerate() {
-            let (rules, predicate) = (&prover.rules, property.relation.0 as usize);
-            let own = &rules.predicates[predicate];
-            let claim = match (
-                rules.lemmas.iter().find(|lemma| lemma.0 == property.relation),
-                property.kind,
-            ) {
-                (Some((_, body)), _) => Claim::Never(Lemma::new(rules, body.clone())),
-                (None, PropertyKind::Reachable) => continue,
-                (None, PropertyKind::Never) if own.has_first_step() => Claim::Never(Lemma::new(
-                    rules,
-                    vec![Literal::Positive(rules.general(predicate, "X_"))],
-                )),
-                (None, kind) => Claim::Snapshots(kind, predicate),
-            };
-            let number = prover.add(claim);
-            prover.entries[number].property = Some(index);
-        }
-        for (index, cube) in prover.rules.hints.clone().into_iter().enumerate() {
-            let Some(lemma) = cubes::lemma(&cube, &prover.rules) else { continue };
-            let number = prover.add(Claim::Never(lemma));
-            prover.entries[number].hint = Some(index);
-        }
+        prover.add_stated_claims();
         prover
     }
 
-    /// Whether a claim is a lemma of the program.
-    pub fn is_lemma(&self, claim: usize) -> bool {
-        let Entry { hint, property, .. } = self.entries[claim];
-        hint.is_some()
-            || property.is_some_and(|index| {
-                self.task.program.properties[index].promise == Some(Promise::Lemma)
-            })
+    fn add_stated_claims(&mut self) {
+        for (index, property) in self.task.program.properties.iter().enumerate() {
+            let Some(claim) = Claim::from_property(property, &self.rules) else { continue };
+            let claim = self.add_claim(claim);
+            self.entries[claim].property = Some(index);
+        }
+        for index in 0..self.rules.hints.len() {
+            let Some(lemma) = cubes::lemma(&self.rules.hints[index], &self.rules) else { continue };
+            let claim = self.add_claim(Claim::Never(lemma));
+            self.entries[claim].hint = Some(index);
+        }
     }
 
-    pub fn sampled_states(&mut self, batch: Batch) -> Rc<[Facts]> {
-        let sample = || {
-            let (states, work) = samples::states(
-                self.task.program,
-                &self.rules,
-                batch,
-                self.limits.work / 8,
-                self.budget,
-            );
-            self.work += work;
-            states.into()
-        };
-        self.states[batch as usize].get_or_insert_with(sample).clone()
-    }
-
-    /// Adds an open claim, and returns its number.
-    pub fn add(&mut self, claim: Claim) -> usize {
+    /// Adds a claim that is not proved yet.
+    pub fn add_claim(&mut self, claim: Claim) -> ClaimIndex {
         self.entries.push(Entry {
             claim,
             evidence: None,
             property: None,
-            instead: Vec::new(),
-            guess: None,
             hint: None,
-            reason: None,
+            guess: None,
+            strengthened_from: None,
+            prerequisites: Vec::new(),
+            last_query: LastQuery::default(),
             may_commute: true,
+            reason: None,
             story: None,
-            stronger: None,
-            picture: None,
-            tried: (0, 0),
         });
         self.entries.len() - 1
     }
 
-    pub fn claim_of(&self, property: usize) -> Option<usize> {
+    /// Returns the claim for the property with this index. `reachable` has none.
+    pub fn claim_of(&self, property: usize) -> Option<ClaimIndex> {
         self.entries.iter().position(|entry| entry.property == Some(property))
     }
 
-    pub fn is_proved(&self, claim: usize) -> bool {
-        self.entries[claim].evidence.is_some()
+    pub fn property_of(&self, claim: ClaimIndex) -> Option<&'p Property> {
+        self.entries[claim].property.map(|index| &self.task.program.properties[index])
     }
 
-    pub fn proved(&self) -> impl Iterator<Item = usize> {
+    /// Iterates over the claims for the properties that the task asks for.
+    pub fn property_claims(&self) -> impl Iterator<Item = ClaimIndex> {
+        self.task.properties.iter().filter_map(|&property| self.claim_of(property))
+    }
+
+    pub fn hint_claims(&self) -> impl Iterator<Item = ClaimIndex> {
+        (0..self.entries.len()).filter(|&claim| self.entries[claim].hint.is_some())
+    }
+
+    pub fn proved_claims(&self) -> impl Iterator<Item = ClaimIndex> {
         (0..self.entries.len()).filter(|&claim| self.is_proved(claim))
     }
 
+    pub fn output_predicates(&self) -> Vec<PredicateIndex> {
+        self.task.program.outputs.iter().copied().map(predicate_of).collect()
+    }
+
+    pub fn is_proved(&self, claim: ClaimIndex) -> bool {
+        self.entries[claim].evidence.is_some()
+    }
+
+    pub fn is_about_fair_runs(&self, claim: ClaimIndex) -> bool {
+        self.entries[claim].claim.is_about_fair_runs()
+    }
+
+    /// Whether a claim comes from a `lemma` declaration.
+    pub fn is_lemma(&self, claim: ClaimIndex) -> bool {
+        let promise = self.property_of(claim).and_then(|property| property.promise);
+        self.entries[claim].hint.is_some() || promise == Some(Promise::Lemma)
+    }
+
+    /// Whether a claim depends on a count, a sum or a set of facts that change.
+    pub fn depends_on_counting(&self, claim: ClaimIndex) -> bool {
+        let cone = self.structure.cone(self.entries[claim].claim.predicates());
+        cone.iter().any(|&predicate| self.rules.is_counting(predicate))
+    }
+
+    /// Whether a claim depends on state that is updated in place, as opposed to only growing.
+    pub fn depends_on_mutable_state(&self, claim: ClaimIndex) -> bool {
+        let cone = self.structure.cone(self.entries[claim].claim.predicates());
+        cone.iter().any(|&predicate| self.structure.is_carried[predicate])
+    }
+
+    /// Returns states of simulated runs. The first call for each batch simulates them.
+    pub fn sampled_states(&mut self, batch: Batch) -> Rc<[Facts]> {
+        let states = self.states_by_batch[batch as usize].get_or_insert_with(|| {
+            let max_work = self.limits.work / 8;
+            let (states, work) =
+                samples::states(self.task.program, &self.rules, batch, max_work, self.budget);
+            self.work += work;
+            states.into()
+        });
+        Rc::clone(states)
+    }
+
+    /// Whether the attempt must stop, because its work or the caller's budget is used up.
+    // RENAME: is_out_of_budget
     pub fn is_spent(&self) -> bool {
         self.work >= self.limits.work || self.budget.check().is_err()
     }
 
+    /// Returns the most that one query about a goal may spend.
+    pub fn full_effort(&self) -> Effort {
+        Effort { work: self.limits.query, depth: GOAL_DEPTH }
+    }
+
+    /// Returns [`Self::full_effort`] with only a fraction of its work.
+    pub fn effort_divided_by(&self, divisor: u64) -> Effort {
+        Effort { work: self.limits.query / divisor, ..self.full_effort() }
+    }
+
+    /// Returns the setting for runs of some clauses, which need not be those of the program.
     pub fn setting<'s>(
         &'s self,
         (rules, structure): (&'s Rules, &'s Structure),
@@ -300,354 +400,72 @@ impl<'p> Prover<'p> {
             theory: self.theory,
             is_fair,
             is_cut_off: false,
-            duplicates: self.task.program.has(Feature::Duplications),
+            has_duplicates: self.task.program.has(Feature::Duplications),
         }
     }
 
-    /// Tries to refute axioms, within the work that is left.
-    pub fn refute(&mut self, parts: Vec<(Vec<Axiom>, u64)>, effort: Effort) -> Refuted {
-        let effort =
-            Effort { work: effort.work.min(self.limits.work.saturating_sub(self.work)), ..effort };
-        let (outcome, work) = refute(parts, effort, self.budget);
-        (self.queries, self.work) = (self.queries + 1, self.work + work);
-        outcome
+    /// Tries to refute one of several lists of axioms, each of which comes with its share of the
+    /// work. `effort` is cut down to the work that is left.
+    pub fn refute(&mut self, portfolio: Vec<(Vec<Axiom>, u64)>, effort: Effort) -> Refuted {
+        let work_left = self.limits.work.saturating_sub(self.work);
+        let effort = Effort { work: effort.work.min(work_left), ..effort };
+        let (result, work) = refute(portfolio, effort, self.budget);
+        self.queries += 1;
+        self.work += work;
+        result
     }
 
-    /// Tries to prove a claim. The claims `hypotheses` may be assumed for all earlier times.
-    pub fn attempt(
+    /// Tries to show that a claim has no violation, given that `hypotheses` have no earlier one.
+    /// The caller decides whether that amounts to a proof.
+    pub fn refute_violation(
         &mut self,
-        claim: usize,
-        hypotheses: &[usize],
+        claim: ClaimIndex,
+        hypotheses: &[ClaimIndex],
         effort: Effort,
     ) -> Option<Refutation> {
         if self.is_spent() {
             return None;
         }
-        let outcome =
-            self.refute(self.parts(claim, &self.query(claim, hypotheses, Extent::Near)), effort);
-        self.entries[claim].tried = (effort.work, self.proved().count());
-        self.entries[claim].picture = match outcome {
+        let portfolio = self.portfolio(claim, &self.query(claim, hypotheses, QueryExtent::Cone));
+        let result = self.refute(portfolio, effort);
+
+        let proved_claims = self.proved_claims().count();
+        let entry = &mut self.entries[claim];
+        entry.last_query.work_limit = effort.work;
+        entry.last_query.proved_claims = proved_claims;
+
+        let model = match result {
             Refuted::Unsatisfiable(refutation) => return Some(refutation),
-            Refuted::Saturated(picture) => Some(picture),
-            Refuted::Exhausted(picture) => picture,
+            Refuted::Saturated(model) => Some(model),
+            Refuted::Exhausted(model) => model,
+        };
+        if entry.guess.is_none() {
+            entry.last_query.model = model;
         }
-        .filter(|_| self.entries[claim].guess.is_none());
         None
     }
 
-    /// Whether an attempt with this effort could end differently than the latest one.
-    pub fn is_worth_trying(&self, claim: usize, effort: Effort) -> bool {
-        let (work, proved) = self.entries[claim].tried;
-        !self.is_proved(claim) && (work < effort.work || proved < self.proved().count())
-    }
-
-    /// Returns the axioms that have no model if a claim is true.
-    pub fn query(&self, claim: usize, hypotheses: &[usize], extent: Extent) -> Vec<Axiom> {
-        let own = &self.entries[claim].claim;
-        let is_cut_off = matches!(own, Claim::Snapshots(PropertyKind::Never, _));
-        let setting =
-            Setting { is_cut_off, ..self.setting((&self.rules, &self.structure), own.is_fair()) };
-        let marks: &[_] =
-            if matches!(own, Claim::Ever(_) | Claim::Late(_)) { &["", "@2"] } else { &[""] };
-        let runs: Vec<Run<'_>> = marks.iter().map(|mark| Run::new(setting, mark)).collect();
-        let (mut axioms, near) =
-            (counterexample(own, &runs), self.structure.cone(own.predicates()));
-        let mut predicates: BTreeSet<usize> =
-            near.iter().copied().chain(assumed(&self.rules)).collect();
-        for (other, is_hypothesis) in
-            self.proved().map(|one| (one, false)).chain(hypotheses.iter().map(|&one| (one, true)))
-        {
-            let known = &self.entries[other].claim;
-            let is_near = |at: &usize| near.contains(at) || self.follows_in_step(*at, &near);
-            if known.is_fair() && !own.is_fair() || !known.predicates().iter().all(is_near) {
-                continue;
-            }
-            let stated = if is_hypothesis {
-                hypothesis(known, other, &runs)
-            } else {
-                statement(known, other, &runs)
-            };
-            predicates.extend(known.predicates().into_iter().filter(|_| !stated.is_empty()));
-            axioms.extend(
-                stated
-                    .into_iter()
-                    .map(|axiom| axiom.because(Source::Claim(other), self.describe(other))),
-            );
-        }
-        for at in (0..self.rules.predicates.len()).filter(|_| extent == Extent::All) {
-            predicates.insert(at);
-            for run in runs.iter().filter(|_| self.rules.predicates[at].relation.is_some()) {
-                run.ever(&self.rules.general(at, "X_"));
-            }
-        }
-        complete(axioms, &runs, &self.structure.cone(predicates))
-    }
-
-    /// Whether a predicate is static, or follows from some others within a step.
-    fn follows_in_step(&self, predicate: usize, others: &BTreeSet<usize>) -> bool {
-        let is_derived_now = |at: usize| {
-            self.rules
-                .clauses_of(at)
-                .all(|clause| clause.kind == dedalus::program::RuleKind::Deductive)
-        };
-        self.structure
-            .cone([predicate])
-            .into_iter()
-            .all(|at| others.contains(&at) || is_derived_now(at))
+    /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
+    pub fn is_worth_trying(&self, claim: ClaimIndex, effort: Effort) -> bool {
+        let last = &self.entries[claim].last_query;
+        !self.is_proved(claim)
+            && (last.work_limit < effort.work || last.proved_claims < self.proved_claims().count())
     }
 }
 
-/// Iterates over the predicates that assumptions read.
-pub fn assumed(rules: &Rules) -> impl Iterator<Item = usize> {
-    rules.assumptions.iter().flat_map(|(_, statement)| match statement {
-        Statement::Never(body) | Statement::Some(body) => {
-            body.iter().filter_map(|one| Some(one.atom()?.predicate)).collect()
+/// Marks the heads of the rules that may count forever, such as `n(X + 1)@next :- n(X)`, as
+/// endless.
+fn mark_counters(rules: &mut Rules, task: Task<'_>) {
+    let eventually_empty = crate::commutativity::brief(rules);
+    for counter in &task.analysis.counters {
+        let rule = &task.program.rules[counter.rule.0 as usize];
+        let mut needed = rule.positive.iter().map(|atom| predicate_of(atom.relation));
+        let fires_finitely_often = needed.any(|predicate| eventually_empty.contains(&predicate));
+        if !fires_finitely_often {
+            let head = predicate_of(rule.head.relation);
+            let parts = rules.written(head);
+            rules.predicates[head].is_endless = true;
+            rules.predicates[parts].is_endless = true;
         }
-        Statement::Ring(predicate) => vec![*predicate],
-        _ => Vec::new(),
-    })
-}
-
-/// Adds the axioms about runs and values to those of a query.
-pub fn complete(mut axioms: Vec<Axiom>, runs: &[Run<'_>], cone: &BTreeSet<usize>) -> Vec<Axiom> {
-    axioms.extend(runs.iter().flat_map(|run| run.axioms(cone)));
-    axioms.extend(
-        runs[0]
-            .setting
-            .is_fair
-            .then(|| Axiom::fact("late-is-large", Term::integer(2).less(late()))),
-    );
-    axioms.extend(runs[0].values(&axioms));
-    axioms
-}
-
-/// Returns the position in the run at which an atom holds at a time.
-fn position(run: &Run<'_>, atom: &Atom, time: &Term) -> Term {
-    match run.setting.rules.predicates[atom.predicate].time {
-        Time::Local => run.global("clock", [atom.arguments[0].clone(), time.clone()]),
-        Time::Static | Time::Global => time.clone(),
     }
-}
-
-/// Returns the body of a lemma. With `is_timed`, also returns the position of its subject.
-fn violation(lemma: &Lemma, run: &Run<'_>, is_timed: bool) -> (Reading, Option<Term>) {
-    let (rules, time) = (run.setting.rules, integer("Time_"));
-    let Some(subject) = &lemma.subject else { return (run.read_ever(&lemma.body), None) };
-    let is_timed_negation = |one: &Literal| {
-        lemma.looks_back
-            && matches!(one, Literal::Negative(atom) if rules.predicates[atom.predicate].time == Time::Local || rules.histories.values().any(|&at| at == atom.predicate))
-    };
-    let (negations, body): (Vec<Literal>, Vec<Literal>) =
-        lemma.body.iter().cloned().partition(is_timed_negation);
-    let (mut reading, is_timed) = (run.read_ever(&body), is_timed || !negations.is_empty());
-    for atom in negations.iter().filter_map(Literal::atom) {
-        let first = run.function("first", atom.predicate, atom.arguments.clone(), Sort::Int);
-        let is_earlier = position(run, atom, &first).at_most(position(run, subject, &time));
-        reading.formulas.push(Term::all([run.ever(atom).asked(NEGATED), is_earlier]).negated());
-    }
-    let mut require = |atom: Term| {
-        reading.formulas.insert(0, atom.clone().asked(0));
-        reading.triggers.insert(0, Trigger::Present(atom));
-    };
-    let times: Vec<Term> =
-        (0..lemma.earlier.len()).map(|at| integer(&format!("Earlier{at}_"))).collect();
-    lemma.earlier.iter().zip(&times).for_each(|(atom, time)| require(run.holds(atom, time)));
-    require(if is_timed || !times.is_empty() {
-        run.holds(subject, &time)
-    } else {
-        run.ever(subject)
-    });
-    reading.formulas.extend(times.into_iter().map(|earlier| earlier.at_most(time.clone())));
-    (reading, is_timed.then(|| position(run, subject, &time)))
-}
-
-/// Returns the axiom that each fact of a predicate in one run implies something.
-fn transfer(
-    name: String,
-    predicate: usize,
-    run: &Run<'_>,
-    both: impl FnOnce(&Atom, &Term) -> [Term; 2],
-) -> Axiom {
-    let (atom, time) = (run.setting.rules.general(predicate, "X_"), integer("Time_"));
-    let ([condition, conclusion], holds) = (both(&atom, &time), run.holds(&atom, &time));
-    Axiom::new(
-        name,
-        vec![Trigger::Present(holds.clone())],
-        Term::all([holds, condition]),
-        conclusion,
-    )
-}
-
-/// Returns the formula that a fact holds in a run, in a step that the prover can look at.
-fn happens(run: &Run<'_>, atom: &Atom) -> Term {
-    let first = run.function("first", atom.predicate, atom.arguments.clone(), Sort::Int);
-    // Nothing but its cause says what a choice means for the rest of the run.
-    let ever = if run.setting.rules.choices.contains(&atom.predicate) {
-        run.ever(atom).asked(0)
-    } else {
-        run.ever(atom)
-    };
-    Term::all([ever, run.holds(atom, &first), run.is_step(&atom.arguments[0], &first)])
-}
-
-/// Returns [`Lemma::spreading`] as an axiom that derives the fact at the other node. A hypothesis
-/// is about facts before `now`.
-fn spreading(name: String, lemma: &Lemma, run: &Run<'_>, is_hypothesis: bool) -> Option<Axiom> {
-    let (Literal::Negative(elsewhere), rest) = lemma.body.split_last()? else { return None };
-    let (mut reading, position) =
-        violation(&Lemma { body: rest.to_vec(), ..lemma.clone() }, run, true);
-    reading.formulas.extend(is_hypothesis.then_some(position?.less(now())));
-    reading.implying(name, happens(run, elsewhere))
-}
-
-/// Returns a proved claim as axioms.
-fn statement(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
-    let state = |(at, run): (usize, &Run<'_>)| {
-        let (name, other, always) =
-            (format!("claim.{number}.{at}"), runs.get(1 - at), Term::truth(true));
-        let lazy = |axiom| Some(Axiom { is_lazy: true, ..axiom });
-        match *claim {
-            Claim::Never(ref lemma) if lemma.spreads.is_some() => {
-                spreading(name, lemma, run, false)
-            }
-            Claim::Never(ref lemma) => {
-                violation(lemma, run, false).0.implying(name, Term::truth(false))
-            }
-            Claim::Ever(predicate) => {
-                let other = other?;
-                Some(Axiom {
-                    cost: 2,
-                    ..transfer(name, predicate, run, |atom, _| [always, happens(other, atom)])
-                })
-            }
-            Claim::Late(predicate) => {
-                let other = other?;
-                lazy(transfer(name, predicate, run, |atom, time| {
-                    [late().at_most(time.clone().plus(1)), other.holds(atom, time)]
-                }))
-            }
-            Claim::Stays(predicate) => {
-                lazy(transfer(name, predicate, run, |atom, _| [always, run.holds(atom, &late())]))
-            }
-            Claim::Snapshots(..) | Claim::Complete(_) => None,
-        }
-    };
-    runs.iter().enumerate().filter_map(state).collect()
-}
-
-/// Returns the axioms that a claim has no counterexample before `now`.
-fn hypothesis(claim: &Claim, number: usize, runs: &[Run<'_>]) -> Vec<Axiom> {
-    let name = format!("hypothesis.{number}");
-    match (claim, runs) {
-        (Claim::Never(lemma), [run]) => {
-            if lemma.spreads.is_some() {
-                return Vec::from_iter(spreading(name, lemma, run, true));
-            }
-            let (reading, position) = violation(lemma, run, true);
-            position
-                .and_then(|position| reading.implying(name, now().at_most(position)))
-                .into_iter()
-                .collect()
-        }
-        (Claim::Ever(predicate), [one, other]) => {
-            let both = |atom: &Atom, time: &Term| {
-                [position(one, atom, time).less(now()), happens(other, atom)]
-            };
-            vec![Axiom { cost: 2, ..transfer(name, *predicate, one, both) }]
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// Returns axioms that describe a counterexample to a claim. If the claim is proved by induction,
-/// it is at `now`.
-fn counterexample(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
-    let (run, other, time) = (&runs[0], &runs[runs.len() - 1], integer("Time_"));
-    let (rules, mut axioms) = (run.setting.rules, Vec::new());
-    let general = |predicate: usize| rules.general(predicate, "X_");
-    let is_late = |atom: &Atom| [&run, &other].map(|run| run.is_step(&atom.arguments[0], &late()));
-    let formulas = match *claim {
-        Claim::Never(ref lemma) => {
-            let (reading, position) = violation(lemma, run, true);
-            reading
-                .formulas
-                .into_iter()
-                .chain(position.map(|position| position.equals(now())))
-                .collect()
-        }
-        Claim::Snapshots(kind, predicate) => snapshot(run, kind, &general(predicate), &mut axioms),
-        Claim::Ever(predicate) => {
-            let atom = general(predicate);
-            vec![
-                run.holds(&atom, &time).asked(0),
-                other.ever(&atom).negated(),
-                position(run, &atom, &time).equals(now()),
-            ]
-        }
-        Claim::Late(predicate) => {
-            let atom = general(predicate);
-            [run.holds(&atom, &late()).asked(0), other.holds(&atom, &late()).negated()]
-                .into_iter()
-                .chain(is_late(&atom))
-                .collect()
-        }
-        Claim::Stays(predicate) => {
-            let atom = general(predicate);
-            vec![run.holds(&atom, &time).asked(0), run.holds(&atom, &late()).negated()]
-        }
-        Claim::Complete(predicate) => {
-            let Role::Aggregate(_, members) = rules.predicates[predicate].role else {
-                return axioms;
-            };
-            let (early, mut missing, key) = (
-                general(members),
-                rules.general(members, "Y_"),
-                rules.predicates[predicate].sorts.len() - 1,
-            );
-            missing.arguments[..key].clone_from_slice(&early.arguments[..key]);
-            vec![
-                run.holds(&early, &time).asked(0),
-                run.holds(&missing, &late()).asked(0),
-                run.holds(&missing, &time).negated(),
-            ]
-        }
-    };
-    axioms
-        .push(Axiom::fact("counterexample", Reading { formulas, triggers: Vec::new() }.matched()));
-    axioms.into_iter().map(|axiom| axiom.because(Source::Goal, "")).collect()
-}
-
-/// Returns the formulas by which the snapshot at `now` contradicts a property, and adds the axioms
-/// about this snapshot.
-fn snapshot(run: &Run<'_>, kind: PropertyKind, atom: &Atom, axioms: &mut Vec<Axiom>) -> Vec<Term> {
-    let node = Term::variable("N_", run.setting.rules.node_sort());
-    let (is_node, cut) =
-        (run.global("node", [node.clone()]), run.global("cut", [node.clone(), now()]));
-    // A run that violates `finally` does so in infinitely many snapshots.
-    let first = if kind == PropertyKind::Never { Term::integer(0) } else { late() };
-    for (name, trigger, cost) in [
-        ("snapshots-have-steps", &cut, 0),
-        ("snapshots-have-all-nodes", &is_node, if kind.is_eventual() { 0 } else { 4 }),
-    ] {
-        let axiom = Axiom::new(
-            name,
-            vec![Trigger::Present(trigger.clone())],
-            is_node.clone(),
-            first.clone().at_most(cut.clone()),
-        );
-        axioms.push(Axiom { cost, ..axiom });
-    }
-    let mut reading = Reading::default();
-    run.read(
-        &[Literal::Positive(atom.clone())],
-        (Time::Global, &now(), &now()),
-        &|_| 0,
-        &mut reading,
-    );
-    let exists = [run.global("moment", [now()]), is_node];
-    if kind == PropertyKind::Finally {
-        axioms.extend(reading.implying("snapshot-has-no-fact".to_string(), Term::truth(false)));
-        return exists.to_vec();
-    }
-    reading.formulas.into_iter().chain(exists.into_iter().take(1)).collect()
 }

@@ -1,32 +1,87 @@
-//! Proves properties and confluence for every network and every input that the assumptions allow.
+//! Dedalus rules as formulas: proofs for all instances of a program, and cases of symbolic inputs.
 //!
-//! **Method.** Axioms state what is true of a whole run: each fact has a cause, each true body has
-//! its head, and each message was sent earlier (`theories/runs.smt2`). Each real run is a model of
-//! them. So if they contradict a violation, no run has one ([`crate::smt::instantiation`]). Leaving
-//! out axioms is always sound, and only a refutation counts.
+//! A search explores one *instance*, which is one network with its input facts. This crate reasons
+//! about many at once:
 //!
-//! | File | Part |
+//! - [`prove`] shows properties and confluence for every network and every input that the
+//!   assumptions of a program allow.
+//! - [`path_conditions`] splits the values of symbolic inputs into cases, so that a search of one
+//!   instance covers a whole case.
+//! - [`lattice_laws`] proves that a declared join is associative, commutative and idempotent.
+//!
+//! Only [`smt`] calls a solver. No proof rests on a search or on a simulated run, so proofs and
+//! searches can check each other. Nor may a proof rest on the network and the facts that the file
+//! happens to have, which `clippy.toml` enforces.
+//!
+//! # How a proof works
+//!
+//! Axioms state what is true of a whole run: each fact has a cause, each true body has its head,
+//! and each message was sent before it arrived (`theories/runs.smt2`). Every real run is a model of
+//! them, so if they contradict a violation, then no run has one. Only such a *refutation* counts as
+//! a result, which is why leaving out axioms is always sound.
+//!
+//! | Module | What it does |
 //! |---|---|
-//! | `translate`, `rules`, `sorts` | the program as predicates and clauses |
-//! | [`obstacle`] | the goals and rules that the prover cannot handle |
-//! | `axioms` | the axioms about one run |
-//! | `snapshots` | the steps in which observers read a relation |
-//! | `claims`, `parts` | what is to be proved, and the queries for it |
-//! | `safety` | `never` and lemmas, by induction on the position in the run |
-//! | `confluence` | two runs agree, relation by relation |
-//! | `guess`, `samples`, [`instances`] | lemmas that no simulated run refutes. Runs only discard guesses. |
-//! | `encoding`, `system` | a few steps as static clauses, and the program as a transition system |
-//! | `induction`, `generalize`, `cubes` | inductive invariants over states, read off counterexamples |
-//! | `commute` | convergence and confluence from updates that commute |
-//! | `story`, `report` | why a proof fails, and what it rests on |
-//! | [`certificate`] | the queries of a proof, and the check that they are about a program |
-//! | [`audit`] | the check of a finished proof against real runs |
+//! | [`obstacle`] | Says which goals and rules the prover cannot handle. |
+//! | [`translate`] | Turns the program into predicates with sorts, and clauses. |
+//! | [`theory`], [`axioms`] | State the axioms about one run of these clauses. |
+//! | [`claims`] | Tracks what is proved so far, and builds the queries for the rest. |
+//! | [`axioms::safety`] | Proves `never` and lemmas, by induction on the position in the run. |
+//! | [`axioms::confluence`] | Proves `finally`, and that two runs agree, relation by relation. |
+//! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
+//! | [`induction`] | Finds inductive invariants of the program as a transition system. |
+//! | [`commutativity`] | Proves convergence and confluence from updates that commute. |
+//! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
+//! | [`smt`] | Represents formulas, instantiates quantifiers, and calls Z3 or cvc5. |
+//! | [`report`], [`counterexample`] | Say what a proof rests on, or why it failed. |
+//! | [`certificate`] | Writes the queries of a proof, and checks that they are about a program. |
+//! | [`audit`] | Tests what a finished proof took for granted against real runs. |
 //!
-//! **Faults.** The axioms for `never` do not say that messages arrive or that nodes go on. So such
-//! a proof covers lost messages and crashes. It covers duplications unless it uses the one axiom
-//! against them, and restarts if the program has them. The axioms about fair runs allow no faults,
-//! whereas `commute` says which ones it covers. `drift` and `timely` only remove runs, and are not
-//! used. `fifo` is used by `system` and `commute` alone.
+//! # Faults
+//!
+//! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
+//! covers lost messages and crashes. It covers duplications unless it uses the one axiom against
+//! them, and restarts if the program has them. The axioms about fair runs allow no faults, whereas
+//! [`commutativity`] says which ones it covers. `drift` and `timely` only remove runs, and are not
+//! used. Only [`induction`] and [`commutativity`] use `fifo`.
+//!
+//! # Example
+//!
+//! On any network, a node gets answers only from those that it has asked:
+//!
+//! ```
+//! use dedalus::program::resolve::{Options, resolve};
+//! use dedalus::syntax::load::{Input, load};
+//! use prover::obstacle::{Obstacle, obstacle};
+//! use prover::{Finding, Limits, Task, prove};
+//! use semantics::budget::Budget;
+//!
+//! let text = "
+//!     nodes a, b; never unasked; keep asked;
+//!     start(#a, b)@1;
+//!     asked(#N, P) :- start(#N, P);
+//!     ping(#P, N)@async :- start(#N, P);
+//!     pong(#N, P)@async :- ping(#P, N);
+//!     unasked(P) :- pong(P), notin asked(P);";
+//! let loaded = load(&[Input::Text { name: "ping.ded".into(), text: text.into() }]);
+//! let (program, _) = resolve(&loaded.sources, &loaded.trees, &Options::default());
+//! let program = program.expect("the program has no errors");
+//! let analysis = analysis::analyse(&program);
+//!
+//! let task = Task {
+//!     program: &program,
+//!     analysis: &analysis,
+//!     properties: &[0],
+//!     outcome: false,
+//!     theory: prover::theory::RUNS,
+//! };
+//! let report = prove(task, Limits::FIRST, &Budget::default());
+//! let is_proved = matches!(report.properties[..], [(0, Finding::Proved(_))]);
+//!
+//! // Without the feature `z3`, nothing is proved.
+//! let has_solver = obstacle(task, Some(0)) != Some(Obstacle::NoSolver);
+//! assert_eq!(is_proved, has_solver);
+//! ```
 
 pub mod audit;
 mod axioms;
@@ -45,18 +100,22 @@ pub mod theory;
 mod translate;
 
 pub use counterexample::{Line, Story};
-pub use report::{Coverage, Proof};
+pub use report::{Coverage, Finding, Findings, Proof};
 pub use translate::rules::Assumption;
 
 use crate::smt::ground::{IS_AVAILABLE, afresh};
 use crate::smt::terms::Theory;
 use analysis::theorem::Known;
 use analysis::{Analysis, Theorem};
-use claims::Prover;
-use dedalus::program::{Feature, Program, RelationId};
+use axioms::confluence::Agreement;
+use claims::{ClaimIndex, Prover};
+use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
 
-/// The theorem that answers name.
+/// The work for [`explain`], which only adds detail to an answer that is already known.
+const EXPLANATION_WORK: u64 = 3_000_000;
+
+/// The theorem that an answer cites for the goals that [`prove`] has proved.
 pub const THEOREM: Theorem = Theorem {
     name: "run-axioms",
     known: Known::Meaning,
@@ -77,19 +136,24 @@ pub fn supports(feature: Feature) -> bool {
 
 /// Returns whether the axioms about fair runs are true of a program, and say something about it.
 pub fn covers_fair_runs(program: &Program) -> bool {
+    // This also excludes `must` rules, which have no limit.
     let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
-    // A `must` rule has no limit. With infinitely many states, `timely` can remove all fair runs.
+    // With infinitely many states, `timely` can remove all fair runs.
     inputs_end && !program.faults.allow_any() && !program.environment.timely
 }
 
-/// The limits of an attempt. About two million units of work take a second.
+/// The limits and options of an *attempt*, which is one call of [`prove`].
+///
+/// Work is counted instead of timed, so that results are deterministic. About two million units
+/// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ProofLimits
 pub struct Limits {
-    /// The maximum work in all, apart from that for the rule of commuting updates.
+    /// The maximum total work, not counting proofs from updates that commute.
     pub work: u64,
-    /// The maximum work for that rule.
+    /// The maximum work for proofs from updates that commute.
     pub commuting: u64,
-    /// The maximum work for one query about a goal. Other queries get a part of it.
+    /// The maximum work for one query about a goal. Other queries get a fraction of it.
     pub query: u64,
     /// Whether to guess lemmas and invariants.
     pub guesses: bool,
@@ -100,6 +164,7 @@ pub struct Limits {
     pub certifies: bool,
     /// An obligation of commuting updates that a test leaves out, to show that it is needed.
     /// Release builds ignore this.
+    // RENAME: skipped_obligation
     pub without: Option<&'static str>,
 }
 
@@ -129,12 +194,14 @@ impl Limits {
 
 /// What to prove.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ProofTask
 pub struct Task<'t> {
     /// The program. Its instance must satisfy its assumptions.
     pub program: &'t Program,
     /// The analysis of its rules.
     pub analysis: &'t Analysis,
-    /// The indices of properties. Its other properties and its lemmas may be proved on the way.
+    /// The properties to prove, as indices into [`Program::properties`]. Other properties and
+    /// lemmas may be proved along the way.
     pub properties: &'t [usize],
     /// Whether to prove confluence.
     pub outcome: bool,
@@ -142,124 +209,68 @@ pub struct Task<'t> {
     pub theory: &'t str,
 }
 
-/// The result for one goal.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Finding {
-    /// The goal holds.
-    Proved(Proof),
-    /// There is no proof. The story says how the goal could fail, as far as the solver can tell.
-    Open(Option<Story>),
-}
-
-impl Finding {
-    /// Returns the proof, if there is one.
-    pub fn proof(&self) -> Option<&Proof> {
-        if let Finding::Proved(proof) = self { Some(proof) } else { None }
-    }
-}
-
-impl Findings {
-    /// Returns whether confluence is the only goal, and is proved without any assumption.
-    pub fn is_unconditional(&self) -> bool {
-        self.properties.is_empty()
-            && self
-                .of(None)
-                .and_then(Finding::proof)
-                .is_some_and(|proof| proof.assumptions.is_empty())
-    }
-
-    /// Removes the proofs, and keeps what was found out about the other goals.
-    pub fn withdraw_proofs(&mut self) {
-        self.properties.retain(|(_, finding)| finding.proof().is_none());
-        self.outcome.take_if(|finding| finding.proof().is_some());
-        self.hints.clear();
-        self.certificate.clear();
-    }
-
-    /// Returns the result for a property, or with `None` for confluence.
-    pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
-        property.map_or(self.outcome.as_ref(), |index| {
-            Some(&self.properties.iter().find(|found| found.0 == index)?.1)
-        })
-    }
-}
-
-/// The result of an attempt.
-#[derive(Debug, Clone, Default)]
-pub struct Findings {
-    /// The result for each property of the task, with its index. After a timeout or an interrupt,
-    /// some may be missing.
-    pub properties: Vec<(usize, Finding)>,
-    /// The result for each of [`dedalus::program::Premises::hints`]. The story of a false one says
-    /// that it is reached.
-    pub hints: Vec<Finding>,
-    /// The result for confluence, if the task asks for it.
-    pub outcome: Option<Finding>,
-    /// Without a proof of confluence: the first relation on which runs may differ.
-    pub differing: Option<RelationId>,
-    /// The scripts in SMT-LIB that show all proved goals, with [`Limits::certifies`]. In their
-    /// comments, `@2:17` stands for the rule at offset 17 of file 2.
-    pub certificate: String,
-    /// The number of queries.
-    pub queries: u64,
-    /// The work that they took.
-    pub work: u64,
-}
-
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
 /// a model.
 fn is_provable(task: Task<'_>) -> bool {
-    obstacle::of_program(task).is_none()
+    obstacle::program_obstacle(task).is_none()
 }
 
 /// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime
 /// error.
+///
+/// The result is empty if this build has no solver, or if the program as a whole has an
+/// [obstacle](obstacle::Obstacle).
 pub fn prove(task: Task<'_>, limits: Limits, budget: &Budget) -> Findings {
-    let program = task.program;
     if !IS_AVAILABLE || !is_provable(task) {
         return Findings::default();
     }
     afresh(|| {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, limits, budget);
-        let hints = (0..prover.entries.len()).filter(|&claim| prover.entries[claim].hint.is_some());
-        let goals: Vec<usize> = task
-            .properties
-            .iter()
-            .filter_map(|&index| prover.claim_of(index))
-            .chain(hints)
-            .collect();
+        let goals: Vec<ClaimIndex> = prover.property_claims().chain(prover.hint_claims()).collect();
+
         prover.prove_safety(&goals);
-        let outcome = task.outcome && covers_fair_runs(program);
-        let mut agreement = prover.prove_fair(&goals, outcome);
-        let is_open = |prover: &Prover<'_>| {
-            goals.iter().any(|&goal| !prover.is_proved(goal) && !prover.converges_in_place(goal))
-        };
-        if limits.guesses && (is_open(&prover) || matches!(agreement, Some(Err(_)))) {
-            prover.guess(&goals, matches!(agreement, Some(Err(_))));
-            agreement = prover.prove_fair(&goals, outcome);
+        let mut agreement = prover.prove_fair(&goals);
+
+        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
+        let needs_lemmas =
+            |&goal: &ClaimIndex| !prover.is_proved(goal) && !prover.converges_in_place(goal);
+        if limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
+            tracing::info!(
+                work = prover.work,
+                is_confluence_open,
+                "guessing lemmas, because the stated ones leave goals open"
+            );
+            prover.prove_with_guesses(&goals, is_confluence_open);
+            agreement = prover.prove_fair(&goals);
         }
-        prover.findings(agreement)
+        prover.into_report(agreement)
     })
 }
 
-/// Explains a refutation of confluence or convergence by a state and some updates that do not
-/// commute. It is returned only if a simulated run reaches it, because the first obligation to fail
-/// need not be the reason.
+/// Explains why confluence or convergence fails, by a state and some updates that do not commute.
+///
+/// Returns `None` unless a simulated run reaches this state, because the first proof obligation to
+/// fail need not be the real reason.
 pub fn explain(task: Task<'_>, budget: &Budget) -> Option<Story> {
-    (IS_AVAILABLE && (task.outcome || !task.properties.is_empty()) && is_provable(task))
-        .then_some(())?;
+    let has_goals = task.outcome || !task.properties.is_empty();
+    if !IS_AVAILABLE || !has_goals || !is_provable(task) {
+        return None;
+    }
     afresh(|| {
         let theory = Theory::read(task.theory);
-        let mut prover =
-            Prover::new(task, &theory, Limits { work: 3_000_000, ..Limits::FIRST }, budget);
-        let mut claims: Vec<usize> =
-            task.properties.iter().filter_map(|&index| prover.claim_of(index)).collect();
-        claims.extend(task.outcome.then(|| prover.output_claims()).into_iter().flatten());
-        let claim = claims
-            .into_iter()
-            .find(|&claim| prover.entries[claim].claim.is_fair() && prover.is_in_place(claim))?;
+        let limits = Limits { work: EXPLANATION_WORK, ..Limits::FIRST };
+        let mut prover = Prover::new(task, &theory, limits, budget);
+
+        let mut claims: Vec<ClaimIndex> = prover.property_claims().collect();
+        if task.outcome {
+            claims.extend(prover.output_claims());
+        }
+        let claim = claims.into_iter().find(|&claim| {
+            prover.is_about_fair_runs(claim) && prover.depends_on_mutable_state(claim)
+        })?;
+
         prover.prove_commuting(claim, Limits::FIRST.query);
-        prover.entries[claim].story.take().filter(|story| story.is_reached == Some(true))
+        prover.entries[claim].story.take().filter(|candidate| candidate.is_reached == Some(true))
     })
 }

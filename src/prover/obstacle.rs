@@ -2,7 +2,7 @@
 //! starts.
 
 use crate::smt::ground::IS_AVAILABLE;
-use crate::translate::rules::Structure;
+use crate::translate::rules::{Literal, Structure, predicate_of};
 use crate::translate::translate;
 use crate::{Task, covers_fair_runs};
 use analysis::infinite::Extent;
@@ -14,11 +14,13 @@ use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::assumptions::broken;
 
-/// No proof is tried for a program with more rules and facts of derived relations.
+/// The size of the largest program that the prover accepts, in rules plus facts of derived
+/// relations.
 pub const MAX_CLAUSES: usize = 600;
 
 /// Why no attempt can prove a goal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: ProofObstacle
 pub enum Obstacle {
     /// This build does not include Z3.
     NoSolver,
@@ -41,9 +43,10 @@ pub enum Obstacle {
     LivenessWithCrashes,
 }
 
-/// Why an item of a program has no translation.
+/// Why a rule, a fact or an assumption has no translation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 #[expect(missing_docs, reason = "the message of each variant describes it")]
+// RENAME: TranslationError
 pub enum Unsupported {
     #[error("it relies on a law of a declared join or function that was only tested")]
     UnprovedLaw,
@@ -61,11 +64,12 @@ pub enum Unsupported {
     FactOfObserver,
 }
 
-/// An item that the translation leaves out.
+/// A rule, a fact or an assumption that the translation leaves out.
 ///
 /// This is sound, because the axioms then allow more runs: the head of a rule or a fact may have
 /// any facts at any time, and an assumption excludes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: UntranslatedItem
 pub struct Untranslated {
     /// The position of the item.
     pub span: Span,
@@ -75,24 +79,25 @@ pub struct Untranslated {
     pub relation: Option<RelationId>,
 }
 
-/// Returns what rules out a proof of the property with this index, or with `None` of confluence.
+/// Returns what rules out a proof of the property with this index. `None` stands for confluence.
 pub fn obstacle(task: Task<'_>, property: Option<usize>) -> Option<Obstacle> {
     if !IS_AVAILABLE {
         return Some(Obstacle::NoSolver);
     }
-    of_program(task).or_else(|| of_goal(task.program, property))
+    program_obstacle(task).or_else(|| goal_obstacle(task.program, property))
 }
 
 /// Returns why the axioms say nothing reliable about a program, whatever the goal is.
-pub(crate) fn of_program(task: Task<'_>) -> Option<Obstacle> {
+pub(crate) fn program_obstacle(task: Task<'_>) -> Option<Obstacle> {
     let program = task.program;
     #[expect(
         clippy::disallowed_fields,
         reason = "only the instance shows that the assumptions have a model"
     )]
     let lacks_instance = program.nodes.is_empty() && !program.premises.assumptions.is_empty();
+    let clause_count = program.rules.len() + program.observers.len() + program.premises.facts.len();
 
-    if program.rules.len() + program.observers.len() + program.premises.facts.len() > MAX_CLAUSES {
+    if clause_count > MAX_CLAUSES {
         Some(Obstacle::TooLarge)
     } else if lacks_instance || broken(program).is_some() {
         Some(Obstacle::NoInstance)
@@ -103,7 +108,7 @@ pub(crate) fn of_program(task: Task<'_>) -> Option<Obstacle> {
     }
 }
 
-fn of_goal(program: &Program, property: Option<usize>) -> Option<Obstacle> {
+fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<Obstacle> {
     if covers_fair_runs(program) {
         return None;
     }
@@ -116,15 +121,18 @@ fn of_goal(program: &Program, property: Option<usize>) -> Option<Obstacle> {
     }
 
     let is_needed = program.cone_of_influence([property.relation].into_iter());
+    let reads_history =
+        program.environment.history.iter().any(|&history| is_needed[predicate_of(history)]);
     if program.has(Feature::Crashes) {
         Some(Obstacle::LivenessWithCrashes)
-    } else if program.environment.history.iter().any(|history| is_needed[history.0 as usize]) {
+    } else if reads_history {
         Some(Obstacle::HistoryWithoutFairness)
     } else {
         None
     }
 }
 
+/// Finds a rule that may derive infinitely many facts at once, such as `n(X + 1) :- n(X)`.
 fn endless_rule(Task { program, analysis, .. }: Task<'_>) -> Option<Span> {
     if let Some(counter) =
         analysis.counters.iter().find(|counter| counter.extent == Extent::OneStep)
@@ -162,20 +170,22 @@ pub fn untranslated(task: Task<'_>) -> Vec<Untranslated> {
     let program = task.program;
     let rules = translate(program);
 
-    let mut wanted: Vec<RelationId> =
+    let mut goals: Vec<RelationId> =
         task.properties.iter().map(|&index| program.properties[index].relation).collect();
     if task.outcome {
-        wanted.extend(&program.outputs);
+        goals.extend(&program.outputs);
     }
-    let lemmas = rules.lemmas.iter().filter(|(lemma, _)| wanted.contains(lemma));
-    let read_by_lemmas =
-        lemmas.flat_map(|(_, body)| body).filter_map(|literal| Some(literal.atom()?.predicate));
-    let cone = Structure::of(&rules)
-        .cone(wanted.iter().map(|relation| relation.0 as usize).chain(read_by_lemmas));
+    let mut roots: Vec<_> = goals.iter().copied().map(predicate_of).collect();
+    for (lemma, body) in &rules.lemmas {
+        if goals.contains(lemma) {
+            roots.extend(body.iter().filter_map(Literal::predicate));
+        }
+    }
+    let cone = Structure::of(&rules).cone(roots);
 
     let mut items = rules.untranslated.clone();
     items.retain(|item| {
-        item.relation.is_none_or(|relation| cone.contains(&rules.written(relation.0 as usize)))
+        item.relation.is_none_or(|relation| cone.contains(&rules.written(predicate_of(relation))))
     });
     items.sort();
     items.dedup_by_key(|item| item.span);

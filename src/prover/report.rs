@@ -1,16 +1,109 @@
-//! Says what each proof rests on.
+//! The result of an attempt: for each goal, what its proof rests on, or how it might fail.
+//!
+//! An answer must name the assumptions that a proof uses, and the faults that it covers. Both
+//! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
 use crate::axioms::confluence::Agreement;
-use crate::claims::{Claim, Evidence, Lemma, Prover};
-use crate::induction::cubes;
+use crate::claims::{Claim, ClaimIndex, Evidence, Lemma, Prover, used_claims};
+use crate::counterexample::{self, Story};
+use crate::induction::{Outline, cubes};
 use crate::smt::terms::Source;
-use crate::translate::rules::{Assumption, Statement};
-use crate::{Finding, Findings, counterexample};
+use crate::translate::rules::{Assumption, Literal, PredicateIndex, Statement, predicate_of};
+use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
 use std::collections::BTreeSet;
 
+/// The result of an attempt.
+#[derive(Debug, Clone, Default)]
+// RENAME: ProverReport
+pub struct Findings {
+    /// The result for each property of the task, with its index. `reachable` properties have none,
+    /// and after a timeout or an interrupt, others may be missing too.
+    pub properties: Vec<(usize, Finding)>,
+    /// The result for each of [`dedalus::program::Premises::hints`], if the attempt has judged
+    /// them. A false hint is open, with a counterexample that [is reached](Story::is_reached).
+    pub hints: Vec<Finding>,
+    /// The result for confluence, if the task asks for it.
+    pub outcome: Option<Finding>,
+    /// Without a proof of confluence: the first relation on which runs may differ.
+    pub differing: Option<RelationId>,
+    /// With [`crate::Limits::certifies`], the SMT-LIB scripts for all proved goals. In their
+    /// comments, `@2:17` stands for the rule at offset 17 of file 2.
+    pub certificate: String,
+    /// The number of queries.
+    pub queries: u64,
+    /// The work that the attempt took, in the units of [`crate::Limits`].
+    pub work: u64,
+}
+
+impl Findings {
+    /// Returns the result for the property with this index. `None` stands for confluence.
+    // RENAME: status_of
+    pub fn of(&self, property: Option<usize>) -> Option<&Finding> {
+        let Some(property) = property else { return self.outcome.as_ref() };
+        self.properties.iter().find(|(index, _)| *index == property).map(|(_, status)| status)
+    }
+
+    fn confluence_proof(&self) -> Option<&Proof> {
+        self.outcome.as_ref()?.proof()
+    }
+
+    /// Returns whether confluence is the only goal, and is proved without any assumption.
+    pub fn is_unconditional(&self) -> bool {
+        self.properties.is_empty()
+            && self.confluence_proof().is_some_and(|proof| proof.assumptions.is_empty())
+    }
+
+    /// Removes the proofs, and keeps what was found out about the other goals.
+    pub fn withdraw_proofs(&mut self) {
+        self.retain_goals(|status| status.proof().is_none());
+        self.hints.clear();
+        self.certificate.clear();
+    }
+
+    fn retain_goals(&mut self, keep: impl Fn(&Finding) -> bool) {
+        self.properties.retain(|(_, status)| keep(status));
+        self.outcome.take_if(|status| !keep(status));
+    }
+
+    fn has_open_goal(&self) -> bool {
+        let properties = self.properties.iter().map(|(_, status)| status);
+        properties.chain(&self.outcome).any(|status| status.proof().is_none())
+    }
+}
+
+/// The result for one goal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ProofStatus
+pub enum Finding {
+    /// The goal holds.
+    Proved(Proof),
+    /// There is no proof. The candidate counterexample, if any, says how the goal might fail.
+    Open(Option<Story>),
+}
+
+impl Finding {
+    /// Returns the proof, if there is one.
+    pub fn proof(&self) -> Option<&Proof> {
+        if let Finding::Proved(proof) = self { Some(proof) } else { None }
+    }
+
+    /// Whether this is worth showing although the attempt was cut short. The model that the solver
+    /// happened to have at that time is not, unless it is a counterexample to an obligation.
+    fn survives_interruption(&self) -> bool {
+        match self {
+            Finding::Proved(_) => true,
+            Finding::Open(Some(candidate)) => {
+                candidate.obligation.is_some() && !candidate.lines.is_empty()
+            }
+            Finding::Open(None) => false,
+        }
+    }
+}
+
 /// The faults under which a proved property also holds, in any number.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: FaultCoverage
 pub struct Coverage {
     /// Messages are lost.
     pub omissions: bool,
@@ -24,6 +117,7 @@ pub struct Coverage {
 
 /// What a proof rests on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+// RENAME: ProofBasis
 pub struct Proof {
     /// The assumptions that it uses.
     pub assumptions: BTreeSet<Assumption>,
@@ -31,7 +125,7 @@ pub struct Proof {
     pub properties: Vec<usize>,
     /// The lemmas that were guessed for it, each as `never` and a body.
     pub lemmas: Vec<String>,
-    /// The parts of its invariant over states, each as `never` and a body.
+    /// The guessed conjuncts of its inductive invariant, each as `never` and a body.
     pub invariants: Vec<String>,
     /// Why it follows from commuting updates, in words.
     pub reasons: Vec<String>,
@@ -41,152 +135,213 @@ pub struct Proof {
     pub coverage: Coverage,
 }
 
+/// What a [`Proof`] is for.
+#[derive(Clone, Copy)]
+enum ProvedGoal<'c> {
+    Property(ClaimIndex),
+    /// Confluence, which follows from these claims.
+    Confluence(&'c [ClaimIndex]),
+}
+
+/// Everything that a proof uses.
+struct Support {
+    /// This includes the claims of the goal itself.
+    claims: BTreeSet<ClaimIndex>,
+    /// The sources of the axioms in the refutations for these claims.
+    sources: BTreeSet<Source>,
+    /// The predicates on which the goal and these claims depend.
+    cone: BTreeSet<PredicateIndex>,
+}
+
 impl Prover<'_> {
-    /// Returns a claim in words.
-    pub fn describe(&self, claim: usize) -> String {
-        let (entry, program) = (&self.entries[claim], self.task.program);
-        let name = |at: usize| &self.rules.predicates[at].name;
-        match (
-            entry.property,
-            entry.guess.as_ref().or(entry.hint.map(|at| &self.rules.hints[at])),
-            &entry.claim,
-        ) {
-            (Some(index), ..) => program.show_property(&program.properties[index]),
-            (_, Some(cube), _) => {
-                format!("never {}", cubes::show(cube, program, &self.rules))
-            }
-            (_, _, Claim::Ever(at)) => {
-                format!("all runs have the same facts of `{}` at some time", name(*at))
-            }
-            (_, _, Claim::Late(at)) => {
-                format!("all runs have the same facts of `{}` in late steps", name(*at))
-            }
-            (_, _, Claim::Stays(at)) => format!("each fact of `{}` holds in late steps", name(*at)),
-            (_, _, Claim::Complete(at)) => {
-                format!("a group of `{}` is complete once it has a member", name(*at))
-            }
-            (_, _, Claim::Never(Lemma { spreads: Some((at, _)), .. })) => {
-                format!("each fact of `{}` reaches all replicas", name(*at))
-            }
-            (_, _, Claim::Never(_) | Claim::Snapshots(..)) => {
-                "the body of a property has no match, even at different times".to_string()
-            }
+    /// Ends the attempt. `agreement` is its result for confluence, if it has tried that.
+    pub fn into_report(mut self, agreement: Option<Agreement>) -> Findings {
+        let mut report = Findings::default();
+        let mut used = BTreeSet::new();
+        for &property in self.task.properties {
+            let Some(claim) = self.claim_of(property) else { continue };
+            let status = if self.is_proved(claim) {
+                Finding::Proved(self.summarize_proof(ProvedGoal::Property(claim), &mut used))
+            } else {
+                Finding::Open(self.candidate_counterexample(claim))
+            };
+            report.properties.push((property, status));
         }
+
+        match agreement {
+            Some(Agreement::Proved(claims)) => {
+                let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
+                report.outcome = Some(Finding::Proved(proof));
+            }
+            Some(Agreement::Open(predicate)) => {
+                let claim = self.claim_explaining_difference(predicate);
+                let candidate = claim.and_then(|claim| self.candidate_counterexample(claim));
+                report.outcome = Some(Finding::Open(candidate));
+                report.differing = self.rules.predicates[predicate].relation;
+            }
+            None => {}
+        }
+
+        // An attempt that leaves a goal open is followed by one with guesses.
+        let is_last_attempt = self.limits.guesses || !report.has_open_goal();
+        if self.limits.certifies && self.limits.simulates && is_last_attempt {
+            report.hints = self.judge_hints();
+        }
+        if self.budget.check().is_err() {
+            report.retain_goals(Finding::survives_interruption);
+        }
+
+        // Confluence needs no claim at all if the outputs are deterministic.
+        let has_proof = !used.is_empty() || report.confluence_proof().is_some();
+        if self.limits.certifies && has_proof {
+            report.certificate = self.certificate(&used);
+        }
+        tracing::debug!(
+            claims = self.entries.len(),
+            proved = self.proved_claims().count(),
+            queries = self.queries,
+            work = self.work,
+            "finished a proof attempt"
+        );
+        Findings { queries: self.queries, work: self.work, ..report }
     }
 
-    /// Returns some claims and all that their proofs use, and the sources of the axioms in these
-    /// proofs.
-    fn support(&mut self, claims: &[usize]) -> (BTreeSet<usize>, BTreeSet<Source>) {
-        let (mut open, mut used, mut sources) = (claims.to_vec(), BTreeSet::new(), BTreeSet::new());
-        while let Some(claim) = open.pop() {
+    /// Returns how an open claim might fail, as far as the solver could tell.
+    fn candidate_counterexample(&self, claim: ClaimIndex) -> Option<Story> {
+        let entry = &self.entries[claim];
+        if let Some(candidate) = &entry.story {
+            return Some(candidate.clone());
+        }
+        // While a prerequisite is open, it is tried in place of the claim.
+        let open_prerequisite =
+            entry.prerequisites.iter().copied().find(|&lemma| !self.is_proved(lemma));
+        let model = self.entries[open_prerequisite.unwrap_or(claim)].last_query.model.as_ref()?;
+        Some(counterexample::from_run(self.task.program, &self.rules, model))
+    }
+
+    /// Returns what the proof of a goal rests on, and adds the claims of its support to `used`.
+    fn summarize_proof(&mut self, goal: ProvedGoal<'_>, used: &mut BTreeSet<ClaimIndex>) -> Proof {
+        let support = self.collect_support(goal);
+        used.extend(&support.claims);
+        let assumptions = self.used_assumptions(goal, &support);
+        let coverage = self.covered_faults(goal, &support, &assumptions);
+        let mut proof = Proof { assumptions, coverage, ..Proof::default() };
+
+        for &claim in &support.claims {
+            let entry = &self.entries[claim];
+            let is_goal = matches!(goal, ProvedGoal::Property(property) if property == claim);
+            if !is_goal {
+                proof.properties.extend(entry.property);
+            }
+            if entry.guess.is_some() {
+                proof.lemmas.push(self.describe(claim));
+            }
+            proof.reasons.extend(entry.reason.clone());
+            if let Some(Evidence::Steps(outline, _)) = &entry.evidence {
+                proof.invariants.extend(self.describe_guessed_invariants(claim, outline));
+            }
+            if let Claim::Ever(predicate) | Claim::Late(predicate) = entry.claim {
+                proof.agreed.extend(self.rules.predicates[predicate].relation);
+            }
+        }
+
+        // List the relations in the order of their dependencies.
+        proof.agreed.sort_by_key(|&id| (self.structure.component[predicate_of(id)], id));
+        proof.agreed.dedup();
+        proof
+    }
+
+    /// Follows the proof of a goal through all claims that it uses. For a certificate, their
+    /// refutations are first reduced to unsatisfiable cores.
+    fn collect_support(&mut self, goal: ProvedGoal<'_>) -> Support {
+        let mut worklist = match goal {
+            ProvedGoal::Property(claim) => vec![claim],
+            ProvedGoal::Confluence(claims) => claims.to_vec(),
+        };
+        let mut claims = BTreeSet::new();
+        let mut sources = BTreeSet::new();
+        while let Some(claim) = worklist.pop() {
+            if !claims.insert(claim) {
+                continue;
+            }
             match &mut self.entries[claim].evidence {
-                _ if !used.insert(claim) => {}
                 Some(Evidence::Query(refutation)) => {
-                    self.work += if self.limits.certifies {
-                        refutation.trim(self.limits.query, self.budget)
-                    } else {
-                        0
-                    };
-                    open.extend(Self::claims_in(refutation));
+                    if self.limits.certifies {
+                        self.work += refutation.trim(self.limits.query, self.budget);
+                    }
+                    worklist.extend(used_claims(refutation));
                     sources.extend(refutation.sources());
                 }
-                Some(Evidence::Argument(_, needs)) => open.extend(needs.iter()),
+                Some(Evidence::Argument { premises, .. }) => worklist.extend(premises.iter()),
                 Some(Evidence::Steps(outline, queries)) => {
-                    open.extend(&outline.needs);
+                    worklist.extend(&outline.needs);
                     sources.extend(queries.iter().flat_map(|(_, refutation)| refutation.sources()));
                 }
                 None => unreachable!("internal error: a proof uses a claim that has none"),
             }
         }
-        (used, sources)
+
+        let mut roots: Vec<PredicateIndex> =
+            claims.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).collect();
+        if let ProvedGoal::Confluence(_) = goal {
+            roots.extend(self.output_predicates());
+        }
+        Support { claims, sources, cone: self.structure.cone(roots) }
     }
 
-    fn proof(&mut self, claims: &[usize], is_fair: bool) -> (Proof, BTreeSet<usize>) {
-        let ((used, sources), program) = (self.support(claims), self.task.program);
-        let outputs =
-            program.outputs.iter().map(|output| output.0 as usize).filter(|_| {
-                is_fair && claims.iter().all(|&one| self.entries[one].property.is_none())
-            });
-        let cone = self.structure.cone(
-            used.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).chain(outputs),
-        );
-        let mut proof = Proof::default();
-        let mut read = cone.clone();
-        for (number, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
-            if sources.contains(&Source::Assumption(number)) {
-                proof.assumptions.insert(assumption.clone());
-                if let Statement::Never(body) = statement {
-                    read.extend(
-                        self.structure.cone(
-                            body.iter().filter_map(|literal| Some(literal.atom()?.predicate)),
-                        ),
-                    );
-                }
+    fn needs_fairness(&self, goal: ProvedGoal<'_>) -> bool {
+        match goal {
+            ProvedGoal::Property(claim) => self.is_about_fair_runs(claim),
+            ProvedGoal::Confluence(_) => true,
+        }
+    }
+
+    fn used_assumptions(&self, goal: ProvedGoal<'_>, support: &Support) -> BTreeSet<Assumption> {
+        let read = self.predicates_read_by(support);
+        let mut assumptions = BTreeSet::new();
+        for (index, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
+            // That a predicate is shared is built into its translation, so no axiom shows its use.
+            let is_built_in =
+                matches!(statement, Statement::Shared(shared) if read.contains(shared));
+            if is_built_in || support.sources.contains(&Source::Assumption(index)) {
+                assumptions.insert(assumption.clone());
             }
         }
-        for &claim in &used {
-            let entry = &self.entries[claim];
-            proof.properties.extend(entry.property.filter(|_| !claims.contains(&claim)));
-            proof.lemmas.extend(entry.guess.is_some().then(|| self.describe(claim)));
-            proof.reasons.extend(entry.reason.clone());
-            if let Some(Evidence::Steps(outline, _)) = &entry.evidence {
-                let known: Vec<_> = cubes::keys(program, &self.rules)
-                    .into_iter()
-                    .chain(self.forbidden_cube(claim))
-                    .chain(self.rules.hints.clone())
-                    .collect();
-                let guessed = outline
-                    .cubes
-                    .values()
-                    .filter(|cube| !known.contains(cube) && cubes::is_writable(cube, &self.rules));
-                proof.invariants.extend(
-                    guessed
-                        .map(|cube| format!("never {}", cubes::show(cube, program, &self.rules))),
-                );
-                proof.assumptions.extend(outline.is_ordered.then_some(Assumption::Fifo));
-                let tables =
-                    outline.cubes.values().flat_map(|cube| cube.atoms()).map(|((_, at), _)| *at);
-                read.extend(self.rules.needed(
-                    tables.chain(entry.claim.predicates()),
-                    &BTreeSet::new(),
-                    true,
-                ));
-            }
-            if let Claim::Ever(at) | Claim::Late(at) = entry.claim {
-                proof.agreed.extend(self.rules.predicates[at].relation);
+
+        for &claim in &support.claims {
+            if let Some(Evidence::Steps(outline, _)) = &self.entries[claim].evidence
+                && outline.is_ordered
+            {
+                assumptions.insert(Assumption::Fifo);
             }
         }
-        // These assumptions are part of the vocabulary.
-        for (assumption, statement) in &self.rules.assumptions {
-            if matches!(statement, Statement::Shared(at) if read.contains(at)) {
-                proof.assumptions.insert(assumption.clone());
+        if self.needs_fairness(goal) {
+            assumptions.extend(self.finite_inputs());
+        }
+        assumptions
+    }
+
+    /// Returns the predicates on which a proof's claims, assumptions and invariants depend.
+    fn predicates_read_by(&self, support: &Support) -> BTreeSet<PredicateIndex> {
+        let mut read = support.cone.clone();
+        for (index, (_, statement)) in self.rules.assumptions.iter().enumerate() {
+            if let Statement::Never(body) = statement
+                && support.sources.contains(&Source::Assumption(index))
+            {
+                read.extend(self.structure.cone(body.iter().filter_map(Literal::predicate)));
             }
         }
-        if is_fair {
-            proof.assumptions.extend(self.finite_inputs());
+
+        for entry in support.claims.iter().map(|&claim| &self.entries[claim]) {
+            let Some(Evidence::Steps(outline, _)) = &entry.evidence else { continue };
+            let mut roots = entry.claim.predicates();
+            for ((_, predicate), _) in outline.cubes.values().flat_map(Cube::atoms) {
+                roots.push(*predicate);
+            }
+            let follows_arrivals = true;
+            read.extend(self.rules.needed(roots, &BTreeSet::new(), follows_arrivals));
         }
-        proof.agreed.sort_by_key(|id| (self.structure.component[id.0 as usize], *id));
-        proof.agreed.dedup();
-        let reads_crashes =
-            program.environment.crashed.is_some_and(|id| cone.contains(&(id.0 as usize)));
-        // A lemma with `notin` is about whole runs, and a run with faults is only the beginning of
-        // one.
-        let has_faults = !is_fair
-            && claims.iter().all(|&claim| {
-                self.entries[claim]
-                    .property
-                    .is_none_or(|index| !program.properties[index].kind.is_eventual())
-            });
-        let has = |fault| (is_fair || has_faults) && program.has(fault);
-        proof.coverage = Coverage {
-            omissions: has(Feature::Omissions)
-                || has_faults && !proof.assumptions.contains(&Assumption::Fifo),
-            crashes: has_faults && (!reads_crashes || program.has(Feature::Crashes)),
-            duplications: has(Feature::Duplications)
-                || has_faults && !sources.contains(&Source::NoDuplicates),
-            restarts: has(Feature::Restarts),
-        };
-        (proof, used)
+        read
     }
 
     /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
@@ -198,74 +353,93 @@ impl Prover<'_> {
             .map(|(index, _)| Assumption::FiniteInputs(index))
     }
 
-    fn open(&self, claim: Option<usize>) -> Finding {
-        let instead = |claim: usize| {
-            self.entries[claim]
-                .instead
-                .iter()
-                .copied()
-                .find(|&lemma| !self.is_proved(lemma))
-                .unwrap_or(claim)
+    fn covered_faults(
+        &self,
+        goal: ProvedGoal<'_>,
+        support: &Support,
+        assumptions: &BTreeSet<Assumption>,
+    ) -> Coverage {
+        let program = self.task.program;
+        let declared = Coverage {
+            omissions: program.has(Feature::Omissions),
+            crashes: program.has(Feature::Crashes),
+            duplications: program.has(Feature::Duplications),
+            restarts: program.has(Feature::Restarts),
         };
-        let picture = claim.map(instead).and_then(|claim| self.entries[claim].picture.as_ref());
-        let story = claim.and_then(|claim| self.entries[claim].story.clone());
-        Finding::Open(story.or_else(|| {
-            picture.map(|picture| counterexample::of_run(self.task.program, &self.rules, picture))
-        }))
+        if self.needs_fairness(goal) {
+            return Coverage { crashes: false, ..declared };
+        }
+
+        // An eventual property that needs no fairness is a lemma with `notin`. It is about whole
+        // runs, and a run with faults is only the beginning of one.
+        if let ProvedGoal::Property(claim) = goal
+            && self.property_of(claim).is_some_and(|property| property.kind.is_eventual())
+        {
+            return Coverage::default();
+        }
+
+        // An invariant also holds under undeclared faults, unless its proof uses their absence.
+        let crashed = program.environment.crashed.map(predicate_of);
+        let reads_crashes = crashed.is_some_and(|crashed| support.cone.contains(&crashed));
+        Coverage {
+            omissions: declared.omissions || !assumptions.contains(&Assumption::Fifo),
+            crashes: declared.crashes || !reads_crashes,
+            duplications: declared.duplications || !support.sources.contains(&Source::NoDuplicates),
+            restarts: declared.restarts,
+        }
     }
 
-    pub fn findings(mut self, agreement: Option<Agreement>) -> Findings {
-        let mut findings = Findings::default();
-        let mut all = BTreeSet::new();
-        let mut has_open_goal = false;
-        let mut proved = |prover: &mut Self, claims: &[usize], is_fair: bool| {
-            let (proof, used) = prover.proof(claims, is_fair);
-            all.extend(used);
-            Finding::Proved(proof)
-        };
-        for &index in self.task.properties {
-            let Some(claim) = self.claim_of(index) else { continue };
-            let is_fair = self.entries[claim].claim.is_fair();
-            has_open_goal |= !self.is_proved(claim);
-            findings.properties.push((
-                index,
-                if self.is_proved(claim) {
-                    proved(&mut self, &[claim], is_fair)
-                } else {
-                    self.open(Some(claim))
-                },
-            ));
+    /// Returns the conjuncts of an inductive invariant that the user has not written, but could.
+    fn describe_guessed_invariants(&self, claim: ClaimIndex, outline: &Outline) -> Vec<String> {
+        let mut stated = cubes::keys(self.task.program, &self.rules);
+        stated.extend(self.forbidden_cube(claim));
+        stated.extend_from_slice(&self.rules.hints);
+        outline
+            .cubes
+            .values()
+            .filter(|cube| !stated.contains(cube) && cubes::is_writable(cube, &self.rules))
+            .map(|cube| self.describe_forbidden(cube))
+            .collect()
+    }
+
+    fn describe_forbidden(&self, cube: &Cube) -> String {
+        format!("never {}", cubes::show(cube, self.task.program, &self.rules))
+    }
+
+    /// Returns a claim in words.
+    pub fn describe(&self, claim: ClaimIndex) -> String {
+        let entry = &self.entries[claim];
+        if let Some(property) = self.property_of(claim) {
+            return self.task.program.show_property(property);
         }
-        findings.outcome = match agreement {
-            Some(Ok(claims)) => Some(proved(&mut self, &claims, true)),
-            Some(Err(predicate)) => {
-                findings.differing = self.rules.predicates[predicate].relation;
-                has_open_goal = true;
-                Some(self.open(self.difference(predicate)))
+        if let Some(guess) = &entry.guess {
+            return self.describe_forbidden(guess);
+        }
+        if let Some(hint) = entry.hint {
+            return self.describe_forbidden(&self.rules.hints[hint]);
+        }
+
+        let name = |predicate: PredicateIndex| &self.rules.predicates[predicate].name;
+        match entry.claim {
+            Claim::Ever(predicate) => {
+                format!("all runs have the same facts of `{}` at some time", name(predicate))
             }
-            None => None,
-        };
-        // An attempt that leaves a goal open is followed by one with guesses.
-        if self.limits.certifies && self.limits.simulates && (self.limits.guesses || !has_open_goal)
-        {
-            findings.hints = self.judge_hints();
+            Claim::Late(predicate) => {
+                format!("all runs have the same facts of `{}` in late steps", name(predicate))
+            }
+            Claim::Stays(predicate) => {
+                format!("each fact of `{}` holds in late steps", name(predicate))
+            }
+            Claim::Complete(predicate) => {
+                format!("a group of `{}` is complete once it has a member", name(predicate))
+            }
+            Claim::Never(Lemma { spreading: Some(spreading), .. }) => {
+                format!("each fact of `{}` reaches all replicas", name(spreading.predicate))
+            }
+            // Only strengthened properties are left.
+            Claim::Never(_) | Claim::Snapshots(..) => {
+                "the body of a property has no match, even at different times".to_string()
+            }
         }
-        if self.budget.check().is_err() {
-            // Where a limit finds the prover says nothing about what it lacks, unless the solver
-            // had a real counterexample.
-            let is_settled = |finding: &Finding| match finding {
-                Finding::Proved(_) => true,
-                Finding::Open(Some(story)) => story.obligation.is_some() && !story.lines.is_empty(),
-                Finding::Open(None) => false,
-            };
-            findings.properties.retain(|(_, finding)| is_settled(finding));
-            findings.outcome.take_if(|finding| !is_settled(finding));
-        }
-        if self.limits.certifies
-            && (!all.is_empty() || findings.of(None).and_then(Finding::proof).is_some())
-        {
-            findings.certificate = self.certificate(&all);
-        }
-        Findings { queries: self.queries, work: self.work, ..findings }
     }
 }

@@ -1,285 +1,359 @@
-//! Guesses lemmas: bounds, keys, columns that only grow, and values that a later ballot repeats.
+//! Guesses lemmas by filling in templates, and discards those that simulated runs refute.
 //!
-//! A guess is a small body that no simulated run matches. It is used only after it is proved.
+//! This is *dynamic invariant detection*, as in Daikon (Ernst, Cockrell, Griswold and Notkin,
+//! *Dynamically Discovering Likely Program Invariants to Support Program Evolution*, IEEE TSE
+//! 2001). A guess is a small body that should never have a match. It is used only after it is
+//! proved, so nothing here affects soundness.
+//!
+//! | Template | Example of a forbidden body |
+//! |---|---|
+//! | lower bound | `term(#N, T), T < 0` |
+//! | monotonic column | `term(#N, T), earlier term(#N, U), T < U` |
+//! | functional dependency | `accept(#_, B, V), accept(#_, B, W), V != W` |
+//! | later ballots agree | `propose(#_, B, V), chosen(#_, C, W), C < B, V != W` |
+//!
+//! For example, a run with `accept(#a, 1, x)`, `accept(#b, 1, x)` and `accept(#b, 2, y)` refutes
+//! that the node determines the value, but supports the guess that the ballot does.
+//!
+//! **Variables.** Column c of the first atom is the variable c. Column c of the second atom is the
+//! variable w + c, where w is the width of the first, unless the atoms are joined on that column.
 
-use crate::induction::cubes;
-use crate::induction::cubes::{Matcher, Test};
+use crate::induction::cubes::{self, Matcher, Test};
 use crate::instances::samples::Samples;
-use crate::translate::rules::{Role, Rules, Structure, Time};
-use dedalus::program::cube::{Aspect, Cube, Operand};
+use crate::translate::rules::{
+    PredicateIndex, Role, Rules, Structure, Time, predicate_of, with_location,
+};
+use crate::translate::sorts::ClassIndex;
+use dedalus::program::cube::Operand::{self, Variable};
+use dedalus::program::cube::{Aspect, Cube};
 use dedalus::program::{Comparator, Program, Value};
+use itertools::{Itertools, iproduct};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
-/// The maximum number of guesses of each kind.
+/// The maximum number of guesses from each template.
 const MAX_GUESSES: usize = 96;
 
-/// Returns the guesses about some predicates that no sample refutes, simple ones first.
-pub fn guesses(
+/// The maximum number of guesses that later ballots agree.
+const MAX_BALLOT_GUESSES: usize = MAX_GUESSES / 4;
+
+/// The maximum number of columns in the key of a functional dependency.
+const MAX_KEY_SIZE: usize = 3;
+
+/// Keys are chosen among this many leading columns.
+const MAX_KEY_CANDIDATES: usize = 8;
+
+/// The maximum number of ways to join two atoms.
+const MAX_JOINS: usize = 256;
+
+/// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
+pub fn guess_lemmas(
     program: &Program,
     rules: &Rules,
     structure: &Structure,
-    cone: &BTreeSet<usize>,
+    cone: &BTreeSet<PredicateIndex>,
     samples: &Samples,
     budget: &Budget,
 ) -> Vec<Cube> {
-    let is_wanted = |&at: &usize| {
-        let own = &rules.predicates[at];
-        let is_plain = own.role == Role::Derived && (own.time == Time::Local || own.is_kept);
-        cone.contains(&at)
-            && own.relation.is_some_and(|id| program.relation(id).lattice.is_none())
-            && is_plain
-    };
-    let predicates: Vec<usize> =
-        structure.components.concat().into_iter().filter(is_wanted).collect();
-    let guesser = Guesser { rules, samples, budget };
-    let bounds = predicates.iter().flat_map(|&at| guesser.bounds(at));
-    let orders = predicates
-        .iter()
-        .filter(|&&at| structure.is_carried[at])
-        .flat_map(|&at| guesser.orders(program, at));
-    let keys: Vec<(Cube, Keyed)> = predicates.iter().flat_map(|&at| guesser.keys(at)).collect();
-    // A relation that a message or a log only copies needs no lemma of its own.
-    let chooses = |keyed: &&Keyed| {
-        rules.predicates[keyed.0].arrival.is_none() && !rules.predicates[keyed.0].is_kept
-    };
-    let mut ballots: Vec<Keyed> =
-        keys.iter().flat_map(|(_, keyed)| guesser.ballots(keyed)).collect();
-    ballots.sort_by_key(|keyed| !chooses(&keyed));
-    let pairs = ballots.iter().flat_map(|one| ballots.iter().rev().map(move |other| (one, other)));
-    let repeats =
-        pairs.filter_map(|(one, other)| guesser.repeats(one, other)).take(MAX_GUESSES / 4);
-    let mut all: Vec<Cube> = bounds.take(MAX_GUESSES).chain(orders.take(MAX_GUESSES)).collect();
-    all.extend(keys.iter().map(|(guess, _)| guess.clone()).take(MAX_GUESSES).chain(repeats));
-    all
+    let guesser = Guesser { program, rules, samples, budget };
+    let mut predicates = structure.components.concat();
+    predicates
+        .retain(|&predicate| cone.contains(&predicate) && guesser.is_worth_guessing(predicate));
+    let dependencies: Vec<Dependency> =
+        predicates.iter().flat_map(|&predicate| guesser.dependencies(predicate)).collect();
+
+    let bounds = predicates.iter().flat_map(|&predicate| guesser.lower_bounds(predicate));
+    let carried = predicates.iter().filter(|&&predicate| structure.is_carried[predicate]);
+    let monotonic = carried.flat_map(|&predicate| guesser.monotonic_columns(predicate));
+    let functional = dependencies.iter().map(|dependency| guesser.violation(dependency));
+
+    let mut guesses = Vec::new();
+    guesses.extend(bounds.take(MAX_GUESSES));
+    guesses.extend(monotonic.take(MAX_GUESSES));
+    guesses.extend(functional.take(MAX_GUESSES));
+    guesses.extend(guesser.ballot_guesses(&dependencies));
+    guesses
 }
 
-/// A predicate, some columns, and a column that they determine. For a ballot, the last of these
-/// columns is its number.
-type Keyed = (usize, Vec<usize>, usize);
+/// A functional dependency: across all steps of all nodes, the columns `key` determine `value`.
+struct Dependency {
+    predicate: PredicateIndex,
+    key: Vec<usize>,
+    value: usize,
+}
+
+/// A way to read the columns of a predicate as in Paxos: in each slot, a ballot has one value.
+struct BallotColumns {
+    predicate: PredicateIndex,
+    /// Empty if there is only one decision.
+    slot: Vec<usize>,
+    ballot: usize,
+    value: usize,
+}
 
 struct Guesser<'g> {
+    program: &'g Program,
     rules: &'g Rules,
     samples: &'g Samples,
     budget: &'g Budget,
 }
 
 impl Guesser<'_> {
-    /// Whether no run matches a guess, and its last test is the reason.
+    /// Whether a predicate is a derived relation of nodes, or history, and has no lattice.
+    fn is_worth_guessing(&self, predicate: PredicateIndex) -> bool {
+        let predicate = &self.rules.predicates[predicate];
+        predicate.relation.is_some_and(|id| self.program.relation(id).lattice.is_none())
+            && predicate.role == Role::Derived
+            && (predicate.time == Time::Local || predicate.is_kept)
+    }
+
+    /// Whether no sampled run matches a guess. To rule out vacuous guesses, some run must match it
+    /// without its last comparison.
     fn survives(&self, guess: &Cube) -> bool {
         let has_match = |tests: &[Test]| {
             let mut matcher = Matcher::new(&Cube { tests: tests.to_vec(), ..guess.clone() });
             self.samples.runs.iter().any(|run| matcher.matches(run))
         };
-        self.budget.check().is_ok()
-            && !has_match(&guess.tests)
-            && has_match(&guess.tests[..guess.tests.len() - 1])
+        let all_but_last = &guess.tests[..guess.tests.len() - 1];
+        self.budget.check().is_ok() && !has_match(&guess.tests) && has_match(all_but_last)
     }
 
-    fn width(&self, predicate: usize) -> usize {
+    fn width(&self, predicate: PredicateIndex) -> usize {
         self.rules.predicates[predicate].classes.len()
     }
 
-    fn is_number(&self, predicate: usize, column: usize) -> bool {
-        self.rules.numbers.contains(&self.rules.predicates[predicate].classes[column])
+    fn class(&self, predicate: PredicateIndex, column: usize) -> ClassIndex {
+        self.rules.predicates[predicate].classes[column]
     }
 
-    fn constants(&self, predicate: usize, column: usize) -> impl Iterator<Item = Value> {
-        let class = self.rules.predicates[predicate].classes[column];
-        self.rules.constants.iter().filter(move |one| one.class == class).map(|one| one.value)
+    fn is_number(&self, predicate: PredicateIndex, column: usize) -> bool {
+        self.rules.numbers.contains(&self.class(predicate, column))
     }
 
-    fn pair(&self, predicate: usize, second: Aspect, shared: &[usize], tests: Vec<Test>) -> Cube {
-        cubes::pair(self.rules, (Aspect::Plain, predicate), second, shared, tests)
+    /// Iterates over the constants that the program uses in the class of a column.
+    fn constants(&self, predicate: PredicateIndex, column: usize) -> impl Iterator<Item = Value> {
+        let class = self.class(predicate, column);
+        let constants = self.rules.constants.iter();
+        constants.filter(move |constant| constant.class == class).map(|constant| constant.value)
     }
 
-    /// A column is above the constants of its class, or never has one of them.
-    fn bounds(&self, predicate: usize) -> Vec<Cube> {
-        let mut found = Vec::new();
-        for column in
-            usize::from(self.rules.predicates[predicate].is_located)..self.width(predicate)
-        {
-            let guess = |comparator, value| {
-                let tests = vec![(comparator, Operand::Variable(column), Operand::Constant(value))];
-                Cube { tests, ..cubes::any_fact(self.rules, (Aspect::Plain, predicate)) }
-            };
-            let least =
-                self.constants(predicate, column).filter(|value| value.integer().is_some()).min();
-            let below = least
-                .into_iter()
-                .flat_map(|least| [guess(Comparator::Le, least), guess(Comparator::Lt, least)]);
-            found.extend(below.into_iter().find(|guess| self.survives(guess)));
-        }
-        found
-    }
+    /// Guesses that a column is above the least integer constant of its class, or else not below
+    /// it.
+    fn lower_bounds(&self, predicate: PredicateIndex) -> Vec<Cube> {
+        let mut guesses = Vec::new();
+        for column in 0..self.width(predicate) {
+            if column == 0 && self.rules.predicates[predicate].is_located {
+                continue;
+            }
+            let integers =
+                self.constants(predicate, column).filter(|value| value.integer().is_some());
+            let Some(least) = integers.min() else { continue };
 
-    /// A column never falls. While it stays the same, another column keeps each value but its first
-    /// one.
-    fn orders(&self, program: &Program, predicate: usize) -> Vec<Cube> {
-        let key = program.keys.iter().find(|key| key.relation.0 as usize == predicate);
-        let key: Vec<usize> = std::iter::once(0)
-            .chain(key.iter().flat_map(|key| key.columns.iter().map(|column| column + 1)))
-            .collect();
-        let (width, mut found) = (self.width(predicate), Vec::new());
-        let (now, then) = (Operand::Variable, |column: usize| Operand::Variable(width + column));
-        let columns: Vec<usize> = (0..width).filter(|column| !key.contains(column)).collect();
-        let rises = |&column: &usize| {
-            self.pair(
-                predicate,
-                Aspect::Earlier,
-                &key,
-                vec![(Comparator::Lt, now(column), then(column))],
-            )
-        };
-        let rising: Vec<usize> = columns
-            .iter()
-            .copied()
-            .filter(|at| self.is_number(predicate, *at) && self.survives(&rises(at)))
-            .collect();
-        found.extend(rising.iter().map(rises));
-        for &column in columns.iter().filter(|column| !rising.contains(column)) {
-            let scopes = std::iter::once(key.clone())
-                .chain(rising.iter().map(|term| [&key[..], &[*term]].concat()));
-            let mut variants = scopes.flat_map(|shared| {
-                let is_set = self
-                    .constants(predicate, column)
-                    .map(|first| vec![(Comparator::Ne, then(column), Operand::Constant(first))]);
-                let changes = move |comparator| vec![(comparator, now(column), then(column))];
-                let tests = std::iter::once(Vec::new())
-                    .chain(is_set)
-                    .map(move |before| [before, changes(Comparator::Ne)].concat());
-                let tests =
-                    tests.chain(self.is_number(predicate, column).then(|| changes(Comparator::Lt)));
-                tests.map(move |tests| self.pair(predicate, Aspect::Earlier, &shared, tests))
+            let candidates = [Comparator::Le, Comparator::Lt].map(|comparator| Cube {
+                tests: vec![(comparator, Variable(column), Operand::Constant(least))],
+                ..cubes::any_fact(self.rules, (Aspect::Plain, predicate))
             });
-            found.extend(variants.find(|guess| self.survives(guess)));
+            guesses.extend(candidates.into_iter().find(|guess| self.survives(guess)));
         }
-        found
+        guesses
     }
 
-    /// At most three columns determine another one, in all steps of all nodes.
-    fn keys(&self, predicate: usize) -> Vec<(Cube, Keyed)> {
-        let (width, mut found) = (self.width(predicate), Vec::<(Cube, Keyed)>::new());
-        let mut subsets: Vec<Vec<usize>> = (0..1u32 << width.min(8))
-            .map(|bits| (0..width).filter(|at| bits >> at & 1 == 1).collect())
-            .collect();
-        subsets.sort_by_key(Vec::len);
-        for (key, column) in subsets
-            .iter()
-            .filter(|key| key.len() <= 3)
-            .flat_map(|key| (0..width).map(move |column| (key, column)))
-        {
-            let is_implied = |(_, (_, smaller, own)): &(Cube, Keyed)| {
-                *own == column && smaller.iter().all(|at| key.contains(at))
-            };
-            let guess = self.pair(
-                predicate,
-                Aspect::Plain,
-                key,
-                vec![(
-                    Comparator::Ne,
-                    Operand::Variable(column),
-                    Operand::Variable(width + column),
-                )],
-            );
-            if !key.contains(&column) && !found.iter().any(is_implied) && self.survives(&guess) {
-                found.push((guess, (predicate, key.clone(), column)));
+    /// Guesses which columns of a table never decrease, like Raft's term. Each other column may be
+    /// stable, either forever or while such a column stays the same, like Raft's vote in a term.
+    fn monotonic_columns(&self, predicate: PredicateIndex) -> Vec<Cube> {
+        let declared = self.program.keys.iter().find(|key| predicate_of(key.relation) == predicate);
+        let key = with_location(declared.map_or(&[], |key| &key.columns));
+        let width = self.width(predicate);
+
+        let mut guesses = Vec::new();
+        let mut joins = vec![key.clone()];
+        let mut remaining = Vec::new();
+        for column in (0..width).filter(|column| !key.contains(column)) {
+            let decreases = (Comparator::Lt, Variable(column), Variable(width + column));
+            let guess = self.with_earlier_fact(predicate, &key, vec![decreases]);
+            if self.is_number(predicate, column) && self.survives(&guess) {
+                guesses.push(guess);
+                joins.push([&key[..], &[column]].concat());
+            } else {
+                remaining.push(column);
             }
         }
-        found
+
+        for column in remaining {
+            let mut candidates = iproduct!(&joins, self.forbidden_changes(predicate, column))
+                .map(|(joined, tests)| self.with_earlier_fact(predicate, joined, tests));
+            guesses.extend(candidates.find(|guess| self.survives(guess)));
+        }
+        guesses
     }
 
-    /// Returns the ways to read a key as a ballot that determines a value, perhaps for each slot.
-    fn ballots(&self, (predicate, key, column): &Keyed) -> Vec<Keyed> {
-        let classes = &self.rules.predicates[*predicate].classes;
-        let is_ballot = |&ballot: &usize| {
-            self.is_number(*predicate, ballot) && classes[ballot] != classes[*column]
-        };
-        let has_node = key.iter().chain([column]).any(|&at| classes[at] == self.rules.node_class);
-        let with = |ballot: usize| {
-            (
-                *predicate,
-                key.iter().copied().filter(|&at| at != ballot).chain([ballot]).collect(),
-                *column,
-            )
-        };
-        (0..classes.len()).filter(is_ballot).filter(|_| !has_node).map(with).collect()
-    }
-
-    /// A fact with a greater ballot has the same value as another fact.
-    fn repeats(
+    /// Returns a body with a fact and an earlier one, which agree in the columns `joined`.
+    fn with_earlier_fact(
         &self,
-        (one, columns, value): &Keyed,
-        (other, others, same): &Keyed,
-    ) -> Option<Cube> {
-        let classes = |at: usize, columns: &[usize], value: usize| -> Vec<usize> {
-            columns
-                .iter()
-                .chain([&value])
-                .map(|&column| self.rules.predicates[at].classes[column])
-                .collect()
-        };
-        let (width, slots) = (self.width(*one), columns.len() - 1);
-        (classes(*one, columns, *value) == classes(*other, others, *same)).then_some(())?;
-        let linked = |column: usize| {
-            others[..slots]
-                .iter()
-                .position(|&at| at == column)
-                .map_or(width + column, |at| columns[at])
-        };
-        let mut cube = cubes::any_fact(self.rules, (Aspect::Plain, *one));
-        cube.present.push((
-            (Aspect::Plain, *other),
-            (0..self.width(*other)).map(linked).map(Operand::Variable).collect(),
-        ));
-        let [ballot, earlier, value, same] =
-            [columns[slots], width + others[slots], *value, width + same].map(Operand::Variable);
-        Some(Cube {
-            tests: vec![(Comparator::Lt, earlier, ballot), (Comparator::Ne, value, same)],
-            ..cube
-        })
-        .filter(|guess| self.survives(guess))
+        predicate: PredicateIndex,
+        joined: &[usize],
+        tests: Vec<Test>,
+    ) -> Cube {
+        cubes::pair(self.rules, (Aspect::Plain, predicate), Aspect::Earlier, joined, tests)
     }
-}
 
-/// Returns the bodies with an atom of each of two predicates. The second one is absent, or a column
-/// of it may differ from one of the first.
-pub fn pairs(rules: &Rules, one: usize, other: usize) -> Vec<Cube> {
-    let (first, second, mut all) =
-        (&rules.predicates[one].classes, &rules.predicates[other].classes, Vec::new());
-    for row in links(first, second) {
-        let single = cubes::any_fact(rules, (Aspect::Plain, one));
-        let second_atom =
-            vec![((Aspect::Plain, other), row.iter().copied().map(Operand::Variable).collect())];
-        let with = |tests| Cube {
-            present: [&single.present[..], &second_atom].concat(),
-            absent: Vec::new(),
-            tests,
-        };
-        let columns =
-            (0..first.len()).flat_map(|left| (0..row.len()).map(move |right| (left, right)));
-        let apart = columns
-            .filter(|&(left, right)| first[left] == second[right] && row[right] >= first.len());
-        let apart = apart.map(|(left, right)| {
-            vec![(Comparator::Ne, Operand::Variable(left), Operand::Variable(row[right]))]
+    /// Returns what a stable column might never do: change at all, change once it has left an
+    /// initial value such as `none`, or decrease.
+    fn forbidden_changes(&self, predicate: PredicateIndex, column: usize) -> Vec<Vec<Test>> {
+        let current = Variable(column);
+        let earlier = Variable(self.width(predicate) + column);
+        let differs = (Comparator::Ne, current, earlier);
+
+        let mut changes = vec![vec![differs]];
+        for initial in self.constants(predicate, column) {
+            changes.push(vec![(Comparator::Ne, earlier, Operand::Constant(initial)), differs]);
+        }
+        if self.is_number(predicate, column) {
+            changes.push(vec![(Comparator::Lt, current, earlier)]);
+        }
+        changes
+    }
+
+    /// Returns the functional dependencies with minimal keys that survive the samples.
+    fn dependencies(&self, predicate: PredicateIndex) -> Vec<Dependency> {
+        let width = self.width(predicate);
+        let mut dependencies: Vec<Dependency> = Vec::new();
+        for key in candidate_keys(width) {
+            for value in (0..width).filter(|column| !key.contains(column)) {
+                let is_implied = dependencies.iter().any(|known| {
+                    known.value == value && known.key.iter().all(|column| key.contains(column))
+                });
+                let dependency = Dependency { predicate, key: key.clone(), value };
+                if !is_implied && self.survives(&self.violation(&dependency)) {
+                    dependencies.push(dependency);
+                }
+            }
+        }
+        dependencies
+    }
+
+    /// Returns the body with two facts that have the same key and different values.
+    fn violation(&self, dependency: &Dependency) -> Cube {
+        let Dependency { predicate, ref key, value } = *dependency;
+        let differs = (Comparator::Ne, Variable(value), Variable(self.width(predicate) + value));
+        cubes::pair(self.rules, (Aspect::Plain, predicate), Aspect::Plain, key, vec![differs])
+    }
+
+    /// Guesses that a fact with a greater ballot has the same value as another fact.
+    fn ballot_guesses(&self, dependencies: &[Dependency]) -> Vec<Cube> {
+        let mut readings: Vec<BallotColumns> =
+            dependencies.iter().flat_map(|dependency| self.ballot_columns(dependency)).collect();
+        // Messages and logs come last, because they usually copy a value that is chosen elsewhere.
+        readings.sort_by_key(|reading| {
+            let predicate = &self.rules.predicates[reading.predicate];
+            predicate.arrival.is_some() || predicate.is_kept
         });
-        all.extend(std::iter::once(Vec::new()).chain(apart).map(with));
-        all.extend((one != other).then_some(Cube { absent: second_atom, ..single }));
+
+        iproduct!(&readings, readings.iter().rev())
+            .filter_map(|(later, earlier)| self.disagreement(later, earlier))
+            .filter(|guess| self.survives(guess))
+            .take(MAX_BALLOT_GUESSES)
+            .collect()
     }
-    all
+
+    /// Returns the ways to choose a ballot for a dependency that does not involve nodes. The rest
+    /// of the key is the slot.
+    fn ballot_columns(&self, dependency: &Dependency) -> Vec<BallotColumns> {
+        let Dependency { predicate, ref key, value } = *dependency;
+        let class = |column| self.class(predicate, column);
+        if key.iter().chain([&value]).any(|&column| class(column) == self.rules.node_class) {
+            return Vec::new();
+        }
+
+        let mut readings = Vec::new();
+        for ballot in 0..self.width(predicate) {
+            if self.is_number(predicate, ballot) && class(ballot) != class(value) {
+                let slot = key.iter().copied().filter(|&column| column != ballot).collect();
+                readings.push(BallotColumns { predicate, slot, ballot, value });
+            }
+        }
+        readings
+    }
+
+    /// Returns the body in which `later` has the same slot as `earlier`, a greater ballot, and a
+    /// different value. Returns `None` if their columns are not comparable.
+    fn disagreement(&self, later: &BallotColumns, earlier: &BallotColumns) -> Option<Cube> {
+        let classes = |reading: &BallotColumns| -> Vec<ClassIndex> {
+            let columns = reading.slot.iter().chain([&reading.ballot, &reading.value]);
+            columns.map(|&column| self.class(reading.predicate, column)).collect()
+        };
+        if classes(later) != classes(earlier) {
+            return None;
+        }
+
+        let earlier_variable = |column| Variable(self.width(later.predicate) + column);
+        let mut earlier_row: Vec<Operand> =
+            (0..self.width(earlier.predicate)).map(earlier_variable).collect();
+        for (&earlier_column, &later_column) in earlier.slot.iter().zip(&later.slot) {
+            earlier_row[earlier_column] = Variable(later_column);
+        }
+
+        let mut cube = cubes::any_fact(self.rules, (Aspect::Plain, later.predicate));
+        cube.present.push(((Aspect::Plain, earlier.predicate), earlier_row));
+        cube.tests = vec![
+            (Comparator::Lt, earlier_variable(earlier.ballot), Variable(later.ballot)),
+            (Comparator::Ne, Variable(later.value), earlier_variable(earlier.value)),
+        ];
+        Some(cube)
+    }
 }
 
-/// Returns the ways to give each column of a second atom a new variable, or one of the first atom
-/// with the same class.
-fn links(first: &[usize], second: &[usize]) -> Vec<Vec<usize>> {
-    second.iter().enumerate().fold(vec![Vec::new()], |rows, (column, class)| {
-        let options = || {
-            std::iter::once(first.len() + column)
-                .chain((0..first.len()).filter(|&at| first[at] == *class))
-        };
-        rows.iter()
-            .flat_map(|row| options().map(|variable| [&row[..], &[variable]].concat()))
-            .take(1 << 8)
-            .collect()
-    })
+/// Returns the small sets of columns, ordered by size.
+fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
+    let subset_count = 1u32 << width.min(MAX_KEY_CANDIDATES);
+    let columns_in = |mask: u32| (0..width).filter(|column| (mask >> column) & 1 == 1).collect();
+    let mut keys: Vec<Vec<usize>> = (0..subset_count).map(columns_in).collect();
+    keys.retain(|key| key.len() <= MAX_KEY_SIZE);
+    keys.sort_by_key(Vec::len);
+    keys
+}
+
+/// Returns bodies with an atom of each of two predicates. For each way to join them, these are
+/// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
+// RENAME: two_atom_cubes
+pub fn pairs(rules: &Rules, first: PredicateIndex, second: PredicateIndex) -> Vec<Cube> {
+    let first_classes = &rules.predicates[first].classes;
+    let second_classes = &rules.predicates[second].classes;
+    let only_first = cubes::any_fact(rules, (Aspect::Plain, first));
+
+    let mut bodies = Vec::new();
+    for variables in ways_to_join(first_classes, second_classes) {
+        let row: Vec<Operand> = variables.iter().copied().map(Variable).collect();
+        let second_atom = ((Aspect::Plain, second), row);
+        let mut both = only_first.clone();
+        both.present.push(second_atom.clone());
+        bodies.push(both.clone());
+
+        for (left, right) in iproduct!(0..first_classes.len(), 0..second_classes.len()) {
+            let is_joined = variables[right] < first_classes.len();
+            if first_classes[left] == second_classes[right] && !is_joined {
+                let differs = (Comparator::Ne, Variable(left), Variable(variables[right]));
+                bodies.push(Cube { tests: vec![differs], ..both.clone() });
+            }
+        }
+        if first != second {
+            bodies.push(Cube { absent: vec![second_atom], ..only_first.clone() });
+        }
+    }
+    bodies
+}
+
+/// Returns the ways to give each column of a second atom either a new variable, or a variable of
+/// the first atom with the same class.
+fn ways_to_join(first: &[ClassIndex], second: &[ClassIndex]) -> Vec<Vec<usize>> {
+    let mut rows = vec![Vec::new()];
+    for (column, class) in second.iter().enumerate() {
+        let mut choices = vec![first.len() + column];
+        choices.extend(first.iter().positions(|first_class| first_class == class));
+        rows = iproduct!(&rows, &choices)
+            .map(|(row, &variable)| [&row[..], &[variable]].concat())
+            .take(MAX_JOINS)
+            .collect();
+    }
+    rows
 }

@@ -1,289 +1,335 @@
 //! Proves `never` properties and lemmas, and guesses further lemmas if that fails.
 //!
-//! **Induction.** Suppose that some lemmas of a set are false in a run. Take a violation whose
-//! subject comes first in the run. Then no lemma of the set has a violation with an earlier
-//! subject, although its other atoms may lie in the future. So it is enough to refute each lemma
-//! under this hypothesis. A proof counts if all hypotheses that it uses have such proofs too.
+//! The proof rule is *simultaneous strong induction* on the position in the run. To find a set of
+//! lemmas for which it works, we drop those that fail until the rest succeeds, as Houdini does
+//! (Flanagan and Leino, FME 2001, <https://doi.org/10.1007/3-540-45251-6_29>).
+//!
+//! **Soundness.** The *subject* of a lemma is its first positive atom that can change. Suppose that
+//! some lemmas of a set are false in a run, and take a violation whose subject comes first in the
+//! run. Then no lemma of the set has a violation with an earlier subject, even if its other atoms
+//! lie in the future. So it is enough to refute a violation of each lemma under this hypothesis. A
+//! proof counts if all hypotheses that it uses have such proofs too.
+//!
+//! **Example.** Nodes a and b pass a counter back and forth:
+//!
+//! ```text
+//! ball(#P, N, 0)@async :- start(#N, P);
+//! ball(#P, N, X + 1)@async :- ball(#N, P, X);
+//! lemma never ball(#_, _, X), X < 0;
+//! ```
+//!
+//! A negative X at a was caused by X − 1 at b, and that by X − 2 at a, so merely following causes
+//! never ends. But if X is the first negative counter in the run, then X − 1 at b already
+//! contradicts the hypothesis.
+//!
+//! [`Prover::prove_together`] applies this rule. The rest of this file decides which claim gets how
+//! much work, and cannot make a proof wrong.
 
-use super::guess::guesses;
-use crate::claims::{Claim, Evidence, Lemma, Prover};
+use super::guess::guess_lemmas;
+use crate::claims::strengthen::Strengthening;
+use crate::claims::{Claim, ClaimIndex, Evidence, Prover, used_claims};
+use crate::induction::cubes;
 use crate::instances::samples::Samples;
 use crate::smt::instantiation::{Effort, Refutation};
-use crate::smt::terms::Source;
-use crate::translate::rules::{Literal, Time};
-use dedalus::program::PropertyKind;
+use crate::translate::rules::PredicateIndex;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum cost of an instance in a query about a goal, and in one about a guess.
-pub const DEPTH: u32 = 90;
+/// The maximum cost of an axiom instance in a query about a guess.
 const GUESS_DEPTH: u32 = 60;
 
+/// A refutation that counts only if the claims whose hypotheses it uses are proved too.
+struct ConditionalProof {
+    refutation: Refutation,
+    needs: BTreeSet<ClaimIndex>,
+}
+
+/// When to stop proving safety claims.
+#[derive(Clone, Copy)]
+enum Until<'g> {
+    /// As soon as the safety claims among these goals are proved.
+    Proved(&'g [ClaimIndex]),
+    /// Only when nothing is left to try, because any lemma may help a goal about fair runs.
+    Exhausted,
+}
+
+/// The order in which claims are tried, so that those which others need come first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Priority {
+    /// A lemma of the program, or a property that a declaration implies, such as a table's key.
+    Supporting,
+    /// A hint, or a strengthened property.
+    Auxiliary,
+    /// Any other property.
+    Main,
+}
+
 impl Prover<'_> {
-    /// Returns the effort for a query that gets a fraction of the work for one about a goal.
-    pub fn effort(&self, fraction: u64) -> Effort {
-        Effort { work: self.limits.query / fraction, depth: DEPTH }
-    }
-
-    /// Returns the claims whose statements or hypotheses a refutation has used.
-    pub fn claims_in(refutation: &Refutation) -> impl Iterator<Item = usize> + use<> {
-        refutation
-            .sources()
-            .into_iter()
-            .filter_map(|source| if let Source::Claim(claim) = source { Some(claim) } else { None })
-    }
-
-    /// Proves as many of some claims as possible, each under the hypotheses for all of them.
-    pub fn prove_together(&mut self, claims: &[usize], effort: Effort) {
-        let mut alive: Vec<usize> =
-            claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect();
-        let mut pending: BTreeMap<usize, (Refutation, BTreeSet<usize>)> = BTreeMap::new();
-        while let Some(&claim) = alive.iter().find(|claim| !pending.contains_key(claim)) {
-            let Some(mut refutation) = self.attempt(claim, &alive, effort) else {
-                alive.retain(|&other| other != claim);
-                pending.retain(|_, (_, needs)| !needs.contains(&claim));
+    /// Proves as many claims as possible, each under the induction hypotheses for all of them.
+    pub fn prove_together(&mut self, claims: &[ClaimIndex], effort: Effort) {
+        let mut candidates = self.unproved_among(claims);
+        let mut conditional: BTreeMap<ClaimIndex, ConditionalProof> = BTreeMap::new();
+        while let Some(&claim) = candidates.iter().find(|claim| !conditional.contains_key(claim)) {
+            let Some(mut refutation) = self.refute_violation(claim, &candidates, effort) else {
+                // The proofs that used its hypothesis must be tried again without it.
+                candidates.retain(|&candidate| candidate != claim);
+                conditional.retain(|_, proof| !proof.needs.contains(&claim));
                 continue;
             };
-            let needs = |prover: &Self, refutation: &Refutation| -> BTreeSet<usize> {
-                Self::claims_in(refutation)
-                    .filter(|&other| other != claim && !prover.is_proved(other))
-                    .collect()
-            };
-            if !needs(self, &refutation).is_empty() {
+
+            // An unsatisfiable core may need fewer hypotheses.
+            if !self.open_hypotheses(claim, &refutation).is_empty() {
                 self.work += refutation.trim(effort.work, self.budget);
             }
-            let needs = needs(self, &refutation);
+            let needs = self.open_hypotheses(claim, &refutation);
             if needs.is_empty() {
-                alive.retain(|&other| other != claim);
+                candidates.retain(|&candidate| candidate != claim);
                 self.entries[claim].evidence = Some(Evidence::Query(Box::new(refutation)));
             } else {
-                pending.insert(claim, (refutation, needs));
+                conditional.insert(claim, ConditionalProof { refutation, needs });
             }
         }
-        for (claim, (refutation, _)) in pending {
-            self.entries[claim].evidence = Some(Evidence::Query(Box::new(refutation)));
+
+        // Every remaining candidate has a proof now, so they hold together.
+        for (claim, proof) in conditional {
+            self.entries[claim].evidence = Some(Evidence::Query(Box::new(proof.refutation)));
         }
     }
 
-    /// Proves the stated claims one by one, as long as one of them may help another.
-    fn prove_each(&mut self, effort: Effort, goals: &[usize]) {
-        while let Some(claim) = self
-            .stated()
-            .into_iter()
-            .filter(|&claim| self.is_worth_trying(claim, effort))
-            .min_by_key(|&claim| self.entries[claim].tried.1)
-        {
-            if self.is_spent() || self.is_safe(goals) && !goals.is_empty() {
+    /// Returns the unproved claims that the refutation for `claim` uses, apart from itself.
+    fn open_hypotheses(&self, claim: ClaimIndex, refutation: &Refutation) -> BTreeSet<ClaimIndex> {
+        used_claims(refutation).filter(|&used| used != claim && !self.is_proved(used)).collect()
+    }
+
+    fn unproved_among(&self, claims: &[ClaimIndex]) -> Vec<ClaimIndex> {
+        claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect()
+    }
+
+    /// Tries to prove the safety properties and the lemmas of the program, without guessing.
+    pub fn prove_safety(&mut self, goals: &[ClaimIndex]) {
+        // Together with the keys of tables and the hints, many goals are inductive invariants as
+        // they stand.
+        for &goal in goals {
+            let is_supporting = self.priority(goal) == Priority::Supporting;
+            if !self.depends_on_counting(goal) || is_supporting || !self.rules.hints.is_empty() {
+                let work_for_guesses = 0;
+                self.find_invariant(goal, work_for_guesses);
+            }
+        }
+        for claim in self.open_stated_claims() {
+            self.add_strengthened(claim, Strengthening::Exact);
+        }
+
+        // If guesses follow, most of the work is saved for them. But the lemmas of the program are
+        // more promising than guesses.
+        let divisors: &[u64] = if !self.limits.guesses {
+            &[6, 1]
+        } else if !self.rules.lemmas.is_empty() {
+            &[32, 8]
+        } else {
+            &[64]
+        };
+        let has_fair_goal =
+            self.task.outcome || goals.iter().any(|&goal| self.is_about_fair_runs(goal));
+        let until =
+            if has_fair_goal || goals.is_empty() { Until::Exhausted } else { Until::Proved(goals) };
+        for &divisor in divisors {
+            self.prove_stated(until, self.effort_divided_by(divisor));
+        }
+    }
+
+    /// Tries the stated claims one by one, and then the remaining lemmas together.
+    fn prove_stated(&mut self, until: Until<'_>, effort: Effort) {
+        self.prove_one_by_one(until, effort);
+
+        let mut lemmas = self.open_stated_claims();
+        lemmas.retain(|&claim| matches!(self.entries[claim].claim, Claim::Never(_)));
+        if lemmas.len() > 1 && !self.can_stop(until) {
+            self.prove_together(&lemmas, effort);
+            self.prove_one_by_one(until, effort);
+        }
+    }
+
+    /// Tries the stated claims in turn, and again whenever a new proof may help them.
+    fn prove_one_by_one(&mut self, until: Until<'_>, effort: Effort) {
+        loop {
+            let least_recently_tried = self
+                .open_stated_claims()
+                .into_iter()
+                .filter(|&claim| self.is_worth_trying(claim, effort))
+                .min_by_key(|&claim| self.entries[claim].last_query.proved_claims);
+            let Some(claim) = least_recently_tried else { return };
+            if self.is_spent() || self.can_stop(until) {
                 return;
             }
             self.prove_together(&[claim], effort);
         }
     }
 
-    fn is_safe(&self, goals: &[usize]) -> bool {
-        goals.iter().all(|&goal| self.is_proved(goal) || self.entries[goal].claim.is_fair())
+    fn can_stop(&self, until: Until<'_>) -> bool {
+        match until {
+            Until::Proved(goals) => self.are_safety_goals_proved(goals),
+            Until::Exhausted => false,
+        }
     }
 
-    /// Returns the open claims about all runs that the program states. Those that others need come
-    /// first.
-    fn stated(&self) -> Vec<usize> {
-        let is_open = |&claim: &usize| {
-            self.entries[claim].guess.is_none()
-                && !self.entries[claim].claim.is_fair()
-                && !self.is_proved(claim)
-        };
-        let is_covered = |&claim: &usize| {
-            self.entries[claim].instead.iter().any(|&lemma| !self.is_proved(lemma))
-        };
-        let mut claims: Vec<usize> =
-            (0..self.entries.len()).filter(|claim| is_open(claim) && !is_covered(claim)).collect();
-        claims.sort_by_key(|&claim| {
-            self.entries[claim].property.map_or(1, |index| {
-                if self.task.program.properties[index].promise.is_none() { 2 } else { 0 }
-            })
-        });
+    fn are_safety_goals_proved(&self, goals: &[ClaimIndex]) -> bool {
+        goals.iter().all(|&goal| self.is_proved(goal) || self.is_about_fair_runs(goal))
+    }
+
+    /// Returns the safety claims that are ready to be tried, by priority. *Stated* claims come from
+    /// the program, as opposed to guesses.
+    fn open_stated_claims(&self) -> Vec<ClaimIndex> {
+        let mut claims = Vec::new();
+        for (claim, entry) in self.entries.iter().enumerate() {
+            let is_stated = entry.guess.is_none();
+            let is_ready = entry.prerequisites.iter().all(|&lemma| self.is_proved(lemma));
+            if is_stated && is_ready && !self.is_about_fair_runs(claim) && !self.is_proved(claim) {
+                claims.push(claim);
+            }
+        }
+        claims.sort_by_key(|&claim| self.priority(claim));
         claims
     }
 
-    /// Tries to prove the properties about all runs, and the lemmas of the program.
-    pub fn prove_safety(&mut self, goals: &[usize]) {
-        let helps_fair_goals =
-            self.task.outcome || goals.iter().any(|&goal| self.entries[goal].claim.is_fair());
-        // Together with the keys of tables and the lemmas about states, many goals are inductive as
-        // they stand.
-        for &goal in goals {
-            let is_promise = self.entries[goal]
-                .property
-                .is_some_and(|index| self.task.program.properties[index].promise.is_some());
-            if !self.counts(goal) || is_promise || !self.rules.hints.is_empty() {
-                self.find_invariant(goal, 0);
-            }
-        }
-        for claim in self.stated() {
-            self.add_stronger(claim, true);
-        }
-        // With guesses, the rest of the work comes after them. The lemmas of the program are more
-        // promising than guesses.
-        let has_lemmas = !self.rules.lemmas.is_empty();
-        for fraction in if !self.limits.guesses {
-            vec![6, 1]
-        } else if has_lemmas {
-            vec![32, 8]
-        } else {
-            vec![64]
-        } {
-            self.prove_stated(if helps_fair_goals { &[] } else { goals }, self.effort(fraction));
+    fn priority(&self, claim: ClaimIndex) -> Priority {
+        match self.property_of(claim) {
+            Some(property) if property.promise.is_some() => Priority::Supporting,
+            Some(_) => Priority::Main,
+            None => Priority::Auxiliary,
         }
     }
 
-    fn prove_stated(&mut self, goals: &[usize], effort: Effort) {
-        self.prove_each(effort, goals);
-        let lemmas: Vec<usize> = self
-            .stated()
-            .into_iter()
-            .filter(|&claim| matches!(self.entries[claim].claim, Claim::Never(_)))
-            .collect();
-        if lemmas.len() > 1 && (goals.is_empty() || !self.is_safe(goals)) {
-            self.prove_together(&lemmas, effort);
-            self.prove_each(effort, goals);
+    /// Guesses invariants and lemmas for the open goals, and tries the safety goals again. If
+    /// `is_confluence_open`, it also guesses lemmas about what the outputs depend on.
+    pub fn prove_with_guesses(&mut self, goals: &[ClaimIndex], is_confluence_open: bool) {
+        let open = self.unproved_among(goals);
+        let Some(samples) = self.sample_runs_unless_violated(&open) else { return };
+
+        let mut roots: Vec<PredicateIndex> =
+            open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).collect();
+        if is_confluence_open {
+            roots.extend(self.output_predicates());
+        }
+        let cone = self.structure.cone(roots);
+
+        // Inductive invariants come first, unless the goals depend on counting, for which lemmas
+        // about runs are more promising.
+        let depends_on_counting = cone.iter().any(|&predicate| self.rules.is_counting(predicate));
+        if !depends_on_counting {
+            for &goal in &open {
+                self.find_invariant(goal, self.limits.work / 3);
+            }
+        }
+
+        let guesses = self.add_guesses(&cone, &samples);
+        for &goal in &open {
+            self.add_strengthened(goal, Strengthening::Loose);
+        }
+        let has_fair_goal =
+            is_confluence_open || open.iter().any(|&goal| self.is_about_fair_runs(goal));
+        let until = if has_fair_goal { Until::Exhausted } else { Until::Proved(goals) };
+
+        // Three rounds follow, each with more work for a guess than the one before.
+        self.try_all_guesses_briefly(&guesses, until);
+
+        self.try_promising_guesses(&guesses, until, self.guess_effort_divided_by(32));
+        self.prove_stated(until, self.effort_divided_by(8));
+        if depends_on_counting {
+            for &goal in &open {
+                self.find_invariant(goal, self.limits.query);
+            }
+        }
+
+        if !self.are_safety_goals_proved(goals) {
+            self.try_promising_guesses(&guesses, until, self.guess_effort_divided_by(6));
+            self.prove_stated(until, self.full_effort());
         }
     }
 
-    /// Adds the lemmas of [`Self::stronger`]. Exact ones are tried instead of a property about
-    /// snapshots.
-    fn add_stronger(&mut self, goal: usize, is_exact: bool) {
-        if self.entries.iter().any(|entry| entry.stronger.is_some_and(|(of, ..)| of == goal)) {
-            return;
-        }
-        for (index, lemma) in self.stronger(goal, is_exact).into_iter().enumerate() {
-            let replaces_goal = is_exact && !lemma.looks_back;
-            let claim = self.add(Claim::Never(lemma));
-            self.entries[claim].stronger = Some((goal, is_exact, index));
-            if replaces_goal && matches!(self.entries[goal].claim, Claim::Snapshots(..)) {
-                self.entries[goal].instead.push(claim);
-            }
-        }
-    }
-
-    /// Returns a lemma for each rule of a property about snapshots. It says more, because its atoms
-    /// need not hold at the same time. With `is_exact`, does so only if all these atoms stay true.
-    /// With `notin`, the lemma looks back, which makes "B happens only after A" its own induction
-    /// hypothesis.
-    pub fn stronger(&self, goal: usize, is_exact: bool) -> Vec<Lemma> {
-        let changes = |literal: &Literal| matches!(literal, Literal::Negative(atom) if self.rules.predicates[atom.predicate].time == Time::Local || self.rules.histories.contains_key(&atom.predicate));
-        let looking_back = |mut lemma: Lemma| {
-            lemma.looks_back = lemma.body.iter().any(changes);
-            for literal in &mut lemma.body {
-                if let Literal::Negative(atom) = literal {
-                    atom.predicate =
-                        *self.rules.histories.get(&atom.predicate).unwrap_or(&atom.predicate);
-                }
-            }
-            lemma
-        };
-        let predicate = match &self.entries[goal].claim {
-            Claim::Snapshots(PropertyKind::Never, predicate) => *predicate,
-            Claim::Never(lemma) if is_exact && lemma.body.iter().any(changes) => {
-                return vec![looking_back(lemma.clone())];
-            }
-            _ => return Vec::new(),
-        };
-        let is_plain = |literal: &Literal| match literal {
-            Literal::Positive(atom) => {
-                let own = &self.rules.predicates[atom.predicate];
-                let stays = own.time == Time::Static || self.structure.grows[atom.predicate];
-                own.has_first_step() && (stays || !is_exact)
-            }
-            Literal::Negative(atom) => {
-                self.rules.predicates[atom.predicate].time == Time::Static || changes(literal)
-            }
-            _ => true,
-        };
-        let (bodies, others): (Vec<_>, Vec<_>) =
-            self.rules.clauses_of(predicate).partition(|clause| clause.body.iter().all(is_plain));
-        if is_exact && !others.is_empty() {
-            return Vec::new();
-        }
-        bodies
-            .into_iter()
-            .map(|clause| looking_back(Lemma::new(&self.rules, clause.body.clone())))
-            .collect()
-    }
-
-    /// Guesses invariants and lemmas, and tries the goals about all runs again. With `outcome`,
-    /// also guesses lemmas about outputs.
-    pub fn guess(&mut self, goals: &[usize], outcome: bool) {
-        let open: Vec<usize> =
-            goals.iter().copied().filter(|&goal| !self.is_proved(goal)).collect();
-        let outputs =
-            self.task.program.outputs.iter().map(|output| output.0 as usize).filter(|_| outcome);
-        let cone = self.structure.cone(
-            open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).chain(outputs),
-        );
+    /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
+    /// false, unless [`crate::Limits::simulates`] is off.
+    fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<Samples> {
         let samples =
             Samples::simulate(self.task.program, &self.rules, self.limits.work / 4, self.budget);
         self.work += samples.work;
-        let is_violated = |goal: &usize| {
-            self.entries[*goal].property.is_some_and(|index| samples.violated.contains(&index))
-        };
-        if self.limits.simulates && open.iter().any(is_violated) {
-            return;
-        }
-        let helps_fair_goals =
-            outcome || open.iter().any(|&goal| self.entries[goal].claim.is_fair());
-        let (wanted, counts) = (
-            if helps_fair_goals { &[] } else { goals },
-            cone.iter().any(|&at| self.rules.counts(at)),
-        );
-        if !counts {
-            open.iter().for_each(|&goal| self.find_invariant(goal, self.limits.work / 3));
-        }
-        let mut guessed = Vec::new();
-        for guess in
-            guesses(self.task.program, &self.rules, &self.structure, &cone, &samples, self.budget)
+
+        let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
+        if self.limits.simulates
+            && let Some(property) = properties.find(|property| samples.violated.contains(property))
         {
-            let Some(lemma) = crate::induction::cubes::lemma(&guess, &self.rules) else { continue };
-            guessed.push(self.add(Claim::Never(lemma)));
-            self.entries[guessed[guessed.len() - 1]].guess = Some(guess);
+            tracing::info!(property, "giving up on lemmas, because a sampled run violates a goal");
+            return None;
         }
-        open.iter().for_each(|&goal| self.add_stronger(goal, false));
-        let stated: Vec<usize> =
-            self.stated().into_iter().filter(|&claim| self.is_lemma(claim)).collect();
-        // A guess about a relation that only copies another one is easy as soon as the guess about
-        // that one is proved.
-        let mut promising: Vec<usize> = guessed
-            .iter()
-            .copied()
-            .filter(|&claim| !self.rules.is_copy(self.entries[claim].claim.predicates()[0]))
-            .collect();
-        promising.sort_by_key(|&claim| {
-            self.rules.predicates[self.entries[claim].claim.predicates()[0]].sorts.len()
-        });
-        for fraction in [256, 32, 6] {
-            let effort = Effort { depth: GUESS_DEPTH, ..self.effort(fraction) };
-            let is_done = |prover: &Self| !helps_fair_goals && prover.is_safe(goals);
-            for &claim in if fraction == 256 { &guessed } else { &promising } {
-                if !is_done(self) && self.is_worth_trying(claim, effort) {
-                    self.prove_together(&[claim], effort);
-                    if self.is_proved(claim) && fraction < 256 {
-                        self.prove_each(self.effort(16), wanted);
-                    }
+        Some(samples)
+    }
+
+    /// Adds a claim for each guess about the predicates in `cone`, and returns these claims.
+    fn add_guesses(
+        &mut self,
+        cone: &BTreeSet<PredicateIndex>,
+        samples: &Samples,
+    ) -> Vec<ClaimIndex> {
+        let program = self.task.program;
+        let guesses =
+            guess_lemmas(program, &self.rules, &self.structure, cone, samples, self.budget);
+
+        let mut claims = Vec::new();
+        for guess in guesses {
+            let Some(lemma) = cubes::lemma(&guess, &self.rules) else { continue };
+            let claim = self.add_claim(Claim::Never(lemma));
+            self.entries[claim].guess = Some(guess);
+            claims.push(claim);
+        }
+        tracing::debug!(count = claims.len(), "guessed lemmas");
+        claims
+    }
+
+    fn guess_effort_divided_by(&self, divisor: u64) -> Effort {
+        Effort { depth: GUESS_DEPTH, ..self.effort_divided_by(divisor) }
+    }
+
+    /// Proves the easy guesses, and then tries the stated claims with their help.
+    fn try_all_guesses_briefly(&mut self, guesses: &[ClaimIndex], until: Until<'_>) {
+        let mut stated_lemmas = self.open_stated_claims();
+        stated_lemmas.retain(|&claim| self.is_lemma(claim));
+
+        let effort = self.guess_effort_divided_by(256);
+        for &guess in guesses {
+            if !self.can_stop(until) && self.is_worth_trying(guess, effort) {
+                self.prove_together(&[guess], effort);
+            }
+        }
+        if !self.can_stop(until) {
+            let mut claims = self.open_stated_claims();
+            claims.extend(guesses);
+            self.prove_together(&claims, effort);
+        }
+        self.prove_stated(until, self.effort_divided_by(64));
+
+        // The user's lemmas get the full effort before any guess gets more.
+        for lemma in stated_lemmas {
+            if self.is_worth_trying(lemma, self.full_effort()) {
+                self.prove_together(&[lemma], self.full_effort());
+                self.prove_one_by_one(until, self.effort_divided_by(8));
+            }
+        }
+    }
+
+    /// Tries the guesses whose subjects have the fewest columns first, and returns to the stated
+    /// claims after each success.
+    fn try_promising_guesses(&mut self, guesses: &[ClaimIndex], until: Until<'_>, effort: Effort) {
+        let subject = |guess: ClaimIndex| self.entries[guess].claim.predicates()[0];
+        let mut promising = guesses.to_vec();
+        // A guess about a mere copy follows easily from the guess about the original.
+        promising.retain(|&guess| !self.rules.is_copy(subject(guess)));
+        promising.sort_by_key(|&guess| self.rules.predicates[subject(guess)].sorts.len());
+
+        for guess in promising {
+            if !self.can_stop(until) && self.is_worth_trying(guess, effort) {
+                self.prove_together(&[guess], effort);
+                if self.is_proved(guess) {
+                    self.prove_one_by_one(until, self.effort_divided_by(16));
                 }
-            }
-            if fraction == 256 && !is_done(self) {
-                self.prove_together(&[self.stated(), guessed.clone()].concat(), effort);
-            }
-            self.prove_stated(wanted, self.effort(fraction / 4));
-            for &claim in stated.iter().filter(|_| fraction == 256) {
-                if self.is_worth_trying(claim, self.effort(1)) {
-                    self.prove_together(&[claim], self.effort(1));
-                    self.prove_each(self.effort(8), wanted);
-                }
-            }
-            if counts && fraction == 32 {
-                open.iter().for_each(|&goal| self.find_invariant(goal, self.limits.query));
-            }
-            if self.is_safe(goals) && fraction <= 32 {
-                return;
             }
         }
     }

@@ -1,188 +1,275 @@
 //! What the sorts and functions in the schemas of `theories/runs.smt2` stand for in one program.
+//!
+//! A schema speaks of a relation `r` with rows of the sort `Row`. For a predicate `vote(#N, B)`, a
+//! `Row` is two terms, so `(r x t)` becomes `(r.vote x!0 x!1 t)`. Arguments arrive here in this
+//! flattened form: a row begins with its location, and is followed by the time unless it is static.
 
-use super::{About, Setting, late, now};
-use crate::smt::terms::{Scope, Sort, Term};
-use crate::translate::rules::{Atom, Role, Statement, Summary, Time};
+use super::{Run, Setting, late, now};
+use crate::smt::terms::{Axiom, Scope, Sort, Term};
+use crate::translate::rules::{Atom, Predicate, PredicateIndex, Role, Statement, Summary, Time};
 use crate::translate::sorts::{overloaded, set_of};
 use dedalus::program::RuleKind;
 
-impl About<'_, '_> {
-    /// The summary of an aggregate, its members, and the number of columns of its key.
-    fn aggregate(&self) -> Option<(Summary, usize, usize)> {
-        let own = &self.run.setting.rules.predicates[self.predicate];
-        if let Role::Aggregate(summary, members) = own.role {
-            Some((summary, members, own.sorts.len() - 1))
+/// The meaning of the schemas for one predicate, or for one sort of sets.
+pub struct PredicateScope<'a, 's> {
+    run: &'a Run<'s>,
+    /// The predicate for which `r` stands.
+    index: PredicateIndex,
+    /// For a timer, the index of the `delete` rule for which `cancels` stands.
+    cancellation: usize,
+    /// What `Set` and `Element` stand for. With `None`, they describe the predicate's groups.
+    sets: Option<SetSorts<'a>>,
+}
+
+struct SetSorts<'a> {
+    set: &'a Sort,
+    /// The sorts of the fields of an element.
+    element: &'a [Sort],
+}
+
+impl<'a, 's> PredicateScope<'a, 's> {
+    pub fn new(run: &'a Run<'s>, predicate: PredicateIndex) -> Self {
+        Self { run, index: predicate, cancellation: 0, sets: None }
+    }
+
+    /// Returns a scope for schemas that do not mention `r`, so that any predicate will do.
+    pub fn for_run(run: &'a Run<'s>) -> Self {
+        Self::new(run, run.setting.rules.node)
+    }
+
+    pub fn for_cancellation(run: &'a Run<'s>, timer: PredicateIndex, cancellation: usize) -> Self {
+        Self { cancellation, ..Self::new(run, timer) }
+    }
+
+    pub fn for_sets(run: &'a Run<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
+        Self { sets: Some(SetSorts { set, element }), ..Self::for_run(run) }
+    }
+
+    /// Returns an axiom for each schema. `suffix` must make their names unique within the run.
+    pub fn instantiate(&self, schemas: &[&str], suffix: &str) -> Vec<Axiom> {
+        let suffix = format!("{}{suffix}", self.run.suffix);
+        schemas.iter().map(|schema| self.run.setting.theory.axiom(schema, &suffix, self)).collect()
+    }
+
+    fn predicate(&self) -> &Predicate {
+        &self.run.setting.rules.predicates[self.index]
+    }
+
+    /// For an aggregate, returns the number of columns before its result.
+    fn key_width(&self) -> usize {
+        self.predicate().sorts.len() - 1
+    }
+
+    fn result_sort(&self) -> Sort {
+        self.predicate().sorts[self.key_width()].clone()
+    }
+
+    fn element_sorts(&self) -> Vec<Sort> {
+        if let Some(sets) = &self.sets {
+            sets.element.to_vec()
+        } else if let Some(members) = self.predicate().members() {
+            self.run.setting.rules.predicates[members].sorts[self.key_width()..].to_vec()
         } else {
-            None
+            Vec::new()
         }
     }
 
-    /// Returns an atom of a predicate from its columns and its time.
-    fn holds(&self, predicate: usize, arguments: &[Term]) -> Term {
-        let (row, time) =
-            arguments.split_at(self.run.setting.rules.predicates[predicate].sorts.len());
-        self.run
-            .holds(&Atom { predicate, arguments: row.to_vec() }, time.first().unwrap_or(&late()))
+    fn set_sort(&self) -> Sort {
+        if let Some(sets) = &self.sets {
+            sets.set.clone()
+        } else if matches!(self.predicate().role, Role::Aggregate(Summary::Collection, _)) {
+            self.result_sort()
+        } else {
+            set_of(&self.element_sorts())
+        }
     }
 
-    fn caused(&self, arguments: &[Term]) -> Term {
-        let run = self.run;
-        let Setting { rules, structure, .. } = run.setting;
-        let own = &rules.predicates[self.predicate];
-        let (row, time) = arguments.split_at(own.sorts.len());
-        if matches!(own.role, Role::Aggregate(..)) {
-            return self.holds(self.predicate, arguments).asked(0);
-        } else if !matches!(own.role, Role::Derived | Role::Subset)
-            || !run.mark.is_empty() && structure.is_common[self.predicate]
-        {
+    /// Returns the formula that a predicate has a row at a time.
+    fn holds(&self, predicate: PredicateIndex, row_and_time: &[Term]) -> Term {
+        let width = self.run.setting.rules.predicates[predicate].sorts.len();
+        let (row, time) = row_and_time.split_at(width);
+        // A static predicate has no time, and ignores the one that it is given.
+        let time = time.first().cloned().unwrap_or_else(late);
+        self.run.holds(&Atom { predicate, arguments: row.to_vec() }, &time)
+    }
+
+    /// Returns the formula that the location and the time of a fact exist.
+    fn is_time(&self, row_and_time: &[Term]) -> Term {
+        let predicate = self.predicate();
+        match predicate.time {
+            Time::Local => self.run.is_step(&row_and_time[0], &time_in(row_and_time)),
+            Time::Global => self.run.global("moment", [time_in(row_and_time)]),
+            Time::Static if predicate.is_located => {
+                self.run.global("node", [row_and_time[0].clone()])
+            }
+            Time::Static => Term::truth(true),
+        }
+    }
+
+    /// Returns the formula that a fact has a cause: it arrives, or a clause derives it.
+    fn caused(&self, row_and_time: &[Term]) -> Term {
+        let predicate = self.predicate();
+        match predicate.role {
+            // Asking for the fact itself triggers the schemas about aggregates.
+            Role::Aggregate(..) => return self.holds(self.index, row_and_time).asked(0),
+            Role::Input | Role::Arbitrary | Role::BuiltIn(_) => return Term::truth(true),
+            Role::Derived | Role::Subset => {}
+        }
+        if self.run.inherits(self.index) {
             return Term::truth(true);
         }
-        let clauses =
-            rules.clauses_of(self.predicate).filter(|clause| clause.kind != RuleKind::Async);
-        let received = own.arrival.map(|_| {
-            run.function("received", self.predicate, arguments.to_vec(), Sort::Bool).asked(0)
-        });
-        Term::any(
-            received
-                .into_iter()
-                .chain(clauses.map(|clause| run.derives(clause, row, time.first(), None))),
-        )
+
+        let (row, time) = row_and_time.split_at(predicate.sorts.len());
+        let mut arrivals = Vec::new();
+        if predicate.arrival.is_some() {
+            arrivals.push(self.received(self.index, row_and_time.to_vec()));
+        }
+        let clauses = self.run.setting.rules.clauses_of(self.index);
+        let derivations = clauses
+            .filter(|clause| clause.kind != RuleKind::Async)
+            .map(|clause| self.run.derives(clause, row, time.first(), None));
+        Term::any(arrivals.into_iter().chain(derivations))
     }
 
-    /// Returns a formula that is true if the step after the counterexample differs from an idle one
+    fn received(&self, predicate: PredicateIndex, row_and_step: Vec<Term>) -> Term {
+        self.run.predicate_function("received", predicate, row_and_step, Sort::Bool).asked(0)
+    }
+
+    /// Returns the formula that an `@async` clause derives a row in a step of the sender.
+    fn is_sent(&self, arguments: &[Term]) -> Term {
+        let [row @ .., sender, step] = arguments else {
+            unreachable!("internal error: `is-sent` needs a sender and a step")
+        };
+        let clauses = self.run.setting.rules.clauses_of(self.index);
+        let sending = clauses.filter(|clause| clause.kind == RuleKind::Async);
+        Term::any(sending.map(|clause| self.run.derives(clause, row, Some(step), Some(sender))))
+    }
+
+    /// Returns the formula that the `delete` rule of this scope matches a timer in a step.
+    fn cancels(&self, row_and_step: &[Term]) -> Term {
+        let (helper, columns) = &self.predicate().cancellations[self.cancellation];
+        let arguments = columns.iter().map(|&column| row_and_step[column].clone()).collect();
+        self.run.holds(&Atom { predicate: *helper, arguments }, &time_in(row_and_step))
+    }
+
+    /// Returns the formula that the assumption `serial`, which must exist, covers a node.
+    fn is_serial(&self, node: &Term) -> Term {
+        for (_, statement) in &self.run.setting.rules.assumptions {
+            if let Statement::Serial(Some((roles, nodes))) = statement {
+                let has_role =
+                    roles.iter().map(|&role| self.holds(role, std::slice::from_ref(node)));
+                let is_named = nodes.iter().map(|named| named.clone().equals(node.clone()));
+                return Term::any(has_role.chain(is_named));
+            }
+        }
+        Term::truth(true)
+    }
+
+    /// Returns a formula that is true whenever the step after the snapshot differs from an idle one
     /// in this predicate.
     fn is_disturbed(&self, node: &Term, step: &Term) -> Term {
         let Setting { rules, structure, is_fair, .. } = self.run.setting;
-        let arrives = |source: usize| {
+        if !is_fair {
+            // The run is cut off at the snapshot, so this step is idle.
+            return Term::truth(false);
+        }
+
+        let may_arrive = |source: PredicateIndex| {
             if rules.predicates[source].role == Role::Arbitrary {
                 return Term::truth(true);
             }
-            let columns =
+            let payload =
                 rules.general(source, &format!("Arrival{source}_")).arguments.split_off(1);
-            let arguments = [node].into_iter().chain(&columns).chain([step]).cloned().collect();
-            self.run.function("received", source, arguments, Sort::Bool).asked(0).for_some(columns)
+            let arguments = itertools::chain!([node], &payload, [step]).cloned().collect();
+            self.received(source, arguments).for_some(payload)
         };
-        Term::any(
-            structure
-                .disturbances(rules, self.predicate, true)
-                .into_iter()
-                .filter(|_| is_fair)
-                .map(arrives),
-        )
+        Term::any(structure.disturbances(rules, self.index, is_fair).into_iter().map(may_arrive))
     }
 
-    fn of_aggregate(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Option<Term> {
-        let (summary, members, _) = self.aggregate()?;
-        let run = self.run;
+    /// Applies a function of the schemas about aggregates. Returns `None` for any other function,
+    /// or if the predicate is not an aggregate.
+    fn apply_aggregate(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Option<Term> {
+        let Role::Aggregate(function, members) = self.predicate().role else { return None };
         let group = |arguments| {
-            run.function("group", self.predicate, arguments, self.sorts("Set").swap_remove(0))
+            self.run.predicate_function("group", self.index, arguments, self.set_sort())
         };
-        Some(match (name, summary) {
+        Some(match (name, function) {
             ("member" | "is-element", _) => self.holds(members, &arguments),
-            ("result", _) => self.holds(self.predicate, &arguments),
-            ("is-as-good" | "is-fact", Summary::Join(of)) => {
-                overloaded(&format!("{name}!{of}"), arguments, result)
+            ("result", _) => self.holds(self.index, &arguments),
+            ("is-as-good" | "is-fact", Summary::Join(lattice)) => {
+                overloaded(&format!("{name}!{lattice}"), arguments, result)
             }
             ("is-as-good", Summary::Least) => arguments[0].clone().at_most(arguments[1].clone()),
             ("is-as-good", _) => arguments[1].clone().at_most(arguments[0].clone()),
             ("group", _) | ("value", Summary::Collection) => group(arguments),
             ("value", Summary::Count) => overloaded("size", vec![group(arguments)], result),
             ("value", Summary::Sum) => overloaded("sum", vec![group(arguments)], result),
-            ("value", _) => run.function("best", self.predicate, arguments, result),
+            ("value", _) => self.run.predicate_function("best", self.index, arguments, result),
             _ => return None,
         })
     }
 }
 
-impl Scope for About<'_, '_> {
+fn time_in(arguments: &[Term]) -> Term {
+    arguments.last().expect("internal error: a schema gives no time").clone()
+}
+
+impl Scope for PredicateScope<'_, '_> {
     fn sorts(&self, name: &str) -> Vec<Sort> {
-        let rules = self.run.setting.rules;
-        let aggregate = self.aggregate();
-        let own = &rules.predicates[self.predicate];
-        let elements = || {
-            aggregate.map_or(Vec::new(), |(_, members, key)| {
-                rules.predicates[members].sorts[key..].to_vec()
-            })
-        };
-        match (name, &self.sets) {
-            ("Node", _) => vec![rules.node_sort()],
-            ("Row", _) => own.sorts.clone(),
-            ("Time", _) => Vec::from_iter((own.time != Time::Static).then_some(Sort::Int)),
-            ("Key", _) => own.sorts[..own.sorts.len() - 1].to_vec(),
-            ("Element", Some((elements, _))) => elements.clone(),
-            ("Element", None) => elements(),
-            ("Set", Some((_, set))) => vec![set.clone()],
-            ("Set", None) if !matches!(aggregate, Some((Summary::Collection, ..))) => {
-                vec![set_of(&elements())]
-            }
-            _ => own.sorts[own.sorts.len() - 1..].to_vec(),
+        let predicate = self.predicate();
+        match name {
+            "Node" => vec![self.run.setting.rules.node_sort()],
+            "Row" => predicate.sorts.clone(),
+            "Time" if predicate.time == Time::Static => Vec::new(),
+            "Time" => vec![Sort::Int],
+            "Key" => predicate.sorts[..self.key_width()].to_vec(),
+            "Element" => self.element_sorts(),
+            "Set" => vec![self.set_sort()],
+            // Only `Result` is left.
+            _ => vec![self.result_sort()],
         }
     }
 
-    fn apply(&self, name: &str, mut arguments: Vec<Term>, result: Sort) -> Term {
-        let About { run, predicate, .. } = *self;
-        let rules = run.setting.rules;
-        let own = &rules.predicates[predicate];
-        let last = arguments.last().cloned().unwrap_or_else(late);
-        match (name, own.time) {
-            (
-                "node" | "step" | "clock" | "cut" | "moment" | "between" | "takes-input"
-                | "only-relation",
-                _,
-            ) => run.global(name, arguments),
-            ("next" | "during", _) => run.global(name, arguments),
-            ("late", _) => late(),
-            ("now", _) => now(),
-            ("restarts", _) => rules
-                .restarts
-                .map_or(Term::truth(false), |restarts| self.holds(restarts, &arguments)),
-            ("is-monotonic", _) => Term::truth(run.setting.structure.is_monotonic[predicate]),
-            ("is-disturbed", _) => self.is_disturbed(&arguments[0], &last),
-            ("number", _) => Term::integer(predicate as i64),
-            ("r" | "successor", _) => self.holds(predicate, &arguments),
-            ("at" | "as-element", _) => arguments.swap_remove(0),
-            ("is-time", Time::Local) => run.is_step(&arguments[0], &last),
-            ("time", Time::Local) => run.global("step", [arguments.swap_remove(0), last]),
-            ("is-time" | "time", Time::Global) => run.global("moment", [last]),
-            ("is-time", Time::Static) if own.is_located => {
-                run.global("node", [arguments.swap_remove(0)])
-            }
-            ("is-time", Time::Static) => Term::truth(true),
-            ("caused", _) => self.caused(&arguments),
-            ("ever", _) => run.ever(&Atom { predicate, arguments }),
-            ("is-sent", _) => {
-                let (row, at) = arguments.split_at(own.sorts.len());
-                let clauses =
-                    rules.clauses_of(predicate).filter(|clause| clause.kind == RuleKind::Async);
-                Term::any(
-                    clauses.map(|clause| run.derives(clause, row, Some(&at[1]), Some(&at[0]))),
-                )
-            }
-            ("cancels", _) => {
-                let (helper, columns) = &own.cancellations[self.cancellation];
-                run.holds(
-                    &Atom {
-                        predicate: *helper,
-                        arguments: columns.iter().map(|&at| arguments[at].clone()).collect(),
-                    },
-                    &last,
-                )
-            }
-            ("is-serial", _) => match rules.assumptions.iter().find_map(|one| {
-                if let Statement::Serial(some) = &one.1 { some.as_ref() } else { None }
-            }) {
-                Some((roles, nodes)) => {
-                    let named = nodes.iter().map(|node| node.clone().equals(last.clone()));
-                    Term::any(roles.iter().map(|&role| self.holds(role, &arguments)).chain(named))
-                }
-                None => Term::truth(true),
+    fn apply(&self, name: &str, arguments: Vec<Term>, result: Sort) -> Term {
+        let Self { run, index, .. } = *self;
+        let time = self.predicate().time;
+        match name {
+            // The run as a whole.
+            "node" | "step" | "clock" | "cut" | "moment" | "between" | "takes-input"
+            | "only-relation" | "next" | "during" => run.global(name, arguments),
+            "late" => late(),
+            "now" => now(),
+            "restarts" => match run.setting.rules.restarts {
+                Some(restarts) => self.holds(restarts, &arguments),
+                None => Term::truth(false),
             },
-            ("in" | "size" | "sum" | "is-set" | "is-fixed" | "is-varying" | "matters", _) => {
+            "is-serial" => self.is_serial(&arguments[0]),
+
+            // The predicate and its facts.
+            "number" => Term::integer(index as i64),
+            "r" | "successor" => self.holds(index, &arguments),
+            "ever" => run.ever(&Atom { predicate: index, arguments }),
+            "at" | "as-element" => arguments[0].clone(),
+            "is-time" => self.is_time(&arguments),
+            "time" if time == Time::Local => {
+                run.global("step", [arguments[0].clone(), time_in(&arguments)])
+            }
+            "time" if time == Time::Global => run.global("moment", [time_in(&arguments)]),
+            "caused" => self.caused(&arguments),
+            "is-sent" => self.is_sent(&arguments),
+            "cancels" => self.cancels(&arguments),
+            "is-monotonic" => Term::truth(run.setting.structure.is_monotonic[index]),
+            "is-disturbed" => self.is_disturbed(&arguments[0], &time_in(&arguments)),
+
+            // Finite sets.
+            "in" | "size" | "sum" | "is-set" | "is-fixed" | "is-varying" | "matters" => {
                 overloaded(name, arguments, result)
             }
+
+            // Aggregates, and functions such as `first` that only the schemas constrain.
             _ => self
-                .of_aggregate(name, arguments.clone(), result.clone())
-                .unwrap_or_else(|| run.function(name, predicate, arguments, result)),
+                .apply_aggregate(name, arguments.clone(), result.clone())
+                .unwrap_or_else(|| run.predicate_function(name, index, arguments, result)),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! What a snapshot shows, in terms of the steps of a run (semantics §3, *Snapshots*).
 //!
 //! A snapshot is defined by the facts *during* the latest step of a node, and by two idle steps
-//! that the run need not take: *before* in place of that step, and *after* behind it. The axioms
+//! that the run need not take: *before* in place of that step, and *after* following it. The axioms
 //! only know the steps that a run does take. They therefore describe one snapshot, the
 //! counterexample at the position `now`, and it has one of two forms:
 //!
@@ -12,29 +12,40 @@
 //!   agrees with *after* on a relation only if nothing [disturbs](Structure::disturbances) it. In
 //!   return, there are no restarts, and `now` is as late as we like.
 //!
+//! For example, let node b receive `put(1)` from node a, with `value(X)@next :- put(X)`. The
+//! snapshot after this step shows both the event `put(1)`, which it reads in that step of b, and
+//! `value(1)`, which it reads in the next one.
+//!
 //! At other positions, the clauses of observers merely define some predicates, which may differ
 //! from the real snapshots. This is harmless, because history does not read them, and a claim about
 //! snapshots is never used as a lemma or a hypothesis.
 
-use crate::translate::rules::{Role, Rules, Structure, Summary, Time};
+use crate::translate::rules::{PredicateIndex, Role, Rules, Structure, Summary, Time};
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 
-/// The step in which the counterexample reads a local predicate.
+/// The step in which the snapshot of a counterexample reads a local predicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: SnapshotStep
 pub enum ReadAt {
-    /// The latest one, or the next one if the node has just started or restarted.
+    /// The node's latest step, or its next one if it has just started or restarted.
     During,
+    /// The node's next step.
     Next,
-    /// It depends on the fact, so the axioms give only bounds.
+    /// It depends on the fact, so the axioms give only bounds on what is shown.
     Either,
 }
 
 impl Structure {
-    pub fn read_at(&self, rules: &Rules, predicate: usize, is_fair: bool) -> ReadAt {
+    /// Returns the step in which a snapshot reads a predicate. If `is_fair`, the snapshot is a late
+    /// one of a fair run, and otherwise the run is cut off there.
+    // RENAME: snapshot_step
+    pub fn read_at(&self, rules: &Rules, predicate: PredicateIndex, is_fair: bool) -> ReadAt {
         if rules.predicates[predicate].is_event {
-            ReadAt::During
-        } else if !is_fair && self.accumulates(rules, predicate)
+            return ReadAt::During;
+        }
+        let is_next_step_idle = !is_fair;
+        if (is_next_step_idle && self.accumulates(rules, predicate))
             || self.disturbances(rules, predicate, is_fair).is_empty()
         {
             ReadAt::Next
@@ -43,14 +54,14 @@ impl Structure {
         }
     }
 
-    /// Whether *before* ≤ *during* ≤ *after*, so that a snapshot shows *after*. This also holds for
-    /// the value of a cell.
-    fn accumulates(&self, rules: &Rules, predicate: usize) -> bool {
-        let written = match rules.predicates[predicate].role {
-            Role::Aggregate(_, parts) if rules.predicates[parts].is_part => parts,
+    /// Whether *before* ≤ *during* ≤ *after*, so that a snapshot shows *after*. The order is that
+    /// of sets of facts, or of the lattice if the relation has one.
+    fn accumulates(&self, rules: &Rules, predicate: PredicateIndex) -> bool {
+        let derived = match rules.predicates[predicate].members() {
+            Some(parts) if rules.predicates[parts].is_part => parts,
             _ => predicate,
         };
-        self.grows[written] && self.is_monotonic[written]
+        self.grows[derived] && self.is_monotonic[derived]
     }
 
     /// Returns the predicates through which a step can have other facts of `predicate` than the
@@ -59,36 +70,44 @@ impl Structure {
     ///
     /// With `is_late`, a finite predicate that accumulates is no longer disturbed. Two successive
     /// steps have the same facts of it by then, and the idle step lies between them.
-    pub fn disturbances(&self, rules: &Rules, predicate: usize, is_late: bool) -> BTreeSet<usize> {
-        let mut open = vec![predicate];
-        let mut read = BTreeSet::new();
-        while let Some(at) = open.pop() {
-            let has_settled = is_late && self.is_finite[at] && self.accumulates(rules, at);
-            if has_settled || rules.predicates[at].time == Time::Static || !read.insert(at) {
+    pub fn disturbances(
+        &self,
+        rules: &Rules,
+        predicate: PredicateIndex,
+        is_late: bool,
+    ) -> BTreeSet<PredicateIndex> {
+        let mut worklist = vec![predicate];
+        let mut sources = BTreeSet::new();
+        while let Some(source) = worklist.pop() {
+            let has_settled = is_late && self.is_finite[source] && self.accumulates(rules, source);
+            let is_static = rules.predicates[source].time == Time::Static;
+            if has_settled || is_static || sources.contains(&source) {
                 continue;
             }
-            let deductive =
-                rules.clauses_of(at).filter(|clause| clause.kind == RuleKind::Deductive);
-            open.extend(
-                deductive
-                    .flat_map(|clause| &clause.body)
-                    .filter_map(|literal| Some(literal.atom()?.predicate)),
-            );
-            if let Role::Aggregate(_, members) = rules.predicates[at].role {
-                open.push(members);
+            sources.insert(source);
+
+            for clause in rules.clauses_of(source) {
+                if clause.kind == RuleKind::Deductive {
+                    worklist.extend(clause.body_predicates());
+                }
             }
+            worklist.extend(rules.predicates[source].members());
         }
-        read.retain(|&at| {
-            rules.predicates[at].arrival.is_some() || rules.predicates[at].role == Role::Arbitrary
+
+        sources.retain(|&source| {
+            let source = &rules.predicates[source];
+            source.arrival.is_some() || source.role == Role::Arbitrary
         });
-        read
+        sources
     }
 
-    /// Whether a snapshot may join two values of a cell into a third one, which no step has.
-    pub fn shows_joins(&self, rules: &Rules, predicate: usize) -> bool {
+    /// Whether a snapshot may show a lattice value that no step has, as when it joins `{1}` from
+    /// *during* with `{2}` from *after*.
+    pub fn shows_joins(&self, rules: &Rules, predicate: PredicateIndex) -> bool {
         match rules.predicates[predicate].role {
             Role::Aggregate(Summary::Collection | Summary::Join(_), parts) => !self.grows[parts],
-            role => role == Role::Arbitrary,
+            Role::Arbitrary => true,
+            _ => false,
         }
     }
 }

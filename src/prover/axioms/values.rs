@@ -1,14 +1,21 @@
-//! The axioms about values: constants, tuples and finite sets. They are the same for all runs.
+//! The axioms about values: constants, remainders, tuples and finite sets. They are the same for
+//! all runs.
 
-use super::{About, Run};
+use super::Run;
+use super::scope::PredicateScope;
 use crate::smt::terms::{Axiom, Function, Head, Sort, Term, Trigger};
+use crate::translate::rules::Constant;
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
 use std::collections::{BTreeMap, BTreeSet};
 
-const SETS: [&str; 12] = [
+/// The cost of the definition of `%`. Division slows the solver down, and is rarely needed.
+const REMAINDER_COST: u8 = 16;
+
+/// The schemas of `theories/runs.smt2` for each sort of sets.
+const SET_SCHEMAS: [&str; 12] = [
     "all-sets-matter",
     "sizes-are-natural",
     "elements-count",
@@ -24,158 +31,167 @@ const SETS: [&str; 12] = [
 ];
 
 impl Run<'_> {
-    /// Returns the axioms about the values that other axioms mention.
-    pub fn values(&self, axioms: &[Axiom]) -> Vec<Axiom> {
-        let mut functions: BTreeSet<Function> = BTreeSet::new();
-        for formula in axioms.iter().flat_map(|axiom| [&axiom.premise, &axiom.conclusion]) {
-            formula.visit(&mut |term| match term.head() {
-                Head::Function(function)
-                    if function.name.contains('/') && !functions.contains(&**function) =>
-                {
-                    functions.insert((**function).clone());
-                }
-                _ => {}
-            });
-        }
-        let mut found = self.constants();
+    /// Returns the axioms about the program's constants, and about the functions of values that
+    /// occur in `query`.
+    pub fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
+        let rules = self.setting.rules;
+        let functions = value_functions(query);
+
+        let mut axioms = symbol_axioms(&rules.constants);
         for function in &functions {
-            match (function.name.split('/').next(), function.parameters.split_last()) {
-                (Some("in"), Some((set, elements))) => {
-                    let has_sums = functions
-                        .iter()
-                        .any(|other| other.name.starts_with("sum/") && other.parameters[0] == *set);
-                    let laws: Vec<&str> = SETS
-                        .into_iter()
-                        .chain(has_sums.then_some("equal-sets-have-equal-sums"))
-                        .collect();
-                    let sets = Some((elements.to_vec(), set.clone()));
-                    let about = About {
-                        run: self,
-                        predicate: self.setting.rules.node,
-                        cancellation: 0,
-                        sets,
-                    };
-                    found.extend(self.schemas(&laws, &about, &format!(".{}", function.name)));
+            match base_name(function) {
+                Some("in") => axioms.extend(self.set_axioms(function, &functions)),
+                Some("remainder") => {
+                    let divisors: BTreeSet<i64> =
+                        rules.divisors.iter().map(|&(_, divisor)| divisor).collect();
+                    axioms.extend(divisors.into_iter().map(remainder_axiom));
                 }
-                (Some("remainder"), _) => found.extend(
-                    BTreeSet::from_iter(self.setting.rules.divisors.iter().map(|pair| pair.1))
-                        .into_iter()
-                        .map(remainders),
-                ),
-                (Some("tuple"), _) => found.push(tuples_differ(function)),
-                (Some("set"), _) => found.extend(listed_elements(function)),
+                Some("tuple") => axioms.push(tuple_axiom(function)),
+                Some("set") => axioms.extend(set_literal_axioms(function)),
                 _ => {}
             }
         }
-        found
+        axioms
     }
 
-    /// Different symbols differ. If their sort has an order, they follow all integers, in the order
-    /// of their bytes.
-    fn constants(&self) -> Vec<Axiom> {
-        let (constants, mut symbols) =
-            (&self.setting.rules.constants, BTreeMap::<Sort, BTreeMap<Value, &Term>>::new());
-        for constant in constants.iter().filter(|constant| constant.value.symbol().is_some()) {
-            symbols.entry(constant.term.sort()).or_default().insert(constant.value, &constant.term);
-        }
-        let greatest = constants
+    /// Returns the axioms about the sort of sets that a function `in` takes.
+    fn set_axioms(&self, membership: &Function, functions: &BTreeSet<Function>) -> Vec<Axiom> {
+        let Some((set, element)) = membership.parameters.split_last() else { return Vec::new() };
+        let is_summed = functions
             .iter()
-            .filter_map(|constant| constant.value.integer())
-            .max()
-            .map(Term::integer);
-        let axiom = |(sort, symbols): (Sort, BTreeMap<Value, &Term>)| {
-            let mut terms: Vec<Term> = symbols.into_values().cloned().collect();
-            let formula =
-                if sort == Sort::Int {
-                    terms.splice(0..0, greatest.clone());
-                    Term::all(terms.windows(2).map(|pair| pair[0].clone().less(pair[1].clone())))
-                } else {
-                    let pairs =
-                        (0..terms.len()).flat_map(|one| (0..one).map(move |other| (one, other)));
-                    Term::all(pairs.map(|(one, other)| {
-                        terms[one].clone().equals(terms[other].clone()).negated()
-                    }))
-                };
-            Axiom::fact(format!("symbols-differ.{sort}"), formula)
+            .any(|function| base_name(function) == Some("sum") && function.parameters[0] == *set);
+
+        let mut schemas = SET_SCHEMAS.to_vec();
+        if is_summed {
+            schemas.push("equal-sets-have-equal-sums");
+        }
+        let suffix = format!(".{}", membership.name);
+        PredicateScope::for_sets(self, set, element).instantiate(&schemas, &suffix)
+    }
+}
+
+/// If a function is [`overloaded`], returns its name without the sorts.
+fn base_name(function: &Function) -> Option<&str> {
+    function.name.split_once('/').map(|(name, _sorts)| name)
+}
+
+/// Returns the [`overloaded`] functions that occur in some axioms.
+fn value_functions(axioms: &[Axiom]) -> BTreeSet<Function> {
+    let mut functions = BTreeSet::new();
+    for formula in axioms.iter().flat_map(|axiom| [&axiom.premise, &axiom.conclusion]) {
+        formula.visit(&mut |term| {
+            if let Head::Function(function) = term.head()
+                && base_name(function).is_some()
+                && !functions.contains(function.as_ref())
+            {
+                functions.insert(Function::clone(function));
+            }
+        });
+    }
+    functions
+}
+
+/// States that different symbols are different values. If their sort is ordered, they follow all
+/// integers of the program, in the order of their bytes.
+fn symbol_axioms(constants: &[Constant]) -> Vec<Axiom> {
+    let mut by_sort: BTreeMap<Sort, BTreeMap<Value, Term>> = BTreeMap::new();
+    for Constant { value, term, .. } in constants {
+        if value.symbol().is_some() {
+            by_sort.entry(term.sort()).or_default().insert(*value, term.clone());
+        }
+    }
+    let greatest_integer = constants.iter().filter_map(|constant| constant.value.integer()).max();
+
+    let mut axioms = Vec::new();
+    for (sort, symbols) in by_sort {
+        let mut terms: Vec<Term> = symbols.into_values().collect();
+        let formula = if sort == Sort::Int {
+            if let Some(integer) = greatest_integer {
+                terms.insert(0, Term::integer(integer));
+            }
+            ascending(&terms)
+        } else {
+            distinct(&terms)
         };
-        symbols.into_iter().map(axiom).collect()
+        axioms.push(Axiom::fact(format!("symbols-differ.{sort}"), formula));
     }
+    axioms
 }
 
-/// Returns variables for the arguments of a function, and the function of them.
-fn general(function: &Function, letter: &str) -> (Vec<Term>, Term) {
-    let row: Vec<Term> = function
-        .parameters
-        .iter()
-        .enumerate()
-        .map(|(at, sort)| Term::variable(format!("{letter}{at}"), sort.clone()))
-        .collect();
-    (row.clone(), Term::apply(&function.name, row, function.result.clone()))
+fn ascending(terms: &[Term]) -> Term {
+    Term::all(terms.windows(2).map(|pair| pair[0].clone().less(pair[1].clone())))
 }
 
-/// Defines the remainder for a positive divisor. Division slows the solver down and is rarely
-/// needed, so this has a high cost.
-fn remainders(divisor: i64) -> Axiom {
-    let (dividend, by) = (Term::variable("x", Sort::Int), Term::integer(divisor));
-    let remainder = overloaded("remainder", vec![dividend.clone(), by.clone()], Sort::Int);
-    let value = arithmetic(
-        Subtract,
-        dividend.clone(),
-        arithmetic(Multiply, by.clone(), arithmetic(Divide, dividend, by)),
-    );
-    let triggers = vec![Trigger::Present(remainder.clone())];
-    Axiom {
-        cost: 16,
-        ..Axiom::new(
-            format!("remainders.{divisor}"),
-            triggers,
-            Term::truth(true),
-            remainder.equals(value),
-        )
+fn distinct(terms: &[Term]) -> Term {
+    let mut inequalities = Vec::new();
+    for (index, term) in terms.iter().enumerate() {
+        for earlier in &terms[..index] {
+            inequalities.push(term.clone().equals(earlier.clone()).negated());
+        }
     }
+    Term::all(inequalities)
 }
 
-/// Tuples are equal only if their fields are, and they are ordered by their fields.
-fn tuples_differ(function: &Function) -> Axiom {
-    let ((fields, one), (others, other)) = (general(function, "x"), general(function, "y"));
-    let triggers = [&one, &other].map(|tuple| Trigger::Present(tuple.clone())).to_vec();
-    let mut laws =
-        vec![one.clone().equals(other.clone()).implies(Term::equal_rows(&fields, &others))];
-    if function.parameters.iter().chain([&function.result]).all(|sort| *sort == Sort::Int) {
-        laws.push(precedes(&fields, &others).implies(one.less(other)));
+/// Applies a function to the variables `{prefix}0`, `{prefix}1`, and so on.
+fn apply_to_variables(function: &Function, prefix: &str) -> Term {
+    let sorts = function.parameters.iter().enumerate();
+    let variables =
+        sorts.map(|(index, sort)| Term::variable(format!("{prefix}{index}"), sort.clone()));
+    Term::apply(&function.name, variables.collect(), function.result.clone())
+}
+
+/// Returns an axiom without a premise, which is instantiated wherever all `triggers` occur.
+fn unconditional(name: String, triggers: &[&Term], formula: Term) -> Axiom {
+    let triggers = triggers.iter().map(|&term| Trigger::Present(term.clone())).collect();
+    Axiom::new(name, triggers, Term::truth(true), formula)
+}
+
+/// States that `x % divisor == x - divisor * (x / divisor)`, for a positive divisor.
+fn remainder_axiom(divisor: i64) -> Axiom {
+    let name = format!("remainders.{divisor}");
+    let dividend = Term::variable("x", Sort::Int);
+    let divisor = Term::integer(divisor);
+
+    let remainder = overloaded("remainder", vec![dividend.clone(), divisor.clone()], Sort::Int);
+    let quotient = arithmetic(Divide, dividend.clone(), divisor.clone());
+    let value = arithmetic(Subtract, dividend, arithmetic(Multiply, divisor, quotient));
+    let definition = remainder.clone().equals(value);
+    Axiom { cost: REMAINDER_COST, ..unconditional(name, &[&remainder], definition) }
+}
+
+/// States that tuples are equal only if their fields are, and are ordered lexicographically.
+fn tuple_axiom(constructor: &Function) -> Axiom {
+    let left = apply_to_variables(constructor, "x");
+    let right = apply_to_variables(constructor, "y");
+
+    let same_fields = Term::equal_rows(left.parts(), right.parts());
+    let mut laws = vec![left.clone().equals(right.clone()).implies(same_fields)];
+    if constructor.parameters.iter().chain([&constructor.result]).all(|sort| *sort == Sort::Int) {
+        laws.push(precedes(left.parts(), right.parts()).implies(left.clone().less(right.clone())));
     }
-    Axiom::new(
-        format!("tuples-differ.{}", function.name),
-        triggers,
-        Term::truth(true),
-        Term::all(laws),
-    )
+    unconditional(format!("tuples-differ.{}", constructor.name), &[&left, &right], Term::all(laws))
 }
 
-/// A set that is written as a list has these elements, and no others.
-fn listed_elements(function: &Function) -> Vec<Axiom> {
-    let ((elements, set), name) = (general(function, "x"), &function.name);
-    let has = |element: &Term| overloaded("in", vec![element.clone(), set.clone()], Sort::Bool);
-    let size = overloaded("size", vec![set.clone()], Sort::Int)
-        .at_most(Term::integer(elements.len() as i64));
-    let all = Term::all(elements.iter().map(has).chain([size]));
-    let mut axioms = vec![Axiom::new(
-        format!("lists-have-elements.{name}"),
-        vec![Trigger::Present(set.clone())],
-        Term::truth(true),
-        all,
-    )];
-    if let Some(sort) = function.parameters.first() {
+/// States that a set such as `{X, Y}` has the listed elements, and no others.
+fn set_literal_axioms(constructor: &Function) -> Vec<Axiom> {
+    let set = apply_to_variables(constructor, "x");
+    let listed = set.parts();
+    let contains =
+        |element: &Term| overloaded("in", vec![element.clone(), set.clone()], Sort::Bool);
+
+    // The size is only bounded, because listed elements may be equal.
+    let size = overloaded("size", vec![set.clone()], Sort::Int);
+    let size_bound = size.at_most(Term::integer(listed.len() as i64));
+    let has_listed = Term::all(listed.iter().map(contains).chain([size_bound]));
+    let name = format!("lists-have-elements.{}", constructor.name);
+    let mut axioms = vec![unconditional(name, &[&set], has_listed)];
+
+    if let Some(sort) = constructor.parameters.first() {
         let element = Term::variable("e", sort.clone());
-        let is_listed =
-            Term::any(elements.iter().map(|listed| listed.clone().equals(element.clone())));
-        let triggers = vec![Trigger::Present(has(&element))];
-        axioms.push(Axiom::new(
-            format!("lists-have-no-others.{name}"),
-            triggers,
-            has(&element),
-            is_listed,
-        ));
+        let is_listed = Term::any(listed.iter().map(|term| term.clone().equals(element.clone())));
+        let name = format!("lists-have-no-others.{}", constructor.name);
+        let triggers = vec![Trigger::Present(contains(&element))];
+        axioms.push(Axiom::new(name, triggers, contains(&element), is_listed));
     }
     axioms
 }

@@ -1,8 +1,8 @@
-//! Translates assumptions and lemmas, and drops the location of facts that all nodes share.
+//! Translates assumptions and lemmas.
 //!
-//! Roles, `serial` and the constants that are no nodes are read from the program's own instance. A
-//! proof lists those that it uses among its assumptions, so it claims nothing about instances that
-//! differ in them.
+//! Besides the `assume` declarations, three kinds of assumptions are read from the program's own
+//! instance: its roles, which nodes are `serial`, and which constants are not nodes. A proof lists
+//! those that it uses, so it claims nothing about instances that differ in them.
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,
@@ -10,362 +10,297 @@
 )]
 
 use super::Translator;
-use super::body::Body;
+use super::body::{ClauseBuilder, Viewpoint};
+use super::rules::{Assumption, Atom, Literal, Statement, Time, predicate_of, with_location};
+use super::sorts::{ClassIndex, NODES};
 use crate::obstacle::{Unsupported, Untranslated};
 use crate::smt::terms::Term;
-use crate::translate::rules::{Assumption, Atom, Clause, Literal, Role, Statement, Time};
-use crate::translate::sorts::NODES;
-use dedalus::program::cube::{Aspect, Cube, Operand};
+use dedalus::program::cube::{Cube, Operand};
 use dedalus::program::{
     Comparator, Destination, Expr, Feature, Kind, Premise, Program, RelationId, Rule, Value,
 };
 use semantics::assumptions::unshared;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns each role with its nodes. Returns none if another instance has replaced their facts by
-/// some that are no roles.
+/// Returns each role, such as `acceptor` in `nodes acceptor[3]`, with its nodes.
+///
+/// An instance can replace the facts of these relations. The result is empty unless they still
+/// describe disjoint, nonempty sets of nodes, on which all nodes agree.
 pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
-    let members = |&role: &RelationId| {
+    let mut roles = Vec::new();
+    let mut nodes_with_role = BTreeSet::new();
+    for &role in &program.premises.roles {
+        let relation = program.relation(role);
+        if relation.builtin {
+            continue;
+        }
         let facts = program.facts.iter().filter(|given| given.fact.relation == role);
-        (
-            role,
-            facts
-                .filter_map(|given| given.fact.values.first().copied())
-                .collect::<BTreeSet<Value>>(),
-        )
-    };
-    let named = program.premises.roles.iter().filter(|&&role| !program.relation(role).builtin);
-    let (roles, mut seen): (Vec<_>, _) = (named.map(members).collect(), BTreeSet::new());
-    let is_role = |(role, nodes): &(RelationId, BTreeSet<Value>)| {
-        let is_plain = program.relation(*role).kind == Kind::Static
-            && program.relation(*role).lattice.is_none();
-        is_plain
-            && !nodes.is_empty()
-            && unshared(program, *role).is_none()
-            && nodes.iter().all(|&node| program.node_of(node).is_some() && seen.insert(node))
-    };
-    if roles.iter().all(is_role) { roles } else { Vec::new() }
+        let members: BTreeSet<Value> =
+            facts.filter_map(|given| given.fact.values.first().copied()).collect();
+
+        let is_valid = relation.kind == Kind::Static
+            && relation.lattice.is_none()
+            && !members.is_empty()
+            && unshared(program, role).is_none()
+            && members.iter().all(|&member| program.node_of(member).is_some())
+            && members.is_disjoint(&nodes_with_role);
+        if !is_valid {
+            return Vec::new();
+        }
+        nodes_with_role.extend(members.iter().copied());
+        roles.push((role, members));
+    }
+    roles
+}
+
+/// Returns the literal that a node has a role.
+fn has_role(role: RelationId, node: &Term) -> Literal {
+    // Any location will do, because roles are shared and so lose their location later.
+    let arguments = vec![node.clone(), node.clone()];
+    Literal::Positive(Atom { predicate: predicate_of(role), arguments })
 }
 
 impl Translator<'_> {
-    /// Returns a body whose atoms mean "at some time".
-    fn forbidden(&mut self, rule: &Rule) -> Result<Vec<Literal>, Unsupported> {
-        let mut body = Body::new(self, rule, Time::Static, true);
-        body.read(&BTreeSet::new()).map(|()| body.literals)
-    }
-
-    fn is_node(&self, term: Term) -> Atom {
-        Atom { predicate: self.rules.node, arguments: vec![term] }
-    }
-
-    pub fn premises(&mut self) {
+    /// Adds all assumptions, lemmas and hints. The rules must be translated by now, because some
+    /// assumptions are about their constants.
+    pub fn add_premises(&mut self) {
         let program = self.program;
-        for (index, (premise, span)) in program.premises.assumptions.iter().enumerate() {
-            let statement = match *premise {
-                Premise::Never(ref rule) => self.forbidden(rule).map(Statement::Never),
-                Premise::Shared(relation) => Ok(Statement::Shared(relation.0 as usize)),
-                Premise::Once(relation) => Ok(Statement::Once(relation.0 as usize)),
-                Premise::Ring(relation) => {
-                    self.classes
-                        .unite(self.rules.predicates[relation.0 as usize].classes[1], NODES);
-                    Ok(Statement::Ring(relation.0 as usize))
-                }
-                Premise::Node(node) => {
-                    let node = self.constant(node, NODES);
-                    Ok(Statement::Some(vec![Literal::Positive(self.is_node(node))]))
-                }
-            };
-            match statement {
-                Ok(statement) => {
-                    self.rules.assumptions.push((Assumption::Declared(index), statement))
-                }
-                Err(reason) => self.rules.untranslated.push(Untranslated {
-                    span: *span,
-                    reason,
-                    relation: None,
-                }),
-            }
+        self.assume_declarations();
+        self.assume_input_keys();
+        self.add_lemmas();
+        for (cube, _) in &program.premises.hints {
+            self.add_hint(cube);
         }
-        for (index, key) in program
-            .keys
-            .iter()
-            .enumerate()
-            .filter(|(_, key)| program.relation(key.relation).is_edb())
-        {
-            let columns =
-                std::iter::once(0).chain(key.columns.iter().map(|column| column + 1)).collect();
-            self.rules
-                .assumptions
-                .push((Assumption::Key(index), Statement::Key(key.relation.0 as usize, columns)));
-        }
-        for rule in program
-            .observers
-            .iter()
-            .filter(|rule| self.is_lemma_about_runs(rule))
-            .collect::<Vec<_>>()
-        {
-            match self.forbidden(rule) {
-                Ok(body) => self.rules.lemmas.push((rule.head.relation, body)),
-                Err(reason) => self.leave_out(rule.head.relation, rule.span, reason),
-            }
-        }
-        program.premises.hints.iter().for_each(|(cube, _)| self.hint(cube));
+
         let roles = roles(program);
         self.assume_roles(&roles);
         self.assume_serial(&roles);
-        self.assume_no_nodes();
-        self.rules
-            .assumptions
-            .extend(program.has(Feature::Fifo).then_some((Assumption::Fifo, Statement::Fifo)));
-        for (index, rule) in
-            program.environment.inputs.iter().enumerate().filter(|(_, rule)| rule.limit == Some(1))
-        {
-            self.rules
-                .assumptions
-                .push((Assumption::InputLimit(index), Statement::OneInput(rule.offer.0 as usize)));
+        self.assume_non_nodes();
+
+        if program.has(Feature::Fifo) {
+            self.assume(Assumption::Fifo, Statement::Fifo);
+        }
+        for (index, rule) in program.environment.inputs.iter().enumerate() {
+            if rule.limit == Some(1) {
+                let offer = predicate_of(rule.offer);
+                self.assume(Assumption::InputLimit(index), Statement::OneInput(offer));
+            }
         }
     }
 
-    /// Adds a cube, and gives the columns that it compares the same class.
-    fn hint(&mut self, cube: &Cube) {
-        let mut uses = Vec::new();
-        for ((_, at), row) in cube.atoms() {
-            let classes = self.rules.predicates[*at].classes.iter().copied().chain([NODES]);
-            uses.extend(row.iter().copied().zip(classes));
-        }
-        for &(comparator, left, right) in &cube.tests {
-            let class = self.classes.fresh();
-            uses.extend([(left, class), (right, class)]);
-            let computes = [left, right]
-                .iter()
-                .any(|side| matches!(side, Operand::Plus(..) | Operand::Remainder(..)));
-            if computes || !matches!(comparator, Comparator::Eq | Comparator::Ne) {
-                self.classes.order(class, computes);
+    /// Returns the literal that a term is a node of the network.
+    pub fn node_literal(&self, term: &Term) -> Literal {
+        Literal::Positive(Atom { predicate: self.rules.node, arguments: vec![term.clone()] })
+    }
+
+    fn assume(&mut self, assumption: Assumption, statement: Statement) {
+        self.rules.assumptions.push((assumption, statement));
+    }
+
+    fn assume_declarations(&mut self) {
+        for (index, (premise, span)) in self.program.premises.assumptions.iter().enumerate() {
+            match self.translate_premise(premise) {
+                Ok(statement) => self.assume(Assumption::Declared(index), statement),
+                Err(reason) => {
+                    let item = Untranslated { span: *span, reason, relation: None };
+                    self.rules.untranslated.push(item);
+                }
             }
         }
-        let mut known = BTreeMap::new();
-        for (operand, class) in uses {
+    }
+
+    fn translate_premise(&mut self, premise: &Premise) -> Result<Statement, Unsupported> {
+        Ok(match *premise {
+            Premise::Never(ref rule) => Statement::Never(self.translate_forbidden_body(rule)?),
+            Premise::Shared(relation) => Statement::Shared(predicate_of(relation)),
+            Premise::Once(relation) => Statement::Once(predicate_of(relation)),
+            Premise::Ring(relation) => {
+                self.mark_as_set_of_nodes(relation);
+                Statement::Ring(predicate_of(relation))
+            }
+            Premise::Node(node) => {
+                let node = self.constant(node, NODES);
+                Statement::Some(vec![self.node_literal(&node)])
+            }
+        })
+    }
+
+    /// Translates the body of `assume never` or `lemma never`, whose atoms mean "at some time".
+    fn translate_forbidden_body(&mut self, rule: &Rule) -> Result<Vec<Literal>, Unsupported> {
+        let mut builder = ClauseBuilder::new(self, rule, Time::Static, Viewpoint::Observer);
+        builder.read_body()?;
+        Ok(builder.literals)
+    }
+
+    /// Notes that the column after the location contains nodes.
+    fn mark_as_set_of_nodes(&mut self, relation: RelationId) {
+        self.classes.unify(self.rules.predicates[predicate_of(relation)].classes[1], NODES);
+    }
+
+    fn assume_input_keys(&mut self) {
+        for (index, key) in self.program.keys.iter().enumerate() {
+            if self.program.relation(key.relation).is_edb() {
+                let statement =
+                    Statement::Key(predicate_of(key.relation), with_location(&key.columns));
+                self.assume(Assumption::Key(index), statement);
+            }
+        }
+    }
+
+    fn add_lemmas(&mut self) {
+        for rule in &self.program.observers {
+            if self.is_lemma_about_runs(rule) {
+                match self.translate_forbidden_body(rule) {
+                    Ok(body) => self.rules.lemmas.push((rule.head.relation, body)),
+                    Err(reason) => self.leave_out(rule.head.relation, rule.span, reason),
+                }
+            }
+        }
+    }
+
+    /// Adds a hint, and unifies the classes of the columns that it joins or compares.
+    fn add_hint(&mut self, cube: &Cube) {
+        let mut class_of_variable = BTreeMap::new();
+        for (operand, class) in self.classify_operands(cube) {
             if let Operand::Remainder(_, divisor) = operand {
                 self.rules.divisors.push((class, divisor));
             }
-            match operand {
-                Operand::Constant(value) => _ = self.constant(value, class),
-                _ => self.classes.unite(*known.entry(operand.variable()).or_insert(class), class),
+            if let Operand::Constant(value) = operand {
+                // This records the constant. Its term is not needed yet.
+                self.constant(value, class);
+            } else {
+                let first_class = *class_of_variable.entry(operand.variable()).or_insert(class);
+                self.classes.unify(first_class, class);
             }
         }
         self.rules.hints.push(cube.clone());
     }
 
-    /// Returns the constants that stand where nodes can.
-    fn named_nodes(&self) -> BTreeSet<Value> {
+    /// Pairs each occurrence of an operand with the class of its column, or with a new class for
+    /// its comparison.
+    fn classify_operands(&mut self, cube: &Cube) -> Vec<(Operand, ClassIndex)> {
+        let mut operands = Vec::new();
+        for ((_, predicate), row) in cube.atoms() {
+            // The columns of a message can be followed by its sender.
+            let classes = self.rules.predicates[*predicate].classes.iter().copied().chain([NODES]);
+            operands.extend(row.iter().copied().zip(classes));
+        }
+
+        let is_arithmetic = |operand| matches!(operand, Operand::Plus(..) | Operand::Remainder(..));
+        for &(comparator, left, right) in &cube.tests {
+            let class = self.classes.fresh();
+            operands.extend([(left, class), (right, class)]);
+            if is_arithmetic(left) || is_arithmetic(right) {
+                self.classes.mark_numeric(class);
+            } else if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+                self.classes.mark_ordered(class);
+            }
+        }
+        operands
+    }
+
+    fn constants_in_node_columns(&self) -> BTreeSet<Value> {
         self.rules
             .constants
             .iter()
-            .filter(|one| self.classes.root(one.class) == NODES)
-            .map(|one| one.value)
+            .filter(|constant| self.classes.root(constant.class) == NODES)
+            .map(|constant| constant.value)
             .collect()
     }
 
     fn assume_roles(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
-        let (mut statements, member) =
-            (Vec::new(), self.rules.general(self.rules.node, "N_").arguments.remove(0));
-        roles.iter().for_each(|(role, _)| {
-            self.classes.unite(self.rules.predicates[role.0 as usize].classes[1], NODES)
-        });
-        // The location is dropped, because roles are shared.
-        let has = |role: &RelationId, node: &Term| {
-            Literal::Positive(Atom { predicate: role.0 as usize, arguments: vec![node.clone(); 2] })
-        };
-        for (at, (role, _)) in roles.iter().enumerate() {
-            statements.extend([
-                Statement::Shared(role.0 as usize),
-                Statement::Some(vec![has(role, &member)]),
-            ]);
-            statements.push(Statement::Never(vec![
-                has(role, &member),
-                Literal::Negative(self.is_node(member.clone())),
-            ]));
-            statements.extend(
-                roles[..at].iter().map(|(other, _)| {
-                    Statement::Never(vec![has(role, &member), has(other, &member)])
-                }),
-            );
+        if roles.is_empty() {
+            return;
         }
-        let is_plain = |node: &Value| {
-            self.program.node_of(*node).is_some() && roles.iter().all(|role| !role.1.contains(node))
-        };
-        for node in self
-            .named_nodes()
-            .into_iter()
-            .filter(is_plain)
-            .filter(|_| !roles.is_empty())
-            .collect::<Vec<_>>()
-        {
-            let node = self.constant(node, NODES);
-            statements.push(Statement::Some(vec![Literal::Positive(self.is_node(node.clone()))]));
-            statements
-                .extend(roles.iter().map(|(role, _)| Statement::Never(vec![has(role, &node)])));
+        let mut statements = Vec::new();
+
+        // Each role is shared, has a member, contains only nodes, and is disjoint from the others.
+        let member = self.rules.general(self.rules.node, "N_").arguments.remove(0);
+        for (index, &(role, _)) in roles.iter().enumerate() {
+            self.mark_as_set_of_nodes(role);
+            let is_member = has_role(role, &member);
+            statements.push(Statement::Shared(predicate_of(role)));
+            statements.push(Statement::Some(vec![is_member.clone()]));
+            statements.push(Statement::Never(vec![is_member.clone(), !self.node_literal(&member)]));
+            for &(earlier_role, _) in &roles[..index] {
+                let has_both = vec![is_member.clone(), has_role(earlier_role, &member)];
+                statements.push(Statement::Never(has_both));
+            }
         }
-        self.rules
-            .assumptions
-            .extend(statements.into_iter().map(|statement| (Assumption::Roles, statement)));
+
+        // The other nodes that the program names exist, and have no role.
+        for value in self.constants_in_node_columns() {
+            let is_in_role = roles.iter().any(|(_, members)| members.contains(&value));
+            if self.program.node_of(value).is_some() && !is_in_role {
+                let node = self.constant(value, NODES);
+                statements.push(Statement::Some(vec![self.node_literal(&node)]));
+                for &(role, _) in roles {
+                    statements.push(Statement::Never(vec![has_role(role, &node)]));
+                }
+            }
+        }
+
+        for statement in statements {
+            self.assume(Assumption::Roles, statement);
+        }
     }
 
+    /// Generalizes from the serial nodes of the instance: if all nodes, or all members of a role,
+    /// are serial here, then they are assumed to be so in any network.
     fn assume_serial(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
         let program = self.program;
-        let mut nodes: BTreeSet<Value> = program
+        let serial: BTreeSet<Value> = program
             .node_ids()
             .filter(|&id| program.is_serial(id))
             .map(|id| program.node_value(id))
             .collect();
-        if nodes.len() == program.nodes.len() && !nodes.is_empty() {
-            self.rules
-                .assumptions
-                .push((Assumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None)));
-        } else if !nodes.is_empty() {
-            let whole: Vec<_> =
-                roles.iter().filter(|(_, members)| members.is_subset(&nodes)).collect();
-            nodes.retain(|node| whole.iter().all(|role| !role.1.contains(node)));
-            let named = (
-                whole.iter().map(|role| role.0.0 as usize).collect(),
-                nodes.iter().map(|&node| self.constant(node, NODES)).collect(),
-            );
-            let assumption = Assumption::Serial(
-                whole.iter().map(|role| role.0).collect(),
-                nodes.into_iter().collect(),
-            );
-            self.rules.assumptions.push((assumption, Statement::Serial(Some(named))));
+        if serial.is_empty() {
+            return;
         }
+        if serial.len() == program.nodes.len() {
+            self.assume(Assumption::Serial(Vec::new(), Vec::new()), Statement::Serial(None));
+            return;
+        }
+
+        let mut serial_roles = Vec::new();
+        let mut single_nodes: Vec<Value> = serial.iter().copied().collect();
+        for (role, members) in roles {
+            if members.is_subset(&serial) {
+                serial_roles.push(*role);
+                single_nodes.retain(|node| !members.contains(node));
+            }
+        }
+
+        let predicates = serial_roles.iter().copied().map(predicate_of).collect();
+        let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
+        let statement = Statement::Serial(Some((predicates, terms)));
+        self.assume(Assumption::Serial(serial_roles, single_nodes), statement);
     }
 
-    /// A constant such as `none` in a column of nodes is no node, unless the program has such a
-    /// node or sends to it.
-    fn assume_no_nodes(&mut self) {
-        let (program, mut named) = (self.program, self.named_nodes());
+    /// Assumes that a constant such as `none` in `leader(none)` is not a node, unless the instance
+    /// has such a node, or a rule runs there or sends to it.
+    fn assume_non_nodes(&mut self) {
+        let program = self.program;
+        if program.nodes.is_empty() {
+            return;
+        }
+
+        let mut candidates = self.constants_in_node_columns();
         for rule in &program.rules {
             if let Some(dedalus::program::Term::Constant(node)) = rule.location {
-                named.remove(&node);
+                candidates.remove(&node);
             }
             if let Destination::At(Expr::Constant(node)) = rule.head.destination {
-                named.remove(&node);
+                candidates.remove(&node);
             }
         }
-        for value in named
-            .into_iter()
-            .filter(|&value| !program.nodes.is_empty() && program.node_of(value).is_none())
-        {
-            let term = self.constant(value, NODES);
-            let statement = Statement::Never(vec![Literal::Positive(self.is_node(term))]);
-            self.rules.assumptions.push((Assumption::NoNode(value), statement));
-        }
-    }
 
-    /// Returns the static predicates that have the same facts at all nodes.
-    fn shared(&self) -> BTreeSet<usize> {
-        let declared = self
-            .rules
-            .assumptions
-            .iter()
-            .filter_map(|one| if let Statement::Shared(at) = one.1 { Some(at) } else { None });
-        let predicates = self.rules.predicates.iter().enumerate();
-        let derived = predicates.filter(|(_, one)| {
-            one.time == Time::Static
-                && one.is_located
-                && !matches!(one.role, Role::Input | Role::Arbitrary)
-        });
-        let mut shared: BTreeSet<usize> = declared.chain(derived.map(|(at, _)| at)).collect();
-        let is_ring = |at: usize| {
-            self.rules
-                .assumptions
-                .iter()
-                .any(|one| matches!(one.1, Statement::Ring(ring) if ring == at))
-        };
-        shared.retain(|&at| !is_ring(at));
-        let ignores_place = |clause: &Clause, shared: &BTreeSet<usize>| {
-            let (mut used, mut clause) = (Vec::new(), clause.clone());
-            for literal in &mut clause.body {
-                let skipped = usize::from(
-                    literal.atom().is_some_and(|atom| shared.contains(&atom.predicate)),
-                );
-                literal
-                    .terms_mut()
-                    .into_iter()
-                    .skip(skipped)
-                    .for_each(|term| term.add_variables(&mut used));
+        for value in candidates {
+            if program.node_of(value).is_none() {
+                let term = self.constant(value, NODES);
+                let statement = Statement::Never(vec![self.node_literal(&term)]);
+                self.assume(Assumption::NoNode(value), statement);
             }
-            clause.head.arguments[1..].iter().for_each(|term| term.add_variables(&mut used));
-            clause.place.is_some_and(|place| place.is_variable() && !used.contains(&place))
-        };
-        loop {
-            let is_shared = |&at: &usize| match self.rules.predicates[at].role {
-                Role::Aggregate(_, members) => shared.contains(&members),
-                _ => self.rules.clauses_of(at).all(|clause| ignores_place(clause, &shared)),
-            };
-            let rest: BTreeSet<usize> = shared.iter().copied().filter(is_shared).collect();
-            if rest == std::mem::replace(&mut shared, rest.clone()) {
-                return shared;
-            }
-        }
-    }
-
-    /// Each atom whose location may be no node has a literal beside it that says so.
-    pub fn drop_shared_locations(&mut self) {
-        let (shared, rules) = (self.shared(), &mut self.rules);
-        let (mut atoms, mut bodies): (Vec<&mut Atom>, Vec<_>) =
-            (Vec::new(), rules.lemmas.iter_mut().map(|lemma| &mut lemma.1).collect());
-        for Clause { head, place, body, .. } in &mut rules.clauses {
-            place.take_if(|_| shared.contains(&head.predicate));
-            atoms.push(head);
-            bodies.push(body);
-        }
-        for (_, statement) in &mut rules.assumptions {
-            match statement {
-                Statement::Never(body) | Statement::Some(body) => bodies.push(body),
-                Statement::Key(predicate, columns) if shared.contains(predicate) => {
-                    *columns = columns[1..].iter().map(|column| column - 1).collect();
-                }
-                _ => {}
-            }
-        }
-        for literal in bodies.into_iter().flatten() {
-            if let Literal::Positive(atom) | Literal::Negative(atom) = literal {
-                atoms.push(atom);
-            }
-        }
-        atoms
-            .into_iter()
-            .filter(|atom| shared.contains(&atom.predicate))
-            .for_each(|atom| drop(atom.arguments.remove(0)));
-        rules.hints.iter_mut().for_each(|cube| drop_locations(cube, &shared));
-        for &predicate in &shared {
-            rules.predicates[predicate].classes.remove(0);
-            rules.predicates[predicate].is_located = false;
-        }
-    }
-}
-
-/// Drops the locations of shared atoms, unless the cube could lose a match by that. It then fits no
-/// predicate, and is not used.
-fn drop_locations(cube: &mut Cube, shared: &BTreeSet<usize>) {
-    let old = cube.clone();
-    let is_unused = |operand: &Operand| {
-        operand.variable().is_some()
-            && old.atoms().flat_map(|(_, row)| row).filter(|other| *other == operand).count() == 1
-    };
-    let stays_bound = |operand: &Operand| {
-        old.present.iter().any(|((_, at), row)| row[shared.contains(at).into()..].contains(operand))
-    };
-    let is_node = |operand: &Operand| {
-        old.present.iter().any(|((aspect, at), row)| {
-            (*aspect != Aspect::Plain || shared.contains(at)) && row[0] == *operand
-        })
-    };
-    for (index, ((_, at), row)) in cube.present.iter_mut().chain(&mut cube.absent).enumerate() {
-        if shared.contains(at)
-            && (is_unused(&row[0])
-                || if index < old.present.len() { stays_bound(&row[0]) } else { is_node(&row[0]) })
-        {
-            row.remove(0);
         }
     }
 }

@@ -1,39 +1,52 @@
-//! Finds the sorts of columns. Columns that exchange or compare values form a *class*.
+//! Infers a sort for each column by unification, since Dedalus has no types.
+//!
+//! Columns that exchange or compare values form a *class*. For example, the rule
+//! `late(V) :- vote(V, B), B > 3` puts the column of `late` into one class with the first column of
+//! `vote`. That class gets an uninterpreted sort, whereas the class of `B` is ordered and so gets
+//! the sort `Int`.
 //!
 //! **Soundness** does not depend on the classes: each sort can be read as the set of all values.
 //! For the sort `Int`, symbols, tuples and sets are read as integers beyond all standard ones, in
 //! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
-//! on these values is a runtime error, which no run that counts has.
+//! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
 use crate::smt::terms::{Function, Head, Sort, Term};
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The class of nodes.
-pub const NODES: usize = 0;
+/// Identifies a class of columns.
+pub type ClassIndex = usize;
 
-/// Sets in sets get the sorts of their elements up to this depth.
+/// The class of nodes.
+pub const NODES: ClassIndex = 0;
+
+/// The name of a sort of sets spells out nested sets up to this depth. A limit is needed because a
+/// class can be the class of its own elements.
 const MAX_DEPTH: usize = 4;
 
-/// The classes of the fields of tuples, by their number and index. The key (0, 0) is for the
-/// elements of sets.
-pub type Fields = BTreeMap<(usize, usize), usize>;
+/// The classes inside the values of a class. The key is `(arity, index)` for a field of tuples, and
+/// [`SET_ELEMENTS`] for the elements of sets.
+pub type InnerClasses = BTreeMap<(usize, usize), ClassIndex>;
+
+/// The key for the elements of sets in [`InnerClasses`]. No field belongs to a tuple of arity 0.
+pub const SET_ELEMENTS: (usize, usize) = (0, 0);
 
 #[derive(Debug, Clone, Default)]
 struct Class {
     is_ordered: bool,
     is_number: bool,
-    parts: Fields,
+    inner: InnerClasses,
 }
 
-/// The classes so far. Until they are complete, the sort of a term is the number of its class.
+/// The classes so far. Until they are complete, terms have [placeholders](Self::placeholder) as
+/// their sorts.
 #[derive(Debug)]
 pub struct Classes {
-    sets: UnionFind<usize>,
-    /// For the representative of each set, its least member. That is the root, so that [`NODES`]
-    /// stays one.
-    least: Vec<usize>,
+    sets: UnionFind<ClassIndex>,
+    /// For each representative in `sets`, the least member of its set. We use that as the *root*,
+    /// so that [`NODES`] is always a root.
+    least: Vec<ClassIndex>,
     /// The properties of each root.
     classes: Vec<Class>,
 }
@@ -43,124 +56,155 @@ impl Classes {
         Classes { sets: UnionFind::new(1), least: vec![NODES], classes: vec![Class::default()] }
     }
 
-    pub fn fresh(&mut self) -> usize {
+    /// Adds a class about which nothing is known yet.
+    pub fn fresh(&mut self) -> ClassIndex {
         self.least.push(self.classes.len());
         self.classes.push(Class::default());
         self.sets.new_set()
     }
 
-    pub fn root(&self, class: usize) -> usize {
+    /// Returns the least class that was unified with this one.
+    pub fn root(&self, class: ClassIndex) -> ClassIndex {
         self.least[self.sets.find(class)]
     }
 
-    pub fn unite(&mut self, one: usize, other: usize) {
-        let mut open = vec![(one, other)];
-        while let Some((one, other)) = open.pop() {
-            let (root, child) =
-                (self.root(one).min(self.root(other)), self.root(one).max(self.root(other)));
-            if self.sets.union(root, child) {
-                self.least[self.sets.find(root)] = root;
-                let old = std::mem::take(&mut self.classes[child]);
-                let class = &mut self.classes[root];
-                class.is_ordered |= old.is_ordered;
-                class.is_number |= old.is_number;
-                open.extend(
-                    old.parts
-                        .into_iter()
-                        .map(|(key, part)| (*class.parts.entry(key).or_insert(part), part)),
-                );
+    /// Merges two classes, and also the classes of their corresponding fields and elements.
+    pub fn unify(&mut self, left: ClassIndex, right: ClassIndex) {
+        let mut worklist = vec![(left, right)];
+        while let Some((left, right)) = worklist.pop() {
+            let root = self.root(left).min(self.root(right));
+            let child = self.root(left).max(self.root(right));
+            if root == child {
+                continue;
+            }
+            self.sets.union(root, child);
+            self.least[self.sets.find(root)] = root;
+
+            let absorbed = std::mem::take(&mut self.classes[child]);
+            let merged = &mut self.classes[root];
+            merged.is_ordered |= absorbed.is_ordered;
+            merged.is_number |= absorbed.is_number;
+            for (key, inner) in absorbed.inner {
+                let counterpart = *merged.inner.entry(key).or_insert(inner);
+                worklist.push((counterpart, inner));
             }
         }
     }
 
-    /// Notes that rules order the values of a class, or that it has numbers.
-    pub fn order(&mut self, class: usize, is_number: bool) {
+    /// Notes that a rule uses the order of the values of a class, as `<` and `max` do.
+    pub fn mark_ordered(&mut self, class: ClassIndex) {
         let root = self.root(class);
         self.classes[root].is_ordered = true;
-        self.classes[root].is_number |= is_number;
     }
 
-    /// Orders the fields of ordered tuples, once the classes are complete.
+    /// Notes that a class contains numbers, which also makes it ordered.
+    pub fn mark_numeric(&mut self, class: ClassIndex) {
+        let root = self.root(class);
+        self.classes[root].is_ordered = true;
+        self.classes[root].is_number = true;
+    }
+
+    /// Marks the fields of ordered tuples as ordered. The classes must be complete.
     pub fn order_fields(&mut self) {
-        let mut open: Vec<usize> =
+        let mut worklist: Vec<ClassIndex> =
             (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
-        while let Some(class) = open.pop() {
+        while let Some(class) = worklist.pop() {
             self.classes[class].is_ordered = true;
-            let fields =
-                self.classes[class].parts.range((1, 0)..).map(|(_, &field)| self.root(field));
-            open.extend(fields.filter(|&field| !self.classes[field].is_ordered));
+            for (&key, &inner) in &self.classes[class].inner {
+                let inner = self.root(inner);
+                if key != SET_ELEMENTS && !self.classes[inner].is_ordered {
+                    worklist.push(inner);
+                }
+            }
         }
     }
 
-    /// Returns the class of a field in tuples with this many.
-    pub fn field(&mut self, class: usize, fields: usize, index: usize) -> usize {
-        let (root, fresh) = (self.root(class), self.fresh());
-        *self.classes[root].parts.entry((fields, index)).or_insert(fresh)
+    /// Returns the class of the field `index` in those tuples of a class that have `arity` fields.
+    pub fn field(&mut self, class: ClassIndex, arity: usize, index: usize) -> ClassIndex {
+        self.find_or_add_inner(class, (arity, index))
     }
 
-    pub fn elements(&mut self, class: usize) -> usize {
-        self.field(class, 0, 0)
+    /// Notes that a class contains sets, and returns the class of their elements.
+    pub fn elements(&mut self, class: ClassIndex) -> ClassIndex {
+        self.find_or_add_inner(class, SET_ELEMENTS)
     }
 
-    pub fn is_number(&self, class: usize) -> bool {
+    fn find_or_add_inner(&mut self, class: ClassIndex, key: (usize, usize)) -> ClassIndex {
+        let root = self.root(class);
+        let fresh = self.fresh();
+        *self.classes[root].inner.entry(key).or_insert(fresh)
+    }
+
+    pub fn is_number(&self, class: ClassIndex) -> bool {
         self.classes[self.root(class)].is_number
     }
 
     /// Returns the classes inside the values of a class, if it has tuples or sets.
-    pub fn fields(&self, class: usize) -> Option<Fields> {
-        let parts = &self.classes[self.root(class)].parts;
-        (!parts.is_empty())
-            .then(|| parts.iter().map(|(&key, &part)| (key, self.root(part))).collect())
+    pub fn inner_classes(&self, class: ClassIndex) -> Option<InnerClasses> {
+        let inner = &self.classes[self.root(class)].inner;
+        if inner.is_empty() {
+            return None;
+        }
+        Some(inner.iter().map(|(&key, &class)| (key, self.root(class))).collect())
     }
 
-    /// Returns what stands for the sort of a class.
-    pub fn pending(class: usize) -> Sort {
+    /// Returns a temporary sort for a class, whose name is the index of the class.
+    pub fn placeholder(class: ClassIndex) -> Sort {
         Sort::Named(class.to_string().into())
     }
 
-    /// Returns the class for which a sort stands.
-    pub fn of(sort: &Sort) -> Option<usize> {
-        if let Sort::Named(name) = sort { name.parse().ok() } else { None }
-    }
-
-    pub fn sort(&self, class: usize) -> Sort {
+    /// Returns the final sort of a class. The classes must be complete.
+    pub fn sort(&self, class: ClassIndex) -> Sort {
         self.nested_sort(class, 0)
     }
 
-    fn nested_sort(&self, class: usize, depth: usize) -> Sort {
+    fn nested_sort(&self, class: ClassIndex, depth: usize) -> Sort {
         let root = self.root(class);
-        match self.classes[root].parts.get(&(0, 0)) {
-            _ if self.classes[root].is_ordered => Sort::Int,
-            _ if root == NODES => Sort::Named("Node".into()),
-            Some(&elements) if depth < MAX_DEPTH => {
-                set_of(&[self.nested_sort(elements, depth + 1)])
-            }
-            _ => Sort::Named(format!("Value{root}").into()),
+        if self.classes[root].is_ordered {
+            Sort::Int
+        } else if root == NODES {
+            Sort::Named("Node".into())
+        } else if depth < MAX_DEPTH
+            && let Some(&elements) = self.classes[root].inner.get(&SET_ELEMENTS)
+        {
+            set_of(&[self.nested_sort(elements, depth + 1)])
+        } else {
+            Sort::Named(format!("Value{root}").into())
         }
     }
 
-    /// Returns a term with its final sorts.
+    /// Replaces the placeholders in a term by final sorts.
     pub fn with_final_sorts(&self, term: &Term) -> Term {
-        let sort =
-            |sort: &Sort| Classes::of(sort).map_or_else(|| sort.clone(), |class| self.sort(class));
         let parts: Vec<Term> =
             term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
         match term.head() {
-            Head::Variable(name, pending) => Term::variable(name, sort(pending)),
-            Head::Function(function) => overloaded(&function.name, parts, sort(&function.result)),
+            Head::Variable(name, sort) => Term::variable(name, self.resolve_placeholder(sort)),
+            Head::Function(function) => {
+                overloaded(&function.name, parts, self.resolve_placeholder(&function.result))
+            }
             head => Term::new(head.clone(), parts),
+        }
+    }
+
+    fn resolve_placeholder(&self, sort: &Sort) -> Sort {
+        if let Sort::Named(name) = sort
+            && let Ok(class) = name.parse()
+        {
+            self.sort(class)
+        } else {
+            sort.clone()
         }
     }
 }
 
-/// Returns the sort of the sets of such tuples.
-pub fn set_of(elements: &[Sort]) -> Sort {
-    Sort::Named(
-        elements.iter().fold("Set".to_string(), |name, sort| format!("{name}-{sort}")).into(),
-    )
+/// Returns the sort of sets whose elements have fields of these sorts, such as `Set-Node-Int`.
+pub fn set_of(fields: &[Sort]) -> Sort {
+    let name = fields.iter().fold("Set".to_string(), |name, sort| format!("{name}-{sort}"));
+    Sort::Named(name.into())
 }
 
-/// Applies a function of values. There is one for each list of sorts, and its name ends with them.
+/// Applies a function that exists for many sorts. The solver tells functions apart by name, so the
+/// sorts are appended to it, as in `size/Set-Node/Int`.
 pub fn overloaded(name: &str, arguments: Vec<Term>, result: Sort) -> Term {
     let parameters: Vec<Sort> = arguments.iter().map(Term::sort).collect();
     let sorts = parameters.iter().chain([&result]).filter(|sort| **sort != Sort::Bool);

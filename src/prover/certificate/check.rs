@@ -1,0 +1,311 @@
+//! Checks that the queries of a certificate are about a program, and that its claims do not depend
+//! on each other in a circle. [`super`] explains why this is enough.
+
+use super::parse::{Command, Section, parse_sections};
+use super::{Contents, Flaw, Header, Method, Origin, Query};
+use crate::claims::strengthen::Strengthening;
+use crate::claims::{Claim, ClaimIndex, Evidence, Lemma, Prover, QueryExtent, Spreading};
+use crate::commutativity::is_role;
+use crate::induction::{Outline, cubes};
+use crate::smt::instantiation::definitions;
+use crate::smt::terms::{Axiom, Source, Theory};
+use crate::translate::rules::{PredicateIndex, Time};
+use crate::{Limits, Task, covers_fair_runs, is_provable};
+use petgraph::algo::has_path_connecting;
+use petgraph::graphmap::DiGraphMap;
+use semantics::budget::Budget;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+/// A bound on the numbers of claims, since the checker allocates an entry for each smaller number.
+const MAX_CLAIMS: usize = 1 << 16;
+
+/// Checks a certificate against the program of a task, whose goals are ignored. This calls no
+/// solver, so the caller must still refute the returned queries.
+///
+/// # Errors
+/// Returns the first flaw. If the budget ends, that is a flaw too, so callers should check it
+/// before they blame the certificate.
+pub fn read(task: Task<'_>, text: &str, budget: &Budget) -> Result<Contents, Flaw> {
+    let theory = Theory::read(task.theory);
+    let sections = parse_sections(text)?;
+
+    let mut contents = Contents::default();
+    for attempt in sections.chunk_by(|_, next| matches!(next.header, Header::Claim { .. })) {
+        let start = &attempt[0];
+        let Header::Attempt { confluence } = start.header else {
+            return Err(Flaw::at(start.line, "this claim belongs to no attempt"));
+        };
+        if !start.queries.is_empty() || !is_provable(task) {
+            return Err(Flaw::at(start.line, "this attempt does not fit the program"));
+        }
+
+        let task = Task { outcome: confluence, ..task };
+        let prover = Prover::new(task, &theory, Limits::FIRST, budget);
+        let checker = AttemptChecker {
+            stated_count: prover.entries.len(),
+            prover,
+            contents: &mut contents,
+            claims: Vec::new(),
+            uses: Vec::new(),
+        };
+        checker.check(&attempt[1..])?;
+    }
+    Ok(contents)
+}
+
+/// A place where the proof of one claim uses another.
+struct ClaimUse {
+    user: ClaimIndex,
+    used: ClaimIndex,
+    /// Whether it uses only the induction hypothesis.
+    is_hypothesis: bool,
+    line: usize,
+}
+
+struct AttemptChecker<'c> {
+    /// Derives the axioms again, without solving anything.
+    prover: Prover<'c>,
+    /// The number of claims that the program states, which have the first numbers.
+    stated_count: usize,
+    contents: &'c mut Contents,
+    /// The claims of the attempt, in ascending order.
+    claims: Vec<ClaimIndex>,
+    uses: Vec<ClaimUse>,
+}
+
+impl AttemptChecker<'_> {
+    fn check(mut self, sections: &[Section<'_>]) -> Result<(), Flaw> {
+        // All claims are declared first, because a proof can use later ones.
+        for section in sections {
+            if let Header::Claim { number, states, .. } = &section.header {
+                self.declare_claim(*number, states, section.line)?;
+            }
+        }
+        for section in sections {
+            if let Header::Claim { number, by, .. } = &section.header {
+                self.check_proof(*number, by, section)?;
+            }
+        }
+        self.check_for_cycles()?;
+        self.record_results();
+        Ok(())
+    }
+
+    /// Gives the prover a claim under its number in the certificate.
+    fn declare_claim(
+        &mut self,
+        number: ClaimIndex,
+        origin: &Origin,
+        line: usize,
+    ) -> Result<(), Flaw> {
+        let no_such_claim = || Flaw::at(line, "the program has no such claim");
+        let is_ascending = self.claims.last().is_none_or(|&previous| previous < number);
+        if !is_ascending || number >= MAX_CLAIMS {
+            return Err(no_such_claim());
+        }
+        let claim = self.derive_claim(number, origin).ok_or_else(no_such_claim)?;
+
+        // The numbers that the certificate skips get a placeholder. Nothing can use it, because it
+        // is never assumed.
+        while self.prover.entries.len() <= number {
+            self.prover.add_claim(Claim::Never(Lemma::new(&self.prover.rules, Vec::new())));
+        }
+        self.prover.entries[number].claim = claim;
+        self.claims.push(number);
+        Ok(())
+    }
+
+    /// Returns the claim with this origin. Returns `None` if the prover would never make such a
+    /// claim, because the queries for it might not mean what they should.
+    fn derive_claim(&self, number: ClaimIndex, origin: &Origin) -> Option<Claim> {
+        let rules = &self.prover.rules;
+        let is_local = |index: PredicateIndex| {
+            rules.predicates.get(index).is_some_and(|predicate| predicate.time == Time::Local)
+        };
+        let is_stated = |claim: ClaimIndex| claim < self.stated_count;
+
+        match *origin {
+            Origin::Property if is_stated(number) => {
+                Some(self.prover.entries[number].claim.clone())
+            }
+            // A certificate must not replace a property by an easier claim.
+            _ if is_stated(number) => None,
+
+            Origin::Stronger(goal, is_exact, index) if is_stated(goal) => {
+                let mode = if is_exact { Strengthening::Exact } else { Strengthening::Loose };
+                self.prover.strengthen(goal, mode).into_iter().nth(index).map(Claim::Never)
+            }
+            Origin::Guess(ref guess) => cubes::lemma(guess, rules).map(Claim::Never),
+            Origin::Spreads(predicate, among)
+                if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
+            {
+                Some(Claim::Never(Lemma::from_spreading(rules, Spreading { predicate, among })))
+            }
+            Origin::Ever(predicate) if is_local(predicate) => Some(Claim::Ever(predicate)),
+            Origin::Late(predicate) if is_local(predicate) => Some(Claim::Late(predicate)),
+            Origin::Stays(predicate) if is_local(predicate) => Some(Claim::Stays(predicate)),
+            Origin::Complete(predicate) if is_local(predicate) => Some(Claim::Complete(predicate)),
+            _ => None,
+        }
+    }
+
+    fn check_proof(
+        &mut self,
+        claim: ClaimIndex,
+        method: &Method,
+        section: &Section<'_>,
+    ) -> Result<(), Flaw> {
+        let line = section.line;
+        if let Err(bound) = self.prover.budget.check() {
+            return Err(Flaw::at(line, format!("the limit `{bound}` was reached")));
+        }
+        let flaw = |problem: &str| Flaw::at(line, format!("claim {claim} {problem}"));
+
+        match method {
+            // A query may use any claim, and its assertions show which ones it does.
+            Method::Query => assume_only(&mut self.prover, &self.claims),
+            Method::Argument(premises) | Method::Steps(Outline { needs: premises, .. }) => {
+                for &used in premises {
+                    if !self.claims.contains(&used) {
+                        return Err(flaw(&format!("rests on claim {used}, which is missing")));
+                    }
+                    self.uses.push(ClaimUse { user: claim, used, is_hypothesis: false, line });
+                }
+                assume_only(&mut self.prover, premises);
+            }
+        }
+
+        let expected = self.derive_queries(claim, method).map_err(flaw)?;
+        if expected.len() != section.queries.len() {
+            let problem =
+                format!("has {} queries instead of {}", section.queries.len(), expected.len());
+            return Err(flaw(&problem));
+        }
+        for (axioms, commands) in expected.iter().zip(&section.queries) {
+            self.check_query(claim, axioms, commands, line)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the axioms of each query that a claim needs. An argument needs none, and is checked
+    /// here. An error continues the sentence "claim 3 …".
+    fn derive_queries(
+        &mut self,
+        claim: ClaimIndex,
+        method: &Method,
+    ) -> Result<Vec<Vec<Axiom>>, &'static str> {
+        let prover = &mut self.prover;
+        let lacks_fairness =
+            prover.is_about_fair_runs(claim) && !covers_fair_runs(prover.task.program);
+        match method {
+            Method::Steps(outline) => {
+                prover.outlined_queries(claim, outline).ok_or("cannot have this proof")
+            }
+            Method::Query | Method::Argument(_) if lacks_fairness => {
+                Err("needs fair runs without faults")
+            }
+            Method::Query => Ok(vec![prover.query(claim, &self.claims, QueryExtent::All)]),
+            Method::Argument(_) => {
+                let reason =
+                    prover.recheck_argument(claim).ok_or("does not follow without a query")?;
+                self.contents.unchecked.push(format!("{}: {reason}", prover.describe(claim)));
+                Ok(Vec::new())
+            }
+        }
+    }
+
+    /// Checks that `commands` only define `axioms`, name terms, and assert instances of the axioms.
+    /// Records the query, and the claims that it uses.
+    fn check_query(
+        &mut self,
+        claim: ClaimIndex,
+        axioms: &[Axiom],
+        commands: &[Command<'_>],
+        header_line: usize,
+    ) -> Result<(), Flaw> {
+        let derived = definitions(axioms.iter(), |_| ());
+        let derived_lines: BTreeSet<&str> = derived.lines().collect();
+        let sources: BTreeMap<&str, Source> =
+            axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();
+
+        let first_line = commands.first().map_or(header_line, |command| command.line);
+        let mut query = Query { line: first_line, script: String::new(), assertions: 0 };
+        for command in commands {
+            let Command { line, text } = *command;
+            if matches!(text, "(set-logic QF_UFLIA)" | "(check-sat)") {
+                continue;
+            }
+
+            match command.first_words()[..] {
+                _ if derived_lines.contains(text) => {}
+                ["define-fun", name] if command.is_abbreviation(name) => {}
+                ["assert", name] if sources.contains_key(name) && command.is_simple() => {
+                    query.assertions += 1;
+                    if let Source::Claim(used) = sources[name] {
+                        let is_hypothesis = name.starts_with("hypothesis.");
+                        self.uses.push(ClaimUse { user: claim, used, is_hypothesis, line });
+                    }
+                }
+                _ => return Err(forbidden_command(command)),
+            }
+            let _ = writeln!(query.script, "{text}");
+        }
+        self.contents.queries.push(query);
+        Ok(())
+    }
+
+    /// Checks that each cycle of uses consists of induction hypotheses only.
+    fn check_for_cycles(&self) -> Result<(), Flaw> {
+        let graph: DiGraphMap<ClaimIndex, ()> =
+            self.uses.iter().map(|edge| (edge.user, edge.used)).collect();
+        for &ClaimUse { user, used, is_hypothesis, line } in &self.uses {
+            if !is_hypothesis && has_path_connecting(&graph, used, user, None) {
+                return Err(Flaw::at(line, format!("claim {user} depends on itself")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the goals that follow from the claims, and the assumptions that they may use.
+    fn record_results(self) {
+        let AttemptChecker { mut prover, contents, claims, .. } = self;
+        assume_only(&mut prover, &claims);
+
+        for &claim in &claims {
+            contents.properties.extend(prover.entries[claim].property);
+        }
+        if prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent() {
+            contents.outcome = true;
+        }
+
+        for (assumption, _) in &prover.rules.assumptions {
+            contents.assumptions.insert(assumption.clone());
+        }
+        if prover.task.outcome || claims.iter().any(|&claim| prover.is_about_fair_runs(claim)) {
+            contents.assumptions.extend(prover.finite_inputs());
+        }
+    }
+}
+
+/// Makes the prover treat these claims as proved, and all others as open.
+fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimIndex]) {
+    for (claim, entry) in prover.entries.iter_mut().enumerate() {
+        entry.evidence = if claims.contains(&claim) {
+            Some(Evidence::Argument { reason: "assumed", premises: Vec::new() })
+        } else {
+            None
+        };
+    }
+}
+
+fn forbidden_command(command: &Command<'_>) -> Flaw {
+    let line = command.line;
+    match command.first_words()[..] {
+        ["assert", ..] => {
+            Flaw::at(line, "this asserts something other than an instance of an axiom")
+        }
+        [_, name] => Flaw::at(line, format!("the program does not define `{name}` like this")),
+        _ => Flaw::at(line, "a query cannot have this line"),
+    }
+}

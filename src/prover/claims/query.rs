@@ -1,0 +1,444 @@
+//! Builds the *query* for a claim: a list of axioms whose refutation proves it.
+//!
+//! A query consists of a counterexample to the claim, the claims that were proved before, the
+//! induction hypotheses, and the axioms about one or two runs. So a claim can appear in three
+//! forms. For `never bad`, they are:
+//!
+//! | Form | Meaning |
+//! |---|---|
+//! | [counterexample](counterexample_axioms) | `bad` has a fact at the position `now`. |
+//! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
+//! | [proved claim](proved_axioms) | `bad` has no fact at any time. |
+
+use super::{Claim, ClaimIndex, Lemma, Prover};
+use crate::axioms::{
+    BodyFormula, BodyTime, NEGATION_COST, Run, Setting, existential_closure, integer, late, now,
+};
+use crate::smt::terms::{Axiom, Source, Term, Trigger};
+use crate::translate::rules::{Atom, Literal, PredicateIndex, Rules, Statement, Time};
+use dedalus::program::PropertyKind;
+use std::collections::BTreeSet;
+
+/// The cost of carrying a fact over to the other run by [`Claim::Ever`].
+const TRANSFER_COST: u8 = 2;
+
+/// In a safety query, the cost of bringing a node into the snapshot that no formula reads there.
+const UNREAD_NODE_COST: u8 = 4;
+
+/// The predicates about which a query has axioms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum QueryExtent {
+    /// Those on which its claims and the assumptions depend.
+    Cone,
+    /// All of them. Checking a certificate needs this, because the original query may have had
+    /// axioms for the sake of a claim that the certificate leaves out.
+    All,
+}
+
+impl Prover<'_> {
+    /// Returns axioms that have a model if a claim is violated, and `hypotheses` are not violated
+    /// earlier in the run.
+    pub fn query(
+        &self,
+        claim: ClaimIndex,
+        hypotheses: &[ClaimIndex],
+        extent: QueryExtent,
+    ) -> Vec<Axiom> {
+        let goal = &self.entries[claim].claim;
+        let runs = self.runs_for(goal);
+        let cone = self.structure.cone(goal.predicates());
+        let mut axioms = counterexample_axioms(goal, &runs);
+        let mut predicates = cone.clone();
+        predicates.extend(assumed(&self.rules));
+
+        let is_usable = |&index: &ClaimIndex| self.is_usable_for(goal, &cone, index);
+        let mut assume = |index: ClaimIndex, axiom: Axiom| {
+            predicates.extend(self.entries[index].claim.predicates());
+            axioms.push(axiom.because(Source::Claim(index), self.describe(index)));
+        };
+        for index in self.proved_claims().filter(is_usable) {
+            for axiom in proved_axioms(&self.entries[index].claim, index, &runs) {
+                assume(index, axiom);
+            }
+        }
+        for index in hypotheses.iter().copied().filter(is_usable) {
+            if let Some(axiom) = hypothesis_axiom(&self.entries[index].claim, index, &runs) {
+                assume(index, axiom);
+            }
+        }
+
+        if extent == QueryExtent::All {
+            predicates.extend(0..self.rules.predicates.len());
+            for run in &runs {
+                request_all_ever_axioms(run);
+            }
+        }
+        complete(axioms, &runs, &self.structure.cone(predicates))
+    }
+
+    /// Returns the one or two runs that a counterexample to a claim consists of.
+    fn runs_for(&self, claim: &Claim) -> Vec<Run<'_>> {
+        let setting = Setting {
+            is_cut_off: matches!(claim, Claim::Snapshots(PropertyKind::Never, _)),
+            ..self.setting((&self.rules, &self.structure), claim.is_about_fair_runs())
+        };
+        let mut runs = vec![Run::new(setting, "")];
+        if matches!(claim, Claim::Ever(_) | Claim::Late(_)) {
+            runs.push(Run::new(setting, "@2"));
+        }
+        runs
+    }
+
+    /// Whether the query for `goal`, which depends on the predicates in `cone`, gets another claim.
+    fn is_usable_for(
+        &self,
+        goal: &Claim,
+        cone: &BTreeSet<PredicateIndex>,
+        claim: ClaimIndex,
+    ) -> bool {
+        // Soundness needs this test, because the run of a safety query need not be fair.
+        if self.is_about_fair_runs(claim) && !goal.is_about_fair_runs() {
+            return false;
+        }
+        // This one only keeps the query small.
+        let predicates = self.entries[claim].claim.predicates();
+        predicates
+            .into_iter()
+            .all(|predicate| cone.contains(&predicate) || self.is_deduced_from(cone, predicate))
+    }
+
+    /// Whether a predicate depends on no `@next` or `@async` clause outside of `cone`.
+    fn is_deduced_from(&self, cone: &BTreeSet<PredicateIndex>, predicate: PredicateIndex) -> bool {
+        let dependencies = self.structure.cone([predicate]);
+        dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
+    }
+}
+
+/// Passes each relation to [`Run::ever`], so that the run has these axioms for all of them.
+fn request_all_ever_axioms(run: &Run<'_>) {
+    let rules = run.setting.rules;
+    for (index, predicate) in rules.predicates.iter().enumerate() {
+        if predicate.relation.is_some() {
+            run.ever(&rules.general(index, "X_"));
+        }
+    }
+}
+
+/// Iterates over the predicates in the bodies of assumptions, and those of rings.
+// RENAME: predicates_in_assumptions
+pub fn assumed(rules: &Rules) -> impl Iterator<Item = PredicateIndex> {
+    rules.assumptions.iter().flat_map(|(_, statement)| match statement {
+        Statement::Never(body) | Statement::Some(body) => {
+            body.iter().filter_map(Literal::predicate).collect()
+        }
+        Statement::Ring(predicate) => vec![*predicate],
+        _ => Vec::new(),
+    })
+}
+
+/// Completes a query with the axioms about its runs, for the predicates in `cone`, and about
+/// values.
+// RENAME: with_background_axioms
+pub fn complete(
+    mut axioms: Vec<Axiom>,
+    runs: &[Run<'_>],
+    cone: &BTreeSet<PredicateIndex>,
+) -> Vec<Axiom> {
+    for run in runs {
+        axioms.extend(run.axioms(cone));
+    }
+    if runs[0].setting.is_fair {
+        axioms.push(Axiom::fact("late-is-large", Term::integer(2).less(late())));
+    }
+    axioms.extend(runs[0].value_axioms(&axioms));
+    axioms
+}
+
+/// Returns the variable for the time of the fact that a claim is about, such as a lemma's subject.
+fn fact_time() -> Term {
+    integer("Time_")
+}
+
+/// How the violation of a lemma mentions its subject.
+#[derive(Clone, Copy, PartialEq)]
+enum SubjectTime {
+    /// It holds at [`fact_time`], so that the caller can use [`subject_position`].
+    Named,
+    /// It holds at some time, which is named only if other atoms refer to it.
+    Any,
+}
+
+fn subject_position(lemma: &Lemma, run: &Run<'_>) -> Option<Term> {
+    lemma.subject.as_ref().map(|subject| run.position(subject, &fact_time()))
+}
+
+/// Returns the body that a lemma forbids.
+fn violation(lemma: &Lemma, run: &Run<'_>, subject_time: SubjectTime) -> BodyFormula {
+    let Some(subject) = &lemma.subject else { return run.read_ever(&lemma.body) };
+    let time = fact_time();
+
+    let mut not_yet = Vec::new();
+    let mut untimed = Vec::new();
+    for literal in &lemma.body {
+        match literal {
+            Literal::Negative(atom) if lemma.looks_back && is_tied_to_steps(atom, run) => {
+                not_yet.push(atom)
+            }
+            _ => untimed.push(literal.clone()),
+        }
+    }
+    let mut body = run.read_ever(&untimed);
+
+    for atom in &not_yet {
+        let first_position = run.position(atom, &run.first_time(atom));
+        let is_in_time = first_position.at_most(run.position(subject, &time));
+        let has_happened = Term::all([run.ever(atom).asked(NEGATION_COST), is_in_time]);
+        body.conjuncts.push(has_happened.negated());
+    }
+    for (index, atom) in lemma.earlier.iter().enumerate() {
+        let earlier_time = integer(&format!("Earlier{index}_"));
+        prepend_atom(&mut body, run.holds(atom, &earlier_time));
+        body.conjuncts.push(earlier_time.at_most(time.clone()));
+    }
+
+    if subject_time == SubjectTime::Any && not_yet.is_empty() && lemma.earlier.is_empty() {
+        prepend_atom(&mut body, run.ever(subject));
+    } else {
+        prepend_atom(&mut body, run.holds(subject, &time));
+    }
+    body
+}
+
+/// Whether an atom is local, or reads the history of a projection of local facts.
+fn is_tied_to_steps(atom: &Atom, run: &Run<'_>) -> bool {
+    let rules = run.setting.rules;
+    rules.predicates[atom.predicate].time == Time::Local
+        || rules.histories.values().any(|&history| history == atom.predicate)
+}
+
+/// Makes an atom the first conjunct and the first trigger of a body, and asks for its causes.
+fn prepend_atom(body: &mut BodyFormula, atom: Term) {
+    body.conjuncts.insert(0, atom.clone().asked(0));
+    body.triggers.insert(0, Trigger::Present(atom));
+}
+
+/// Returns the formula that a fact holds at some time. Unlike [`Run::ever`], it names a step, to
+/// which the axioms about clauses can then apply.
+fn holds_in_some_step(run: &Run<'_>, atom: &Atom) -> Term {
+    let mut ever = run.ever(atom);
+    // Only the cause of a choice says what it means for the rest of the run.
+    if run.setting.rules.choices.contains(&atom.predicate) {
+        ever = ever.asked(0);
+    }
+    let first = run.first_time(atom);
+    Term::all([ever, run.holds(atom, &first), run.is_step(atom.location(), &first)])
+}
+
+/// Returns the axiom that `conclusion` is true whenever `fact` holds at [`fact_time`] and meets
+/// `condition`.
+fn fact_implies(
+    name: String,
+    run: &Run<'_>,
+    fact: &Atom,
+    condition: Option<Term>,
+    conclusion: Term,
+) -> Axiom {
+    let holds = run.holds(fact, &fact_time());
+    let triggers = vec![Trigger::Present(holds.clone())];
+    let premise = Term::all([holds].into_iter().chain(condition));
+    Axiom::new(name, triggers, premise, conclusion)
+}
+
+/// Writes a lemma of [`Lemma::from_spreading`] as an axiom that derives the fact at the other node.
+/// With `before`, it applies only to facts before this position.
+fn spreading_axiom(
+    name: String,
+    lemma: &Lemma,
+    run: &Run<'_>,
+    before: Option<Term>,
+) -> Option<Axiom> {
+    let [rest @ .., Literal::Negative(elsewhere)] = &lemma.body[..] else { return None };
+    let positive_part = Lemma { body: rest.to_vec(), ..lemma.clone() };
+    let mut premise = violation(&positive_part, run, SubjectTime::Named);
+
+    let position = subject_position(lemma, run)?;
+    if let Some(bound) = before {
+        premise.conjuncts.push(position.less(bound));
+    }
+    premise.implying(name, holds_in_some_step(run, elsewhere))
+}
+
+/// States a proved claim for each run. One that compares runs is stated in both directions.
+fn proved_axioms(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Vec<Axiom> {
+    let mut axioms = Vec::new();
+    for (run_index, run) in runs.iter().enumerate() {
+        let other_run = runs.get(1 - run_index);
+        axioms.extend(proved_axiom(format!("claim.{index}.{run_index}"), claim, run, other_run));
+    }
+    axioms
+}
+
+fn proved_axiom(
+    name: String,
+    claim: &Claim,
+    run: &Run<'_>,
+    other_run: Option<&Run<'_>>,
+) -> Option<Axiom> {
+    let rules = run.setting.rules;
+    match claim {
+        Claim::Never(lemma) if lemma.spreading.is_some() => spreading_axiom(name, lemma, run, None),
+        Claim::Never(lemma) => {
+            violation(lemma, run, SubjectTime::Any).implying(name, Term::truth(false))
+        }
+        Claim::Ever(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            let axiom = fact_implies(name, run, &fact, None, holds_in_some_step(other_run?, &fact));
+            Some(Axiom { cost: TRANSFER_COST, ..axiom })
+        }
+        Claim::Late(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            // This includes the step before `late`, which `@next` clauses read.
+            let is_late = late().at_most(fact_time().plus(1));
+            let holds_in_other_run = other_run?.holds(&fact, &fact_time());
+            let axiom = fact_implies(name, run, &fact, Some(is_late), holds_in_other_run);
+            Some(Axiom { is_lazy: true, ..axiom })
+        }
+        Claim::Stays(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            let axiom = fact_implies(name, run, &fact, None, run.holds(&fact, &late()));
+            Some(Axiom { is_lazy: true, ..axiom })
+        }
+        Claim::Snapshots(..) | Claim::Complete(_) => None,
+    }
+}
+
+/// States that a claim has no counterexample before `now`, if it can take part in an induction over
+/// these runs.
+fn hypothesis_axiom(claim: &Claim, index: ClaimIndex, runs: &[Run<'_>]) -> Option<Axiom> {
+    let name = format!("hypothesis.{index}");
+    match (claim, runs) {
+        (Claim::Never(lemma), [run]) if lemma.spreading.is_some() => {
+            spreading_axiom(name, lemma, run, Some(now()))
+        }
+        (Claim::Never(lemma), [run]) => {
+            let body = violation(lemma, run, SubjectTime::Named);
+            body.implying(name, now().at_most(subject_position(lemma, run)?))
+        }
+        (Claim::Ever(predicate), [run, other_run]) => {
+            let fact = run.setting.rules.general(*predicate, "X_");
+            let is_earlier = run.position(&fact, &fact_time()).less(now());
+            let holds_in_other_run = holds_in_some_step(other_run, &fact);
+            let axiom = fact_implies(name, run, &fact, Some(is_earlier), holds_in_other_run);
+            Some(Axiom { cost: TRANSFER_COST, ..axiom })
+        }
+        _ => None,
+    }
+}
+
+/// Returns axioms that describe a counterexample to a claim. If the claim is proved by induction,
+/// the counterexample is at `now`.
+fn counterexample_axioms(claim: &Claim, runs: &[Run<'_>]) -> Vec<Axiom> {
+    let run = &runs[0];
+    let rules = run.setting.rules;
+    let mut axioms = Vec::new();
+
+    let conjuncts = match claim {
+        Claim::Never(lemma) => {
+            let mut conjuncts = violation(lemma, run, SubjectTime::Named).conjuncts;
+            if let Some(position) = subject_position(lemma, run) {
+                conjuncts.push(position.equals(now()));
+            }
+            conjuncts
+        }
+        Claim::Snapshots(kind, predicate) => {
+            violating_snapshot(run, *kind, *predicate, &mut axioms)
+        }
+        Claim::Ever(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            let other_run = &runs[1];
+            vec![
+                run.holds(&fact, &fact_time()).asked(0),
+                other_run.ever(&fact).negated(),
+                run.position(&fact, &fact_time()).equals(now()),
+            ]
+        }
+        Claim::Late(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            let other_run = &runs[1];
+            vec![
+                run.holds(&fact, &late()).asked(0),
+                other_run.holds(&fact, &late()).negated(),
+                run.is_step(fact.location(), &late()),
+                other_run.is_step(fact.location(), &late()),
+            ]
+        }
+        Claim::Stays(predicate) => {
+            let fact = rules.general(*predicate, "X_");
+            vec![run.holds(&fact, &fact_time()).asked(0), run.holds(&fact, &late()).negated()]
+        }
+        Claim::Complete(predicate) => {
+            let Some(conjuncts) = incomplete_group(run, *predicate) else { return Vec::new() };
+            conjuncts
+        }
+    };
+
+    axioms.push(Axiom::fact("counterexample", existential_closure(Term::all(conjuncts))));
+    axioms.into_iter().map(|axiom| axiom.because(Source::Goal, "")).collect()
+}
+
+/// Returns conjuncts which say that a group has one member, but lacks another that it has in late
+/// steps. Returns `None` if the predicate is not an aggregate.
+fn incomplete_group(run: &Run<'_>, aggregate: PredicateIndex) -> Option<Vec<Term>> {
+    let rules = run.setting.rules;
+    let members = rules.predicates[aggregate].members()?;
+    let key_width = rules.predicates[aggregate].sorts.len() - 1;
+
+    let present = rules.general(members, "X_");
+    let mut missing = rules.general(members, "Y_");
+    missing.arguments[..key_width].clone_from_slice(&present.arguments[..key_width]);
+    Some(vec![
+        run.holds(&present, &fact_time()).asked(0),
+        run.holds(&missing, &late()).asked(0),
+        run.holds(&missing, &fact_time()).negated(),
+    ])
+}
+
+/// Says that the snapshot at `now` violates a property. Returns the existential conjuncts, and adds
+/// the universal statements to `axioms`.
+fn violating_snapshot(
+    run: &Run<'_>,
+    kind: PropertyKind,
+    predicate: PredicateIndex,
+    axioms: &mut Vec<Axiom>,
+) -> Vec<Term> {
+    let rules = run.setting.rules;
+    let node = Term::variable("N_", rules.node_sort());
+    let is_node = run.global("node", [node.clone()]);
+    let latest_step = run.global("cut", [node, now()]);
+
+    // A run that violates a liveness property does so in infinitely many snapshots, so we may pick
+    // one in which all nodes have reached `late`. The axiom is stated for two different triggers.
+    let min_steps = if kind == PropertyKind::Never { Term::integer(0) } else { late() };
+    let has_enough_steps = min_steps.at_most(latest_step.clone());
+    let bound_axiom = |name: &str, trigger: &Term| {
+        let triggers = vec![Trigger::Present(trigger.clone())];
+        Axiom::new(name, triggers, is_node.clone(), has_enough_steps.clone())
+    };
+    axioms.push(bound_axiom("snapshots-have-steps", &latest_step));
+    let cost = if kind.is_eventual() { 0 } else { UNREAD_NODE_COST };
+    axioms.push(Axiom { cost, ..bound_axiom("snapshots-have-all-nodes", &is_node) });
+
+    let any_fact = Literal::Positive(rules.general(predicate, "X_"));
+    let mut has_fact = BodyFormula::default();
+    run.add_literals(&mut has_fact, &[any_fact], BodyTime::Snapshot(&now()), |_| 0);
+
+    // `finally` fails if the snapshot has no fact, and the other kinds fail if it has one.
+    let is_position = run.global("moment", [now()]);
+    if kind == PropertyKind::Finally {
+        axioms.extend(has_fact.implying("snapshot-has-no-fact".to_string(), Term::truth(false)));
+        vec![is_position, is_node]
+    } else {
+        has_fact.conjuncts.push(is_position);
+        has_fact.conjuncts
+    }
+}

@@ -1,0 +1,116 @@
+//! Derives lemmas from a `never` property that say more than it does, and suit an induction better.
+//!
+//! This is the usual *strengthening of the induction hypothesis*, with two heuristics of our own:
+//!
+//! - **Forget the snapshot.** `split() :- decided(#a, V), decided(#b, W), V != W` forbids that a
+//!   and b disagree at the same moment. The lemma forbids it even at different times. Unlike a
+//!   claim about snapshots, it can serve as a hypothesis.
+//! - **Look back.** For `commit(#b), notin prepared(#a)`, the lemma says that b commits only after
+//!   a has prepared, which makes "B happens only after A" its own induction hypothesis.
+//!
+//! Soundness does not depend on these heuristics, because the property still needs a query of its
+//! own, which may use the lemmas once they are proved.
+
+use super::{Claim, ClaimIndex, Lemma, Prover};
+use crate::translate::rules::{Literal, Time};
+use dedalus::program::PropertyKind;
+
+/// How much more than a property its lemmas may say.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Strengthening {
+    /// Forget the snapshot only if all positive atoms in all rules of the property stay true, so
+    /// that atoms which hold at different times eventually hold together.
+    Exact,
+    /// Forget it in each rule that can be written as a lemma, although that may make it false.
+    Loose,
+}
+
+/// Identifies a lemma of [`Prover::strengthen`], so that a certificate can name it.
+#[derive(Debug, Clone, Copy)]
+pub struct StrengthenedFrom {
+    pub goal: ClaimIndex,
+    pub mode: Strengthening,
+    /// The index of the lemma in the result.
+    pub index: usize,
+}
+
+impl Prover<'_> {
+    /// Adds the lemmas of [`Self::strengthen`] as claims, unless the goal already has some.
+    pub fn add_strengthened(&mut self, goal: ClaimIndex, mode: Strengthening) {
+        let mut origins = self.entries.iter().filter_map(|entry| entry.strengthened_from);
+        if origins.any(|origin| origin.goal == goal) {
+            return;
+        }
+
+        let is_about_snapshots = matches!(self.entries[goal].claim, Claim::Snapshots(..));
+        for (index, lemma) in self.strengthen(goal, mode).into_iter().enumerate() {
+            let says_the_same = mode == Strengthening::Exact && !lemma.looks_back;
+            let claim = self.add_claim(Claim::Never(lemma));
+            self.entries[claim].strengthened_from = Some(StrengthenedFrom { goal, mode, index });
+            if says_the_same && is_about_snapshots {
+                self.entries[goal].prerequisites.push(claim);
+            }
+        }
+    }
+
+    /// Returns a lemma for each suitable rule of a `never` property about snapshots. If the goal is
+    /// a lemma with `notin`, its exact strengthening is the version that looks back.
+    pub fn strengthen(&self, goal: ClaimIndex, mode: Strengthening) -> Vec<Lemma> {
+        let is_exact = mode == Strengthening::Exact;
+        match &self.entries[goal].claim {
+            Claim::Snapshots(PropertyKind::Never, predicate) => {
+                let mut lemmas = Vec::new();
+                for clause in self.rules.clauses_of(*predicate) {
+                    if clause.body.iter().all(|literal| self.can_forget_snapshot(literal, mode)) {
+                        let lemma = Lemma::new(&self.rules, clause.body.clone());
+                        lemmas.push(self.looking_back(lemma));
+                    } else if is_exact {
+                        return Vec::new();
+                    }
+                }
+                lemmas
+            }
+            Claim::Never(lemma) if is_exact && self.can_look_back(lemma) => {
+                vec![self.looking_back(lemma.clone())]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn can_forget_snapshot(&self, literal: &Literal, mode: Strengthening) -> bool {
+        let is_static = self.rules.time_of(literal) == Time::Static;
+        match literal {
+            Literal::Positive(atom) => {
+                let stays_true = is_static || self.structure.grows[atom.predicate];
+                self.rules.predicates[atom.predicate].has_first_step()
+                    && (stays_true || mode == Strengthening::Loose)
+            }
+            Literal::Negative(_) => is_static || self.negates_local_facts(literal),
+            Literal::Test(_) | Literal::Match(..) => true,
+        }
+    }
+
+    /// Whether a literal negates a local predicate, or a projection of one.
+    fn negates_local_facts(&self, literal: &Literal) -> bool {
+        let Literal::Negative(atom) = literal else { return false };
+        self.rules.time_of(literal) == Time::Local
+            || self.rules.histories.contains_key(&atom.predicate)
+    }
+
+    fn can_look_back(&self, lemma: &Lemma) -> bool {
+        lemma.body.iter().any(|literal| self.negates_local_facts(literal))
+    }
+
+    /// Lets the negations of local facts in a lemma, if it has any, mean "not so far".
+    fn looking_back(&self, mut lemma: Lemma) -> Lemma {
+        lemma.looks_back = self.can_look_back(&lemma);
+        for literal in &mut lemma.body {
+            if let Literal::Negative(atom) = literal
+                && let Some(&history) = self.rules.histories.get(&atom.predicate)
+            {
+                atom.predicate = history;
+            }
+        }
+        lemma
+    }
+}

@@ -1,0 +1,231 @@
+//! Shows a counterexample to an obligation about a few steps, such as a counterexample to
+//! induction, as a table of facts.
+//!
+//! The table has one labeled *section* for the given facts, one for the state before the steps, and
+//! one for each label of the obligation, such as what a node receives or stores.
+
+use super::printer::ModelPrinter;
+use super::{Line, MAX_LINES, Story, symbol_and_predicate};
+use crate::induction::cubes::{self, Facts};
+use crate::induction::{Induction, Obligation};
+use crate::smt::instantiation::{Picture, Shown};
+use crate::smt::terms::Sort;
+use crate::translate::rules::{Role, Rules};
+use crate::translate::sorts::ClassIndex;
+use dedalus::program::Comparator;
+use dedalus::program::cube::{Aspect, Cube, Operand, Table};
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+/// The label for the facts that a step carries on. Only the new ones are shown.
+pub const STORES: &str = "it stores";
+
+/// The index of the section with the state.
+const STATE: usize = 1;
+
+const FACTS_PER_LINE: usize = 3;
+
+const NOTE_ON_COUNTS: &str =
+    "counts and sums may not match these facts, because the prover only compares them";
+
+struct Section {
+    label: &'static str,
+    facts: Facts,
+}
+
+impl Section {
+    fn rows(&self) -> impl Iterator<Item = (Table, &[i64])> {
+        let tables = self.facts.rows.iter();
+        tables.flat_map(|(&table, rows)| rows.iter().map(move |row| (table, &row.values[..])))
+    }
+
+    fn lists_updates(&self) -> bool {
+        self.label.starts_with("update") || self.label == "other updates"
+    }
+}
+
+struct PrintedSection {
+    label: &'static str,
+    texts: Vec<String>,
+}
+
+/// Describes a model in which an obligation fails. `lemma` is a body that would exclude it.
+// RENAME: from_obligation
+pub fn of_step(
+    induction: &mut Induction<'_, '_>,
+    obligation: &Obligation,
+    model: &Picture,
+    lemma: Option<&Cube>,
+) -> Story {
+    let program = induction.prover.task.program;
+    let rules = &*obligation.encoding.program;
+    let sections = read_sections(induction, obligation, model);
+
+    let mut printer = ModelPrinter::new(program, rules, model);
+    let mut printed = print_sections(&sections, rules, &mut printer);
+    printed.push(PrintedSection { label: "where", texts: printer.show_compound_values() });
+    if has_function(model, "size/") {
+        printed.push(PrintedSection { label: "note", texts: vec![NOTE_ON_COUNTS.to_string()] });
+    }
+    let lines = tabulate(printed);
+
+    // A simulated state with the same order of values need not give a function the same results, or
+    // a set the same members.
+    let is_order_enough = !has_function(model, "function!") && !has_function(model, "in/");
+    let is_about_updates = obligation.reordered.is_some();
+    let may_simulate = induction.allowance > 0;
+    let mut is_reached = None;
+    if may_simulate && is_about_updates && is_order_enough && !lines.is_empty() {
+        // Without guesses, we only get here through `crate::explain`.
+        let addressees = if induction.prover.limits.guesses {
+            Addressees::Compared
+        } else {
+            Addressees::Ignored
+        };
+        is_reached = Some(induction.is_sampled(&diagram(rules, &sections, addressees)));
+    }
+
+    Story {
+        lines,
+        obligation: Some(obligation.title.clone()),
+        candidate: lemma.map(|cube| cubes::show(cube, program, rules)),
+        is_reached,
+    }
+}
+
+fn has_function(model: &Picture, prefix: &str) -> bool {
+    model.facts.iter().any(|fact| fact.function.name.starts_with(prefix))
+}
+
+fn read_sections(
+    induction: &Induction<'_, '_>,
+    obligation: &Obligation,
+    model: &Picture,
+) -> Vec<Section> {
+    let encoding = &obligation.encoding;
+    let relevant = model.facts.iter().filter(|fact| is_relevant(fact, &encoding.program));
+    let model = Picture { facts: relevant.cloned().collect() };
+
+    // Tables are ordered by their aspect, and the aspects from `Kept` on describe a state.
+    let tables = induction.readable(obligation.aspects, obligation.reordered.as_ref());
+    let mut given = Facts::in_model(&encoding.rules, &tables, &model);
+    let state = Facts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..Facts::default() };
+
+    let mut sections =
+        vec![Section { label: "given", facts: given }, Section { label: "state", facts: state }];
+    for (label, copies) in &obligation.labels {
+        let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
+        let facts = Facts::in_model(&encoding.rules, &tables.collect(), &model);
+        sections.push(Section { label, facts });
+    }
+    sections
+}
+
+/// Whether a fact is a cause of the failure, an input, or the value of a term.
+fn is_relevant(fact: &Shown, rules: &Rules) -> bool {
+    if fact.is_asked || fact.function.result != Sort::Bool {
+        return true;
+    }
+    symbol_and_predicate(rules, fact)
+        .is_some_and(|(_, predicate)| rules.predicates[predicate].role == Role::Input)
+}
+
+fn print_sections(
+    sections: &[Section],
+    rules: &Rules,
+    printer: &mut ModelPrinter<'_>,
+) -> Vec<PrintedSection> {
+    // Name the values in ascending order, because their order may be what matters.
+    let mut values = BTreeSet::new();
+    for (table, row) in sections.iter().flat_map(Section::rows) {
+        for ((class, _), &value) in rules.columns(table).into_iter().zip(row) {
+            values.insert((class, value));
+        }
+    }
+    for (class, value) in values {
+        printer.name_value(class, value);
+    }
+
+    let mut printed: Vec<PrintedSection> = Vec::new();
+    for section in sections {
+        let mut texts = Vec::new();
+        for (table, row) in section.rows() {
+            texts.extend(printer.show_row(table, row, &section.facts));
+        }
+        if section.label == STORES {
+            texts.retain(|text| !printed[STATE].texts.contains(&format!("kept {text}")));
+        }
+        printed.push(PrintedSection { label: section.label, texts });
+    }
+    printed
+}
+
+/// Returns the sections as aligned lines, or nothing if they are too many to read.
+fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<Line> {
+    sections.retain(|section| !section.texts.is_empty());
+    let width = sections.iter().map(|section| section.label.len()).max().unwrap_or(0);
+
+    let mut lines = Vec::new();
+    for section in sections {
+        for (index, facts) in section.texts.chunks(FACTS_PER_LINE).enumerate() {
+            let label = if index == 0 { section.label } else { "" };
+            lines.push(Line { depth: 0, text: format!("{label:width$}  {}", facts.join(", ")) });
+        }
+    }
+    if lines.len() > MAX_LINES { Vec::new() } else { lines }
+}
+
+/// Whether a [`diagram`] says where the updates are going.
+#[derive(Clone, Copy, PartialEq)]
+enum Addressees {
+    /// The goal is open, so an update that only other replicas await would be a false alarm.
+    Compared,
+    /// The goal is already refuted, so the race may be shown at any replica.
+    Ignored,
+}
+
+/// A variable of a [`diagram`], with the value that it stands for.
+struct DiagramVariable {
+    operand: Operand,
+    class: ClassIndex,
+    value: i64,
+}
+
+/// Returns the *diagram* of the state, with the updates in flight. As in model theory, this is the
+/// cube that matches the same facts with any values that compare in the same way.
+fn diagram(rules: &Rules, sections: &[Section], addressees: Addressees) -> Cube {
+    let updates = sections.iter().filter(|section| section.lists_updates()).flat_map(Section::rows);
+    let in_flight = updates.map(|((_, predicate), row)| ((Aspect::Flying, predicate), row));
+
+    let mut cube = Cube::default();
+    let mut compared: Vec<DiagramVariable> = Vec::new();
+    let mut fresh_variables = (0..).map(Operand::Variable);
+    for (table, row) in sections[STATE].rows().chain(in_flight) {
+        let operands: Vec<Operand> = fresh_variables.by_ref().take(row.len()).collect();
+        cube.present.push((table, operands.clone()));
+
+        let mut columns = itertools::izip!(operands, rules.columns(table), row);
+        if matches!(table, (Aspect::Flying, _)) && addressees == Addressees::Ignored {
+            // The addressee is the first column.
+            columns.next();
+        }
+        for (operand, (class, sort), &value) in columns {
+            for earlier in compared.iter().filter(|earlier| earlier.class == class) {
+                let comparator = true_comparator(earlier.value, value, &sort);
+                cube.tests.push((comparator, earlier.operand, operand));
+            }
+            compared.push(DiagramVariable { operand, class, value });
+        }
+    }
+    cube
+}
+
+/// Returns the strongest comparison that holds between two values of a sort.
+fn true_comparator(left: i64, right: i64, sort: &Sort) -> Comparator {
+    match left.cmp(&right) {
+        Ordering::Equal => Comparator::Eq,
+        _ if *sort != Sort::Int => Comparator::Ne,
+        Ordering::Less => Comparator::Lt,
+        Ordering::Greater => Comparator::Gt,
+    }
+}

@@ -1,0 +1,261 @@
+//! Translates constants, expressions, comparisons and patterns.
+//!
+//! Throughout, the parameter `class` is the [class](crate::translate::sorts) of the value that is
+//! being translated.
+
+use super::{ClauseBuilder, TypedTerm};
+use crate::obstacle::Unsupported;
+use crate::smt::terms::{Sort, Term};
+use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
+use crate::translate::rules::{Constant, Literal, escaped};
+use crate::translate::sorts::{ClassIndex, Classes};
+use crate::translate::{Translator, UninterpretedFunction};
+use dedalus::function::Function;
+use dedalus::lattice::Lattice;
+use dedalus::program::rule::BinaryOperator;
+use dedalus::program::{self as source, Comparator, Condition, Expr, Pattern, Value, VariableId};
+use dedalus::value::Shape;
+
+impl ClauseBuilder<'_, '_> {
+    pub(super) fn expression(
+        &mut self,
+        expr: &Expr,
+        class: ClassIndex,
+    ) -> Result<Term, Unsupported> {
+        if expr.is_arithmetic() || matches!(expr, Expr::Apply(Function::Size, _)) {
+            self.translator.classes.mark_numeric(class);
+        }
+        Ok(match expr {
+            Expr::Constant(value) => self.translator.constant(*value, class),
+            Expr::Variable(variable) => self.term(source::Term::Variable(*variable), class),
+            Expr::Negate(operand) => minus(self.expression(operand, class)?),
+            Expr::Binary(operator, left, right) => {
+                if *operator == BinaryOperator::Remainder
+                    && let Expr::Constant(Value::Int(divisor @ 1..)) = **right
+                {
+                    self.translator.rules.divisors.push((class, divisor));
+                }
+                arithmetic(*operator, self.expression(left, class)?, self.expression(right, class)?)
+            }
+            Expr::Apply(function, operands) => self.application(function, operands, class)?,
+        })
+    }
+
+    fn application(
+        &mut self,
+        function: &Function,
+        operands: &[Expr],
+        class: ClassIndex,
+    ) -> Result<Term, Unsupported> {
+        match function {
+            Function::Tuple => {
+                let mut fields = Vec::new();
+                for (index, operand) in operands.iter().enumerate() {
+                    let field_class = self.translator.classes.field(class, operands.len(), index);
+                    fields.push(self.expression(operand, field_class)?);
+                }
+                Ok(Term::apply("tuple", fields, Classes::placeholder(class)))
+            }
+            Function::Set => {
+                let element_class = self.translator.classes.elements(class);
+                let mut elements = Vec::new();
+                for operand in operands {
+                    elements.push(self.expression(operand, element_class)?);
+                }
+                Ok(Term::apply("set", elements, Classes::placeholder(class)))
+            }
+            Function::Size => {
+                let set_class = self.translator.classes.fresh();
+                // This marks it as a class of sets.
+                self.translator.classes.elements(set_class);
+                Ok(Term::apply("size", vec![self.expression(&operands[0], set_class)?], Sort::Int))
+            }
+            Function::Min | Function::Max | Function::Join(Lattice::Min | Lattice::Max) => {
+                self.min_or_max(function, operands, class)
+            }
+            _ => self.uninterpreted(function, operands, class),
+        }
+    }
+
+    fn min_or_max(
+        &mut self,
+        function: &Function,
+        operands: &[Expr],
+        class: ClassIndex,
+    ) -> Result<Term, Unsupported> {
+        self.translator.classes.mark_ordered(class);
+        let [left, right] = operands else { return Err(Unsupported::JoinOfMany) };
+        let left = self.expression(left, class)?;
+        let right = self.expression(right, class)?;
+
+        let is_ascending = left.clone().at_most(right.clone());
+        let extremum = if matches!(function, Function::Min | Function::Join(Lattice::Min)) {
+            if_then_else(is_ascending, left.clone(), right.clone())
+        } else {
+            if_then_else(is_ascending, right.clone(), left.clone())
+        };
+        if !matches!(function, Function::Join(_)) {
+            return Ok(extremum);
+        }
+
+        // A join ignores `{}`, although comparisons put it above all integers.
+        let is_bottom = |value: &Term| value.clone().equals(bottom(Classes::placeholder(class)));
+        let otherwise = if_then_else(is_bottom(&right), left.clone(), extremum);
+        Ok(if_then_else(is_bottom(&left), right, otherwise))
+    }
+
+    fn uninterpreted(
+        &mut self,
+        function: &Function,
+        operands: &[Expr],
+        class: ClassIndex,
+    ) -> Result<Term, Unsupported> {
+        // If a function is wrongly declared monotone, a step depends on intermediate lattice
+        // values, which no clause reads.
+        if function.has_unproved_law() {
+            return Err(Unsupported::UnprovedLaw);
+        }
+        let index = self.translator.intern_function(function, operands.len());
+        let signature = &self.translator.functions[index];
+        self.translator.classes.unify(signature.result, class);
+
+        let mut arguments = Vec::new();
+        for (operand, parameter_class) in operands.iter().zip(signature.parameters.clone()) {
+            arguments.push(self.expression(operand, parameter_class)?);
+        }
+        Ok(Term::apply(format!("function!{index}"), arguments, Classes::placeholder(class)))
+    }
+
+    pub(super) fn add_condition(&mut self, condition: &Condition) -> Result<(), Unsupported> {
+        let class = self.translator.classes.fresh();
+        match condition {
+            Condition::Compare { comparator, left, right, .. } => {
+                let left = self.expression(left, class)?;
+                let right = self.expression(right, class)?;
+                if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
+                    self.translator.classes.mark_ordered(class);
+                }
+                self.literals.push(Literal::Test(compare(*comparator, left, right)));
+            }
+            Condition::Bind { variable, value, .. } => {
+                let variable_class = self.binding(*variable).class;
+                let value = self.expression(value, variable_class)?;
+                self.bind(*variable, value, variable_class);
+            }
+            // `pattern in value`
+            Condition::Member { pattern, value, each: true, .. } => {
+                let set = self.expression(value, class)?;
+                let element_class = self.translator.classes.elements(class);
+                let element = self.fresh_variable("E", element_class);
+                self.literals.push(membership(element.clone(), set));
+                self.match_pattern(pattern, element, element_class)?;
+            }
+            // `pattern == value`
+            Condition::Member { pattern, value, each: false, .. } => {
+                let value = self.expression(value, class)?;
+                self.match_pattern(pattern, value, class)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Substitutes `value` for a variable in the rest of the rule.
+    fn bind(&mut self, variable: VariableId, value: Term, class: ClassIndex) {
+        let previous = self.binding(variable).clone();
+        *self.binding(variable) = TypedTerm { term: value.clone(), class };
+        self.translator.classes.unify(previous.class, class);
+
+        // Earlier atoms already use the location of the rule, so it needs an equation.
+        if self.location.as_ref() == Some(&previous.term) {
+            self.literals.push(Literal::Test(previous.term.equals(value)));
+        }
+    }
+
+    /// Adds the literals by which a value matches a pattern, and binds the pattern's variables.
+    fn match_pattern(
+        &mut self,
+        pattern: &Pattern,
+        value: Term,
+        class: ClassIndex,
+    ) -> Result<(), Unsupported> {
+        match pattern {
+            Pattern::Any => {}
+            Pattern::Bind(variable) => self.bind(*variable, value, class),
+            Pattern::Equal(expr) => {
+                let expected = self.expression(expr, class)?;
+                self.literals.push(Literal::Test(value.equals(expected)));
+            }
+            Pattern::Tuple(patterns) => {
+                let classes: Vec<ClassIndex> = (0..patterns.len())
+                    .map(|index| self.translator.classes.field(class, patterns.len(), index))
+                    .collect();
+                let fields: Vec<Term> =
+                    classes.iter().map(|&class| self.fresh_variable("F", class)).collect();
+                let tuple = Term::apply("tuple", fields.clone(), Classes::placeholder(class));
+                self.literals.push(Literal::Match(value.equals(tuple.clone()), tuple));
+
+                for (pattern, field, class) in itertools::izip!(patterns, fields, classes) {
+                    self.match_pattern(pattern, field, class)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Translator<'_> {
+    /// Returns the term for a constant, and records it for the axioms about values. Of tuples and
+    /// sets, only the contents are recorded.
+    pub fn constant(&mut self, value: Value, class: ClassIndex) -> Term {
+        let sort = Classes::placeholder(class);
+        match value.compound().map(|compound| (compound.shape(), compound.parts())) {
+            Some((Shape::Tuple, parts)) => {
+                let mut fields = Vec::new();
+                for (index, &part) in parts.iter().enumerate() {
+                    let field_class = self.classes.field(class, parts.len(), index);
+                    fields.push(self.constant(part, field_class));
+                }
+                Term::apply("tuple", fields, sort)
+            }
+            Some((Shape::Set, parts)) => {
+                let mut elements = Vec::new();
+                for &part in parts {
+                    let element_class = self.classes.elements(class);
+                    elements.push(self.constant(part, element_class));
+                }
+                Term::apply("set", elements, sort)
+            }
+            _ => self.atomic_constant(value, class),
+        }
+    }
+
+    fn atomic_constant(&mut self, value: Value, class: ClassIndex) -> Term {
+        let term = if let Value::Int(integer) = value {
+            self.classes.mark_numeric(class);
+            Term::integer(integer)
+        } else {
+            let name = format!("^{}", escaped(&self.program.show_value(value)));
+            Term::apply(name, Vec::new(), Classes::placeholder(class))
+        };
+        self.rules.constants.push(Constant { class, value, term: term.clone() });
+        term
+    }
+
+    /// Returns the index of an uninterpreted function, which is added if it is new.
+    fn intern_function(&mut self, function: &Function, arity: usize) -> usize {
+        let is_same = |known: &UninterpretedFunction| {
+            known.function == *function && known.parameters.len() == arity
+        };
+        if let Some(index) = self.functions.iter().position(is_same) {
+            return index;
+        }
+        let parameters = (0..arity).map(|_| self.classes.fresh()).collect();
+        let result = self.classes.fresh();
+        self.functions.push(UninterpretedFunction {
+            function: function.clone(),
+            parameters,
+            result,
+        });
+        self.functions.len() - 1
+    }
+}

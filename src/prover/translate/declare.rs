@@ -1,0 +1,176 @@
+//! The first phase of the translation, which declares a predicate for each relation, and those for
+//! the network, for the parts of lattice relations, and for restarts.
+
+use super::Translator;
+use super::rules::{
+    Clause, Literal, PredicateIndex, Role, Summary, Time, escaped, predicate_of, with_location,
+};
+use super::sorts::{ClassIndex, NODES};
+use crate::obstacle::Unsupported;
+use dedalus::lattice::Lattice;
+use dedalus::program::{Feature, Kind, RelationId, RuleKind};
+
+impl Translator<'_> {
+    pub fn declare_predicates(&mut self) {
+        let program = self.program;
+        let relations = || (0..).map(RelationId).zip(&program.relations);
+
+        // The relations come first, so that their predicates have the same indices.
+        for ((id, relation), is_static) in relations().zip(program.static_relations()) {
+            let time = if relation.observer {
+                Time::Global
+            } else if is_static {
+                Time::Static
+            } else {
+                Time::Local
+            };
+            self.declare_relation(id, time);
+        }
+        self.rules.node =
+            self.add_predicate("node", Time::Static, false, Role::BuiltIn("node"), vec![NODES]);
+        self.rules.step = self.declare_step_flag("step", Role::BuiltIn("step"));
+
+        for (id, relation) in relations() {
+            if let Some(lattice) = &relation.lattice {
+                self.declare_parts(id, lattice);
+            }
+        }
+        if let Some(between) = program.premises.between {
+            self.declare_between(between);
+        }
+        if program.has(Feature::Restarts) {
+            self.declare_restarts();
+        }
+        self.declare_cancellations();
+    }
+
+    fn declare_relation(&mut self, id: RelationId, time: Time) {
+        let program = self.program;
+        let relation = program.relation(id);
+
+        // The first column of an observer relation need not be a node.
+        let is_located = !relation.observer;
+        let has_first_column = !program.environment.unlocated.contains(&id);
+        let first_class = if has_first_column && is_located { NODES } else { self.classes.fresh() };
+        let mut classes: Vec<ClassIndex> =
+            (0..relation.arity).map(|_| self.classes.fresh()).collect();
+        if has_first_column {
+            classes.insert(0, first_class);
+        }
+
+        let kind = if Some(id) == program.environment.crashed && program.has(Feature::Crashes) {
+            Role::Arbitrary
+        } else if program.is_built_in(id) || relation.observer {
+            Role::Derived
+        } else {
+            match relation.kind {
+                Kind::Idb => Role::Derived,
+                Kind::Static | Kind::Event => Role::Input,
+            }
+        };
+
+        let index = self.add_predicate(&escaped(&relation.name), time, is_located, kind, classes);
+        let predicate = &mut self.rules.predicates[index];
+        if !program.helpers.contains(&id) {
+            predicate.relation = Some(id);
+        }
+        predicate.is_kept = program.is_history(id);
+        predicate.is_event = program.is_event(id);
+        // An instance has finitely many events, but some event relations have static facts too.
+        let is_input_event = kind == Role::Input && time == Time::Local;
+        predicate.ends = is_input_event && !program.premises.lasting.contains(&id);
+    }
+
+    /// Adds a local predicate whose only column is its location.
+    fn declare_step_flag(&mut self, name: &str, kind: Role) -> PredicateIndex {
+        self.add_predicate(name, Time::Local, true, kind, vec![NODES])
+    }
+
+    /// Turns a lattice relation `r` into an aggregate over a new predicate `r.part`.
+    fn declare_parts(&mut self, relation: RelationId, lattice: &Lattice) {
+        let function = match lattice {
+            Lattice::Bool(_) => return,
+            Lattice::Max => Summary::Greatest,
+            Lattice::Min => Summary::Least,
+            Lattice::Set => Summary::Collection,
+            _ if lattice.is_proved() => {
+                let mut relations = self.program.relations.iter();
+                let first_user = relations.position(|user| user.lattice.as_ref() == Some(lattice));
+                Summary::Join(first_user.expect("internal error: a lattice without a relation"))
+            }
+            _ => {
+                let span = self.program.relation(relation).span;
+                self.leave_out(relation, span, Unsupported::UnprovedLaw);
+                return;
+            }
+        };
+
+        let original = self.rules.predicates[predicate_of(relation)].clone();
+        let mut classes = original.classes;
+        let last = classes.len() - 1;
+        match function {
+            Summary::Collection => classes[last] = self.classes.elements(classes[last]),
+            Summary::Join(_) => {}
+            _ => self.classes.mark_ordered(classes[last]),
+        }
+
+        // The parts take the place of the relation as what is given, derived and kept.
+        let name = format!("{}.part", original.name);
+        let parts =
+            self.add_predicate(&name, original.time, original.is_located, original.role, classes);
+        self.rules.predicates[parts].ends = original.ends;
+        self.rules.predicates[parts].is_kept = original.is_kept;
+        self.rules.predicates[parts].is_part = true;
+
+        let merged = &mut self.rules.predicates[predicate_of(relation)];
+        merged.role = Role::Aggregate(function, parts);
+        merged.ends = false;
+        merged.is_kept = false;
+    }
+
+    /// Lets the axioms about rings define `between`, in place of its rules.
+    fn declare_between(&mut self, between: RelationId) {
+        let predicate = &mut self.rules.predicates[predicate_of(between)];
+        predicate.role = Role::BuiltIn("between");
+        predicate.time = Time::Static;
+        for &class in &predicate.classes {
+            self.classes.unify(class, NODES);
+        }
+    }
+
+    /// Adds the arbitrary predicate `restarts`, and the clause `restarted()@next :- restarts()`.
+    fn declare_restarts(&mut self) {
+        let restarts = self.declare_step_flag("restarts", Role::Arbitrary);
+        let restarted = match self.program.environment.restarted {
+            Some(relation) => predicate_of(relation),
+            None => self.declare_step_flag("restarted", Role::Derived),
+        };
+        self.rules.restarts = Some(restarts);
+        self.rules.restarted = Some(restarted);
+
+        let head = self.rules.general(restarted, "N_");
+        let body = vec![Literal::Positive(self.rules.general(restarts, "N_"))];
+        self.rules.clauses.push(Clause {
+            place: Some(head.location().clone()),
+            head,
+            kind: RuleKind::Inductive,
+            step: None,
+            body,
+            span: None,
+        });
+    }
+
+    /// Links each timer to the heads of its `delete` rules.
+    fn declare_cancellations(&mut self) {
+        let predicates = &mut self.rules.predicates;
+        for cancellation in &self.program.environment.cancellations {
+            let helper = predicate_of(cancellation.helper);
+            let timer = predicate_of(cancellation.timer);
+            let columns = with_location(&cancellation.columns);
+            for (&column, &class) in columns.iter().zip(&predicates[helper].classes) {
+                self.classes.unify(predicates[timer].classes[column], class);
+            }
+            predicates[timer].cancellations.push((helper, columns));
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! The dependency graph of the predicates, and what it says about how their facts change.
+//!
+//! Several of these properties are side conditions of axioms. For example, `facts-stay` is stated
+//! only for a predicate that [grows](Structure::grows).
+
+use super::rules::{Clause, Literal, Predicate, PredicateIndex, Role, Rules, Time};
+use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
+use petgraph::algo::tarjan_scc;
+use petgraph::graphmap::DiGraphMap;
+use std::collections::BTreeSet;
+
+/// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
+#[derive(Debug, Clone)]
+// RENAME: PredicateStructure
+pub struct Structure {
+    reads: Vec<BTreeSet<PredicateIndex>>,
+    /// The strongly connected components. Each reads only itself and earlier ones.
+    pub components: Vec<Vec<PredicateIndex>>,
+    /// The index of the predicate's entry in `components`.
+    pub component: Vec<usize>,
+    /// The index of its component if only deductive clauses count.
+    // RENAME: deductive_component
+    pub within_step: Vec<usize>,
+    /// Whether it depends on itself within a step.
+    pub is_recursive: Vec<bool>,
+    /// Whether its facts stay forever.
+    pub grows: Vec<bool>,
+    /// Whether it is mutable state: a node carries its facts from step to step, and can lose them.
+    pub is_carried: Vec<bool>,
+    /// Whether it has the same facts at the same steps in all runs of an instance.
+    // RENAME: is_deterministic
+    pub is_common: Vec<bool>,
+    /// Whether each run has finitely many different facts of it.
+    pub is_finite: Vec<bool>,
+    /// Whether an arrival can only add facts of it, compared to the idle step from the same state.
+    pub is_monotonic: Vec<bool>,
+}
+
+impl Structure {
+    /// Analyzes the clauses. The result does not cover predicates or clauses that are added later.
+    // RENAME: new
+    pub fn of(rules: &Rules) -> Self {
+        let graph = Graph::new(rules);
+        let all = graph.components(&[Deductive, Inductive, Async]);
+        let deductive = graph.components(&[Deductive]);
+
+        let mut reads = vec![BTreeSet::new(); rules.predicates.len()];
+        let mut is_recursive = vec![false; rules.predicates.len()];
+        for edge in &graph.edges {
+            reads[edge.head].insert(edge.read);
+            if edge.kind == Deductive && deductive.is_on_cycle(edge) {
+                is_recursive[edge.head] = true;
+            }
+        }
+
+        let grows = graph.growing();
+        Structure {
+            reads,
+            components: all.members,
+            component: all.index_of,
+            within_step: deductive.index_of,
+            is_recursive,
+            is_carried: graph.carried(&grows),
+            grows,
+            is_common: graph.deterministic(),
+            is_finite: graph.finite(),
+            is_monotonic: graph.monotonic(),
+        }
+    }
+
+    /// Returns the cone of influence: `roots`, and all predicates that they depend on.
+    pub fn cone(
+        &self,
+        roots: impl IntoIterator<Item = PredicateIndex>,
+    ) -> BTreeSet<PredicateIndex> {
+        self.cone_avoiding(roots, &BTreeSet::new())
+    }
+
+    /// Like [`Self::cone`], but without `avoided` and whatever is read only through them.
+    pub fn cone_avoiding(
+        &self,
+        roots: impl IntoIterator<Item = PredicateIndex>,
+        avoided: &BTreeSet<PredicateIndex>,
+    ) -> BTreeSet<PredicateIndex> {
+        let mut worklist = Vec::from_iter(roots);
+        let mut cone = BTreeSet::new();
+        while let Some(predicate) = worklist.pop() {
+            if avoided.contains(&predicate) {
+                continue;
+            }
+            if cone.insert(predicate) {
+                worklist.extend(&self.reads[predicate]);
+            }
+        }
+        cone
+    }
+
+    /// Returns the predicates on which this one depends directly.
+    pub fn reads(&self, predicate: PredicateIndex) -> &BTreeSet<PredicateIndex> {
+        &self.reads[predicate]
+    }
+}
+
+impl Rules {
+    /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
+    /// `targets`. The number of predicates stands for infinity.
+    pub fn message_distances(&self, targets: &[PredicateIndex]) -> Vec<usize> {
+        let infinity = self.predicates.len();
+        let mut distances = vec![infinity; self.predicates.len()];
+        for &target in targets {
+            distances[target] = 0;
+        }
+
+        let edges = Graph::new(self).edges;
+        while let Some(shortcut) =
+            edges.iter().find(|edge| distances[edge.head] + edge.hops() < distances[edge.read])
+        {
+            distances[shortcut.read] = distances[shortcut.head] + shortcut.hops();
+        }
+        distances
+    }
+}
+
+/// A direct dependency of `head` on `read`.
+struct Edge {
+    head: PredicateIndex,
+    read: PredicateIndex,
+    kind: RuleKind,
+    /// False for negation, aggregation, and the cancellation of a timer.
+    is_positive: bool,
+}
+
+impl Edge {
+    fn hops(&self) -> usize {
+        match self.kind {
+            Async => 1,
+            Deductive | Inductive => 0,
+        }
+    }
+}
+
+/// Strongly connected components, each of which reads only itself and earlier ones.
+struct Components {
+    members: Vec<Vec<PredicateIndex>>,
+    /// For each predicate, the index of its component.
+    index_of: Vec<usize>,
+}
+
+impl Components {
+    fn is_on_cycle(&self, edge: &Edge) -> bool {
+        self.index_of[edge.head] == self.index_of[edge.read]
+    }
+}
+
+/// The edges from which the fields of [`Structure`] are computed.
+struct Graph<'r> {
+    rules: &'r Rules,
+    edges: Vec<Edge>,
+}
+
+impl<'r> Graph<'r> {
+    fn new(rules: &'r Rules) -> Self {
+        let mut edges = Vec::new();
+        for clause in &rules.clauses {
+            let head = clause.head.predicate;
+            for literal in &clause.body {
+                let Some(read) = literal.predicate() else { continue };
+                let is_positive = matches!(literal, Literal::Positive(_));
+                edges.push(Edge { head, read, kind: clause.kind, is_positive });
+            }
+        }
+
+        for (head, predicate) in rules.predicates.iter().enumerate() {
+            if let Some(members) = predicate.members() {
+                edges.push(Edge { head, read: members, kind: Deductive, is_positive: false });
+            }
+            for &(cancellation, _) in &predicate.cancellations {
+                edges.push(Edge { head, read: cancellation, kind: Async, is_positive: false });
+            }
+        }
+        Graph { rules, edges }
+    }
+
+    /// Returns the components that the edges of these kinds form.
+    fn components(&self, kinds: &[RuleKind]) -> Components {
+        let mut graph = DiGraphMap::<PredicateIndex, ()>::new();
+        for predicate in 0..self.rules.predicates.len() {
+            graph.add_node(predicate);
+        }
+        for edge in self.edges.iter().filter(|edge| kinds.contains(&edge.kind)) {
+            graph.add_edge(edge.head, edge.read, ());
+        }
+
+        let mut members = tarjan_scc(&graph);
+        let mut index_of = vec![0; self.rules.predicates.len()];
+        for (index, component) in members.iter_mut().enumerate() {
+            component.sort_unstable();
+            for &predicate in component.iter() {
+                index_of[predicate] = index;
+            }
+        }
+        Components { members, index_of }
+    }
+
+    /// Starts with a flag for each predicate, and clears that of the head of each edge which is not
+    /// allowed, until nothing changes. `is_allowed` gets the current flags.
+    fn greatest_fixpoint(
+        &self,
+        candidates: impl Iterator<Item = bool>,
+        is_allowed: impl Fn(&Edge, &[bool]) -> bool,
+    ) -> Vec<bool> {
+        let mut flags: Vec<bool> = candidates.collect();
+        while let Some(edge) =
+            self.edges.iter().find(|edge| flags[edge.head] && !is_allowed(edge, &flags))
+        {
+            flags[edge.head] = false;
+        }
+        flags
+    }
+
+    /// A predicate grows if it is kept, or if it is a view of static atoms and of positive atoms
+    /// that grow.
+    fn growing(&self) -> Vec<bool> {
+        let predicates = &self.rules.predicates;
+        let is_view = |index: PredicateIndex| {
+            predicates[index].role == Role::Derived
+                && predicates[index].time == Time::Local
+                && self.rules.clauses_of(index).all(Clause::is_deductive_in_every_step)
+        };
+        let candidates =
+            (0..predicates.len()).map(|index| predicates[index].is_kept || is_view(index));
+        self.greatest_fixpoint(candidates, |edge, grows| {
+            predicates[edge.head].is_kept
+                || predicates[edge.read].time == Time::Static
+                || (edge.is_positive && grows[edge.read])
+        })
+    }
+
+    /// A predicate that does not grow is carried if it depends on itself through `@next`. So are
+    /// its local projections.
+    fn carried(&self, grows: &[bool]) -> Vec<bool> {
+        let local = self.components(&[Deductive, Inductive]);
+        let mut is_carried = vec![false; self.rules.predicates.len()];
+        for edge in &self.edges {
+            let carries = edge.kind == Inductive && edge.is_positive && local.is_on_cycle(edge);
+            if carries && !grows[edge.head] {
+                is_carried[edge.head] = true;
+            }
+        }
+
+        for edge in &self.edges {
+            let head = &self.rules.predicates[edge.head];
+            if head.is_projection && head.time == Time::Local && is_carried[edge.read] {
+                is_carried[edge.head] = true;
+            }
+        }
+        is_carried
+    }
+
+    fn deterministic(&self) -> Vec<bool> {
+        let predicates = self.rules.predicates.iter();
+        let candidates = predicates
+            .map(|predicate| !is_chosen_by_run(predicate) && predicate.time != Time::Global);
+        self.greatest_fixpoint(candidates, |edge, is_deterministic| is_deterministic[edge.read])
+    }
+
+    fn finite(&self) -> Vec<bool> {
+        // Global predicates are excluded because history rules can count too, and the analysis of
+        // counters does not read them.
+        let predicates = self.rules.predicates.iter();
+        let candidates =
+            predicates.map(|predicate| !predicate.is_endless && predicate.time != Time::Global);
+        self.greatest_fixpoint(candidates, |edge, is_finite| is_finite[edge.read])
+    }
+
+    /// Only deductive edges matter here, because the others take effect in later steps.
+    fn monotonic(&self) -> Vec<bool> {
+        let predicates = &self.rules.predicates;
+        let candidates = predicates.iter().map(|predicate| !is_chosen_by_run(predicate));
+        let ignores_arrivals = self.greatest_fixpoint(candidates, |edge, ignores_arrivals| {
+            edge.kind != Deductive || ignores_arrivals[edge.read]
+        });
+
+        let candidates = predicates.iter().map(|predicate| predicate.role != Role::Arbitrary);
+        self.greatest_fixpoint(candidates, |edge, is_monotonic| {
+            edge.kind != Deductive
+                || ignores_arrivals[edge.read]
+                || (edge.is_positive && is_monotonic[edge.read])
+        })
+    }
+}
+
+/// Whether a predicate is itself a source of nondeterminism, whatever it reads.
+fn is_chosen_by_run(predicate: &Predicate) -> bool {
+    predicate.time != Time::Static
+        && (predicate.role == Role::Arbitrary || predicate.arrival.is_some())
+}
