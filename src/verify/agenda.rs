@@ -8,30 +8,34 @@
 
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, Status, StopReason};
 use crate::plan::{Clock, Plan, Until};
-use crate::problem::{Goal, Goals, Inputs, Problem};
-use crate::simplify::choice::Comparison;
+use crate::problem::{Goal, Goals, InputDomain, Problem};
+use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{invariants, simplified};
-use crate::task::{Detail, Programs, Task};
+use crate::task::{Detail, ProgramArena, Task, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
 use std::ops::ControlFlow;
+use tracing::{debug, info};
 
 /// The sequence of tasks for one problem.
 pub(crate) struct Agenda<'d> {
     problem: &'d Problem<'d>,
     plan: Plan,
-    programs: &'d Programs,
+    programs: &'d ProgramArena,
     budget: &'d Budget,
-    /// See [`ErrorFree::required`].
-    required: ErrorFree,
+    /// The rules for which runtime errors must be ruled out before a goal can hold.
+    required_error_free: ErrorFree,
+
     task: Option<Task<'d>>,
     /// What the latest task is for. `None` for a task that the caller gave.
     purpose: Option<Purpose>,
-    comparison: Option<Comparison<'d>>,
-    /// The goals of the searches that ended by themselves. If one of them is still open, another
+    /// The comparison of outcomes that the latest task is part of, if any.
+    comparison: Option<ChoiceComparison<'d>>,
+
+    /// The goals of the searches that were not dismissed. If one of them is still open, another
     /// search would do no better.
-    searched: Vec<Goal>,
+    searched_goals: Vec<Goal>,
     /// Whether the task that ended last was the separate one for `never` properties.
     follows_invariants: bool,
     /// Whether no further task may start.
@@ -49,9 +53,10 @@ struct Purpose {
 }
 
 impl Purpose {
-    fn goals(&self, program: &Program) -> Goals {
+    /// Returns those of the wanted goals that the task itself is about.
+    fn task_goals(&self, program: &Program) -> Goals {
         if self.is_for_invariants {
-            invariants::among(&self.wanted, program)
+            invariants::safety_goals(&self.wanted, program)
         } else {
             self.wanted.clone()
         }
@@ -62,7 +67,7 @@ impl<'d> Agenda<'d> {
     pub fn new(
         problem: &'d Problem<'d>,
         plan: Plan,
-        programs: &'d Programs,
+        programs: &'d ProgramArena,
         budget: &'d Budget,
     ) -> Self {
         Agenda {
@@ -70,18 +75,18 @@ impl<'d> Agenda<'d> {
             plan,
             programs,
             budget,
-            required: ErrorFree::required(&problem.program),
+            required_error_free: ErrorFree::required(&problem.program),
             task: None,
             purpose: None,
             comparison: None,
-            searched: Vec::new(),
+            searched_goals: Vec::new(),
             follows_invariants: false,
-            is_closed: problem.inputs == Inputs::Any && !problem.has_instance(),
+            is_closed: problem.inputs == InputDomain::Any && !problem.has_instance(),
         }
     }
 
     /// Makes this the only task, whose result is passed on as it is.
-    pub fn fix(&mut self, task: Task<'d>) {
+    pub fn set_only_task(&mut self, task: Task<'d>) {
         self.task = Some(task);
         self.is_closed = true;
     }
@@ -90,73 +95,122 @@ impl<'d> Agenda<'d> {
         self.task.as_ref()
     }
 
-    /// Returns whether no more work is wanted or possible, although goals may be open.
-    pub fn must_stop(&self, known: &Knowledge) -> bool {
-        let Problem { program, goals, inputs, .. } = self.problem;
-        let has_only_keys_left = || {
-            let open = known.open_among(goals).properties;
-            !open.is_empty()
-                && open.iter().all(|&index| program.is_implicit_key(&program.properties[index]))
-        };
-        let is_refuted = match self.plan.until {
-            Until::Refuted => known.has_violation() || known.outcome.fails(),
+    /// Returns why no more work is wanted or possible although goals may be open, in words for the
+    /// log. Returns `None` if the work should go on.
+    pub fn reason_to_stop(&self, known: &Knowledge) -> Option<&'static str> {
+        if known.has_runtime_error() {
+            return Some("a rule fails with a runtime error");
+        }
+
+        let ends_at_violation = self.plan.until <= Until::Violated;
+        if ends_at_violation && known.has_violation() {
+            return Some("a property is violated");
+        }
+        if known.outcome.fails() && self.ends_at_divergence(known) {
+            return Some("two runs have different outcomes");
+        }
+
+        // A step with too many facts would stop the other jobs too, with two exceptions. A proof
+        // for all instances does not take the step, and the search that follows the one for
+        // invariants evaluates fewer observer rules.
+        let may_avoid_step = self.problem.inputs == InputDomain::Any || self.follows_invariants;
+        if known.bound() == Some(Bound::Facts) && !may_avoid_step {
+            return Some("a single step derives too many facts");
+        }
+        None
+    }
+
+    /// Returns whether a divergence is a reason to give up on the properties that are still open.
+    fn ends_at_divergence(&self, known: &Knowledge) -> bool {
+        match self.plan.until {
+            Until::Refuted => true,
             Until::Violated => {
-                known.has_violation() || known.outcome.fails() && has_only_keys_left()
+                let program = &self.problem.program;
+                let open = known.open_among(&self.problem.goals).properties;
+                let is_key = |&index: &usize| program.is_implicit_key(&program.properties[index]);
+                !open.is_empty() && open.iter().all(is_key)
             }
             Until::AllDecided | Until::AllContested => false,
-        };
-        // A step that is too large stops all but proofs for every input, and the second search,
-        // which has fewer observers.
-        let has_no_steps = known.bound() == Some(Bound::Facts)
-            && *inputs != Inputs::Any
-            && !self.follows_invariants;
-        is_refuted || has_no_steps || matches!(known.cut, Some(StopReason::RuntimeError { .. }))
+        }
     }
 
-    /// Returns what a search would be for: the open goals, and the outcome if its facts or models
-    /// are to be listed.
-    fn wanted(&self, known: &Knowledge, clock: Clock) -> Option<Goals> {
+    /// Returns the goals for a search that starts now, or `None` if no search is needed. They are
+    /// empty if the search only has to rule out runtime errors.
+    fn wanted_goals(&self, known: &Knowledge, clock: Clock) -> Option<Goals> {
         let goals = &self.problem.goals;
-        let lists = self.plan.search.every_model()
-            || goals.outcome && self.plan.until == Until::AllContested;
-        let mut open = known.open_among(goals);
-        open.outcome |= lists && !known.outcome.holds();
-        open.outcome &= !self.searched.contains(&Goal::Outcome);
-        open.properties.retain(|&index| !self.searched.contains(&Goal::Property(index)));
-        (open.count() > 0 || self.wants_errors(known, clock)).then_some(open)
+        let mut wanted = known.open_among(goals);
+
+        // A list of all models or contested facts needs a search even after a divergence is known.
+        let lists_contested = goals.outcome && self.plan.until == Until::AllContested;
+        if (lists_contested || self.plan.search.lists_all_models()) && !known.outcome.holds() {
+            wanted.outcome = true;
+        }
+        wanted.retain(|goal| !self.searched_goals.contains(&goal));
+
+        if wanted.is_empty() && !self.must_rule_out_errors(known, clock) {
+            return None;
+        }
+        Some(wanted)
     }
 
-    /// Returns whether a search must still rule out runtime errors, which is unnecessary once a
-    /// goal is refuted.
-    ///
-    /// A theorem for all inputs excludes those with errors, but we search until the first tick in
-    /// case the user's own input has one.
-    fn wants_errors(&self, known: &Knowledge, clock: Clock) -> bool {
+    /// Returns whether a search must still rule out runtime errors.
+    fn must_rule_out_errors(&self, known: &Knowledge, clock: Clock) -> bool {
         let is_refuted = self.problem.goals.iter().any(|goal| known.status(goal).fails());
-        let is_too_late =
-            known.bound().is_some() || self.problem.inputs == Inputs::Any && clock.work > 0;
-        known.error_free < self.required && !is_refuted && !is_too_late
-    }
-
-    /// Returns whether another job has decided a goal since the current task started.
-    pub fn is_outdated(&self, known: &Knowledge, clock: Clock) -> bool {
-        self.purpose
-            .as_ref()
-            .is_some_and(|purpose| self.wanted(known, clock).as_ref() != Some(&purpose.wanted))
-    }
-
-    /// Starts the next task, and returns whether there is one.
-    pub fn start(&mut self, known: &Knowledge, clock: Clock) -> bool {
-        let Some(wanted) = self.wanted(known, clock).filter(|_| !self.is_closed) else {
-            return false;
-        };
-        let (purpose, program) = self.first_part(wanted, known, clock);
-        // The same search would end in the same way.
-        if self.purpose.as_ref() == Some(&purpose) {
+        if is_refuted || known.bound().is_some() {
             return false;
         }
+
+        // An answer about all instances excludes those with errors. We still search until the first
+        // tick, in case the user's own instance has one.
+        if self.problem.inputs == InputDomain::Any && clock.work > 0 {
+            return false;
+        }
+        known.error_free < self.required_error_free
+    }
+
+    /// Returns why the current task no longer fits what is wanted, or `None` if it still does.
+    pub fn why_outdated(&self, known: &Knowledge, clock: Clock) -> Option<&'static str> {
+        let purpose = self.purpose.as_ref()?;
+        match self.wanted_goals(known, clock) {
+            Some(wanted) if wanted == purpose.wanted => None,
+            Some(_) => Some("another job has decided a goal, so a smaller search will do"),
+            None => Some("no goal needs a search any more"),
+        }
+    }
+
+    /// Sets the current task, unless no further search is needed or none would help.
+    pub fn start_next_task(&mut self, known: &Knowledge, clock: Clock) {
+        if self.is_closed {
+            return;
+        }
+        let Some(wanted) = self.wanted_goals(known, clock) else { return };
+        let (purpose, program) = self.choose_next_search(wanted, known, clock);
+        if self.purpose.as_ref() == Some(&purpose) {
+            debug!("not searching again, because the same search would end in the same way");
+            return;
+        }
+
+        let mut task = simplified(self.new_task(&purpose, program, known), self.programs);
+        self.comparison = ChoiceComparison::start(&mut task, self.programs);
+        info!(
+            goals = ?purpose.task_goals(&self.problem.program),
+            algorithm = task.algorithm.name(),
+            simplifications = ?task.simplifications,
+            "starting a search on a new task"
+        );
+        self.task = Some(task);
+        self.purpose = Some(purpose);
+    }
+
+    /// Creates the task of searching a program with what earlier searches have left of the budget.
+    fn new_task(
+        &self,
+        purpose: &Purpose,
+        program: Cow<'d, Program>,
+        known: &Knowledge,
+    ) -> Task<'d> {
         let program = match program {
-            Cow::Borrowed(same) => same,
+            Cow::Borrowed(original) => original,
             Cow::Owned(derived) => self.programs.alloc(derived),
         };
         let mut options = self.plan.search;
@@ -164,76 +218,91 @@ impl<'d> Agenda<'d> {
             options.detail = options.detail.max(Detail::Facts);
         }
         let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
-        let mut task =
-            Task { goals: Some(purpose.wanted.count()), ..Task::new(program, options, budget) };
-        task.simplifications.extend(purpose.is_for_invariants.then_some(invariants::NAME));
-        task = simplified(task, self.programs);
-        self.comparison = Comparison::start(&mut task, self.programs);
-        self.task = Some(task);
-        self.purpose = Some(purpose);
-        true
+
+        let mut task = Task::new(program, options, budget);
+        task.goal_count = Some(purpose.wanted.count());
+        if purpose.is_for_invariants {
+            task.simplifications.push(invariants::NAME);
+        }
+        task
     }
 
-    /// Returns which of the wanted goals are searched first, and the program for them.
-    fn first_part(
+    /// Decides whether the next search is for all wanted goals or only for the [`invariants`] among
+    /// them, and returns the program for it.
+    fn choose_next_search(
         &self,
         wanted: Goals,
         known: &Knowledge,
         clock: Clock,
     ) -> (Purpose, Cow<'d, Program>) {
         let program = &*self.problem.program;
-        let whole = wanted.program(program);
-        let helps = self.plan.search.reductions.tables && invariants::helps(&whole);
-        let may_fail = known.error_free < self.required;
-        let misses_errors =
-            ErrorFree::after_search(&whole) < self.required && self.wants_errors(known, clock);
-        let is_for_invariants = misses_errors
-            || helps && (whole.has(Feature::GlobalNever) || may_fail && known.bound().is_none());
+        let narrowed = wanted.narrow(program);
+        let split_helps = self.plan.search.reductions.tables && invariants::split_helps(&narrowed);
+        let may_fail = known.error_free < self.required_error_free;
+
+        // The search for invariants evaluates the observer rules on every snapshot. We need it if a
+        // search for the wanted goals would skip observer rules that may fail, and we want it if it
+        // spares the liveness search that work.
+        let would_miss_errors = ErrorFree::after_search(&narrowed) < self.required_error_free
+            && self.must_rule_out_errors(known, clock);
+        let has_snapshots_to_test =
+            narrowed.has(Feature::GlobalNever) || (may_fail && known.bound().is_none());
+        let is_for_invariants = would_miss_errors || (split_helps && has_snapshots_to_test);
         let purpose = Purpose { wanted, is_for_invariants };
-        let part = if is_for_invariants {
-            invariants::for_snapshots(&purpose.goals(program), program)
-        } else if helps || self.follows_invariants {
-            let can_fail = may_fail || invariants::may_fail_unseen(&whole);
-            invariants::for_fair_runs(whole.into_owned(), can_fail)
+
+        let searched_program = if is_for_invariants {
+            Cow::Owned(invariants::safety_program(&purpose.task_goals(program), program))
+        } else if split_helps || self.follows_invariants {
+            let observers_can_fail = may_fail || invariants::may_fail_after_crash(&narrowed);
+            Cow::Owned(invariants::liveness_program(narrowed.into_owned(), observers_can_fail))
         } else {
-            return (purpose, whole);
+            narrowed
         };
-        (purpose, Cow::Owned(part))
+        (purpose, searched_program)
     }
 
-    /// Takes the result of the current task. Returns evidence about the problem, unless that needs
-    /// a further task.
-    pub fn complete(&mut self, mut found: Evidence, is_dismissed: bool) -> Option<Evidence> {
+    /// Takes the result of the current task, and returns it as evidence about the problem. Returns
+    /// `None` if a comparison of outcomes needs a further task first, which then becomes current.
+    pub fn end_task(&mut self, mut evidence: Evidence, end: TaskEnd) -> Option<Evidence> {
         let task = self.task.take()?;
-        let Some(purpose) = &self.purpose else { return Some(found) };
-        let goals = purpose.goals(&self.problem.program);
-        // A search that has refuted all its goals may have ended early.
-        let is_unrefuted = !found.has_violation() && !found.outcome.fails();
-        let has_all_runs = is_unrefuted
-            || found.properties.iter().any(Status::holds)
-            || goals.outcome && found.certain.is_some();
-        if has_all_runs && found.cut.is_none() && task.goals.is_some() {
-            found.error_free = ErrorFree::after_search(task.program);
+        let Some(purpose) = &self.purpose else { return Some(evidence) };
+        let goals = purpose.task_goals(&self.problem.program);
+        if task.is_for_verdict() && covers_all_runs(&evidence, &goals) {
+            evidence.error_free = ErrorFree::after_search(task.program);
         }
-        match self
-            .comparison
-            .as_mut()
-            .map(|comparison| comparison.add(std::mem::take(&mut found), is_dismissed))
-        {
-            Some(ControlFlow::Continue(task)) => {
-                self.task = Some(task);
-                return None;
+
+        if let Some(comparison) = &mut self.comparison {
+            match comparison.add_result(evidence, end) {
+                ControlFlow::Continue(next_task) => {
+                    self.task = Some(next_task);
+                    return None;
+                }
+                ControlFlow::Break(compared) => evidence = compared,
             }
-            Some(ControlFlow::Break(compared)) => found = compared,
-            None => {}
         }
-        if !is_dismissed {
-            self.searched.extend(goals.iter());
+
+        if end == TaskEnd::Finished {
+            self.searched_goals.extend(goals.iter());
         }
         self.follows_invariants = purpose.is_for_invariants;
         if goals != purpose.wanted {
-            found.cut.get_or_insert(StopReason::Dismissed);
+            // The problem is not fully searched until the other goals have had their task.
+            evidence.record_stop(StopReason::Dismissed);
         }
-        Some(found.widen(&goals, &self.problem.program))
+        Some(evidence.widen(&goals, &self.problem.program))
     }
+}
+
+/// Returns whether the search for `goals` that found this evidence has covered all runs.
+fn covers_all_runs(evidence: &Evidence, goals: &Goals) -> bool {
+    if evidence.cut.is_some() {
+        return false;
+    }
+
+    // A search that has refuted all its goals may end early without saying so. After a
+    // counterexample, we therefore need some result that only a search of all runs can give.
+    let has_counterexample = evidence.has_violation() || evidence.outcome.fails();
+    let has_result_about_all_runs = evidence.properties.iter().any(Status::holds)
+        || (goals.outcome && evidence.certain.is_some());
+    !has_counterexample || has_result_about_all_runs
 }

@@ -1,15 +1,17 @@
-//! Checks the evidence of a job before it becomes knowledge: runs are replayed, and proofs are
-//! cross-examined.
+//! Checks the evidence of a job before it becomes knowledge: the reference evaluator replays its
+//! runs for properties, and [`prover::audit`] tests its proofs.
+//!
+//! A divergence is replayed later, when the answer is created, because only the shortest is shown.
 
 use crate::answer::{ReplayedViolation, replay_violation};
-use crate::knowledge::{Evidence, Reason, Status};
+use crate::knowledge::{Evidence, Status, StopReason};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
-use prover::Findings;
 use prover::audit::cross_examine;
 use semantics::budget::Budget;
+use tracing::{debug, info};
 
-/// The replayed runs for properties.
+/// The replayed runs so far, at most one for each property.
 #[derive(Debug, Default)]
 pub(crate) struct Replays {
     pub violations: Vec<ReplayedViolation>,
@@ -18,66 +20,120 @@ pub(crate) struct Replays {
 }
 
 impl Replays {
-    /// Replays the new runs in `found`, discarding any that hit a limit or a runtime error. Returns
-    /// whether a new violation was confirmed.
-    pub fn confirm(&mut self, found: &mut Evidence, program: &Program, budget: &Budget) -> bool {
-        let known_violations = self.violations.len();
-        for (index, property) in program.properties.iter().enumerate().take(found.properties.len())
-        {
-            let is_example = property.kind == PropertyKind::Reachable;
-            let run = if is_example {
-                found.examples.get(&index)
+    /// Replays the runs for properties in `evidence`. Removes from it those that add nothing to the
+    /// earlier ones, and those whose replay hits a limit or a runtime error.
+    pub fn confirm(&mut self, evidence: &mut Evidence, program: &Program, budget: &Budget) {
+        // Evidence that is only about the outcome may have no entries for the properties.
+        let properties = program.properties.iter().take(evidence.properties.len());
+        for (index, property) in properties.enumerate() {
+            if property.kind == PropertyKind::Reachable {
+                self.confirm_example(index, evidence, program, budget);
             } else {
-                found.properties[index].counterexample()
-            };
-            let Some(run) = run else { continue };
-            let replayed = if is_example { &mut self.examples } else { &mut self.violations };
-            let known = replayed.iter().position(|known| known.property == *property);
-            // A random run can show `reachable` first although the search has already passed a
-            // shorter one.
-            let is_wanted = known
-                .is_none_or(|at| is_example && run.stem.len() < replayed[at].schedule.stem.len());
-            match is_wanted.then(|| replay_violation(program, index, run, budget)) {
-                Some(Ok(replay)) => {
-                    if !is_example {
-                        found.properties[index] = Status::Fails(replay.schedule.clone());
-                    }
-                    replayed.retain(|known| known.property != *property);
-                    replayed.push(replay);
-                    continue;
-                }
-                Some(Err(reason)) => found.stop(reason),
-                None => {}
+                self.confirm_violation(index, evidence, program, budget);
             }
-            found.properties[index] = Status::Open;
-            found.examples.remove(&index);
         }
-        self.violations.len() > known_violations
+    }
+
+    fn confirm_violation(
+        &mut self,
+        index: usize,
+        evidence: &mut Evidence,
+        program: &Program,
+        budget: &Budget,
+    ) {
+        let Some(run) = evidence.properties[index].counterexample() else { return };
+        let property = program.properties[index];
+        if self.violations.iter().any(|earlier| earlier.property == property) {
+            discard_run(evidence, index);
+            return;
+        }
+
+        match replay_violation(program, index, run, budget) {
+            Ok(violation) => {
+                evidence.properties[index] = Status::Fails(violation.schedule.clone());
+                self.violations.push(violation);
+            }
+            Err(reason) => discard_unconfirmed_run(evidence, index, reason),
+        }
+    }
+
+    fn confirm_example(
+        &mut self,
+        index: usize,
+        evidence: &mut Evidence,
+        program: &Program,
+        budget: &Budget,
+    ) {
+        let Some(run) = evidence.examples.get(&index) else { return };
+        let property = program.properties[index];
+
+        // Simulation can report a long example before the search reports a short one, so a later
+        // example replaces an earlier one if it is shorter.
+        let earlier = self.examples.iter().find(|earlier| earlier.property == property);
+        if earlier.is_some_and(|earlier| earlier.schedule.stem.len() <= run.stem.len()) {
+            discard_run(evidence, index);
+            return;
+        }
+
+        match replay_violation(program, index, run, budget) {
+            Ok(example) => {
+                self.examples.retain(|earlier| earlier.property != property);
+                self.examples.push(example);
+            }
+            Err(reason) => discard_unconfirmed_run(evidence, index, reason),
+        }
     }
 }
 
-/// Returns what a job has found, without its proofs if runs of small instances contradict them, or
-/// if there was no time to try.
-pub(crate) fn cross_examined(found: Evidence, problem: &Problem<'_>, budget: &Budget) -> Evidence {
-    let theorem = |status| {
-        if let Status::Holds(Reason::Theorem(theorem)) = status { Some(theorem) } else { None }
+fn discard_run(evidence: &mut Evidence, property: usize) {
+    evidence.properties[property] = Status::Open;
+    evidence.examples.remove(&property);
+}
+
+fn discard_unconfirmed_run(evidence: &mut Evidence, property: usize, reason: StopReason) {
+    info!(property, %reason, "discarding a run whose replay did not finish");
+    evidence.record_stop(reason);
+    discard_run(evidence, property);
+}
+
+/// Audits the theorems and proofs in `evidence`. Withdraws all of them if the audit finds a
+/// contradiction, or if a limit keeps it from finishing.
+pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &Budget) -> Evidence {
+    let outcome_theorem = evidence.outcome.theorem();
+    let is_proved = |&index: &usize| evidence.properties[index].theorem().is_some();
+    let proved = Goals {
+        outcome: outcome_theorem.is_some(),
+        properties: (0..evidence.properties.len()).filter(is_proved).collect(),
     };
-    let of_outcome = theorem(found.outcome.summary());
-    let is_proved = |&index: &usize| theorem(found.properties[index].summary()).is_some();
-    let properties: Vec<usize> = (0..found.properties.len()).filter(is_proved).collect();
-    if of_outcome.is_none() && properties.is_empty() {
-        return found;
+    if proved.is_empty() {
+        return evidence;
     }
 
-    let uses_axioms = !properties.is_empty() || of_outcome == Some(prover::THEOREM);
-    let proved = Goals { outcome: of_outcome.is_some(), properties };
+    // Only the prover can prove a property, since the other theorems are about confluence.
+    let uses_prover = !proved.properties.is_empty() || outcome_theorem == Some(prover::THEOREM);
     let budget = budget.with_grace_period();
-    match (cross_examine(problem.proof_task(&proved), uses_axioms, &budget), budget.check()) {
-        (Ok(audit), Ok(())) => Evidence { unexamined: audit.unexamined, ..found },
-        (audit, _) => {
-            let Evidence { mut findings, statistics, .. } = found;
-            findings.iter_mut().for_each(Findings::withdraw_proofs);
-            Evidence { withdrawn: audit.err(), findings, statistics, ..Evidence::default() }
+    let audit = cross_examine(problem.proof_task(&proved), uses_prover, &budget);
+    match (audit, budget.check()) {
+        (Ok(audit), Ok(())) => {
+            debug!(goals = ?proved, "the proofs have passed the audit");
+            Evidence { unexamined: audit.unexamined, ..evidence }
+        }
+        (Ok(_), Err(limit)) => {
+            info!(goals = ?proved, %limit, "withdrawing proofs, because their audit hit a limit");
+            withdraw_proofs(evidence)
+        }
+        (Err(reason), _) => {
+            info!(goals = ?proved, %reason, "withdrawing proofs that the audit contradicts");
+            Evidence { withdrawn: Some(reason), ..withdraw_proofs(evidence) }
         }
     }
+}
+
+/// Keeps only the statistics, and the findings about goals that were not proved.
+fn withdraw_proofs(evidence: Evidence) -> Evidence {
+    let Evidence { mut findings, statistics, .. } = evidence;
+    for attempt in &mut findings {
+        attempt.withdraw_proofs();
+    }
+    Evidence { findings, statistics, ..Evidence::default() }
 }

@@ -1,12 +1,16 @@
 //! The results for instances other than the program's own.
+//!
+//! `prove` asks about all instances, so any of them can refute a goal. It tries random ones, and
+//! enumerates the [small ones](crate::instances).
 
 use crate::answer::Answer;
 use crate::read::Read;
 use semantics::budget::Bound;
 use std::fmt;
 
-/// The case whose runs an answer shows.
+/// An instance or a valuation that refutes a goal, and whose runs an answer shows.
 #[derive(Debug)]
+// RENAME: RefutingCase
 pub struct Found {
     /// The text of its instance or of its valuation.
     pub text: String,
@@ -16,6 +20,7 @@ pub struct Found {
 
 /// The maximum size of instances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: InstanceBounds
 pub struct Bounds {
     /// The maximum number of nodes.
     pub nodes: usize,
@@ -37,6 +42,7 @@ impl fmt::Display for Bounds {
 
 /// The instances that were searched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: SearchedInstances
 pub struct Searched {
     /// The bounds on their size.
     pub bounds: Bounds,
@@ -44,6 +50,7 @@ pub struct Searched {
     pub instances: usize,
     /// The number of these instances in which a rule fails with a runtime error before a violation
     /// is found. They have no verdict.
+    // RENAME: with_runtime_error
     pub erring: usize,
     /// The number of instances that were not checked, because they break an assumption, or the
     /// `key` of an input.
@@ -52,10 +59,12 @@ pub struct Searched {
 
 /// The result of a search of small instances.
 #[derive(Debug)]
+// RENAME: SmallInstancesAnswer
 pub struct FamilyAnswer {
     /// The answer for the instance that was found, or for all instances if there is none.
     pub answer: Answer,
-    /// The instance that is not confluent, if there is one. The answer is about this instance.
+    /// The instance that refutes a goal, if there is one. The answer is about this instance.
+    // RENAME: refuting
     pub found: Option<Found>,
     /// The instances that were searched. `None` if a theorem answered for all instances.
     pub searched: Option<Searched>,
@@ -63,14 +72,15 @@ pub struct FamilyAnswer {
     pub bound: Option<Bound>,
 }
 
-/// An instance that refutes a goal.
+/// A random instance that refutes a goal.
 #[derive(Debug)]
-pub struct Counterexample {
+pub struct RandomCounterexample {
     /// The answer for it.
     pub answer: Answer,
     /// The instance.
+    // RENAME: instance
     pub found: Found,
-    /// An assumption that excludes it, and that the program's own instance satisfies.
+    /// An assumption to suggest to the user: it excludes this instance, but not the program's own.
     pub assumption: Option<String>,
 }
 
@@ -80,17 +90,22 @@ pub struct OtherInstances {
     /// The small instances that were searched for a counterexample.
     pub small: Option<Box<FamilyAnswer>>,
     /// The number of random instances that were searched.
+    // RENAME: random_count
     pub random: usize,
     /// The random instance that refutes a goal.
-    pub counterexample: Option<Box<Counterexample>>,
+    pub counterexample: Option<Box<RandomCounterexample>>,
 }
 
 impl OtherInstances {
     /// Returns the instance that refutes a goal, with its answer.
     pub fn refuting(&self) -> Option<(&Found, &Answer)> {
-        let small =
-            self.small.as_ref().and_then(|small| Some((small.found.as_ref()?, &small.answer)));
-        small.or(self.counterexample.as_ref().map(|random| (&random.found, &random.answer)))
+        if let Some(small) = &self.small
+            && let Some(instance) = &small.found
+        {
+            return Some((instance, &small.answer));
+        }
+        let random = self.counterexample.as_ref()?;
+        Some((&random.found, &random.answer))
     }
 
     pub(crate) fn merge(&mut self, later: OtherInstances) {

@@ -1,130 +1,167 @@
-//! Searches all runs for a [`Task`], one step at a time, so that its job can pause.
+//! Searches all runs for a [`Task`], a little at a time, so that its job can pause.
 //!
-//! The searches on tables have more runs than the program. So if one can neither show a goal nor
-//! replay a counterexample, the next [`Algorithm`] takes over, and the reference search has the
-//! last word.
+//! The safety and liveness searches over-approximate the runs of the program. If one of them can
+//! neither show a goal nor replay a counterexample, the next [`Algorithm`] takes over:
+//!
+//! ```text
+//! safety ──▶ liveness ──▶ reference search, which counts more and more copies of messages
+//! ```
 
-mod fair;
-pub(crate) mod initial;
+pub(crate) mod initial_state;
 mod judge;
+mod liveness;
 mod reference;
 mod safety;
+mod shorten;
 
-use crate::knowledge::Evidence;
+use crate::knowledge::{Evidence, StopReason};
 use crate::simplify::relaxation;
 use crate::statistics::SearchStatistics;
-use crate::task::{Algorithm, Programs, Task};
+use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::Feature;
 use explorer::driver::{Driver, End, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::TableSearch;
-pub use reference::MAX_COPIES;
-use reference::{Reference, shorten_violations};
+use reference::ReferenceSearches;
 use search::explore::Progress;
 use semantics::budget::Bound;
+use shorten::shorten_violations;
+use tracing::{debug, info};
 
-/// A search in progress.
-pub(crate) struct Exhaustive<'d> {
+/// The search for one task, across all the algorithms that it goes through.
+pub(crate) struct ExhaustiveSearch<'d> {
     task: Task<'d>,
-    programs: &'d Programs,
+    programs: &'d ProgramArena,
     stage: Stage<'d>,
-    /// What the search on tables found before the reference search took over.
-    earlier: Option<Evidence>,
-    /// The algorithms so far.
+    /// What the liveness search found before the reference search took over.
+    liveness_evidence: Option<Evidence>,
+    /// The algorithms that have been started, in order.
     pub algorithms: Vec<Algorithm>,
-    /// The size of the current search when it could last pause.
+    /// The size of the current algorithm's search after the latest step.
     pub progress: Progress,
-    /// The transitions of all its searches.
+    /// The transitions of all algorithms together.
     pub work: usize,
-    /// How many of these came from a checkpoint.
-    pub restored: usize,
+    /// The part of `work` that came from a checkpoint.
+    pub restored_work: usize,
 }
 
 enum Stage<'d> {
+    /// The next step starts this algorithm.
     Start(Algorithm),
     Safety(Box<Driver<TableSearch<'d>>>),
-    Fair(Box<Driver<FairSearch<'d>>>),
-    Reference(Box<Reference<'d>>),
-    /// The reference search has left facts undecided. Before it counts more copies, we try without
-    /// the restrictions of the program.
-    Relaxed(Box<Exhaustive<'d>>, Box<Reference<'d>>),
+    Liveness(Box<Driver<FairSearch<'d>>>),
+    Reference(Box<ReferenceSearches<'d>>),
+    /// The reference search has left facts undecided. Before it counts more copies, it waits for a
+    /// search of a [relaxed](relaxation) program.
+    Relaxed {
+        relaxed: Box<ExhaustiveSearch<'d>>,
+        reference: Box<ReferenceSearches<'d>>,
+    },
     Ended(Box<Evidence>),
 }
 
-impl<'d> Exhaustive<'d> {
-    pub fn new(task: Task<'d>, programs: &'d Programs) -> Self {
-        let stage = Stage::Start(task.algorithm);
-        let progress = Progress::default();
-        Exhaustive {
+impl Stage<'_> {
+    /// Returns whether the next step creates a search, or restores one from a checkpoint.
+    fn is_starting(&self) -> bool {
+        match self {
+            Stage::Start(_) => true,
+            Stage::Reference(reference) => reference.is_between_searches(),
+            _ => false,
+        }
+    }
+
+    fn progress(&self) -> Progress {
+        match self {
+            Stage::Start(_) | Stage::Ended(_) => Progress::default(),
+            Stage::Safety(driver) => driver.progress,
+            Stage::Liveness(driver) => driver.progress,
+            Stage::Reference(reference) => reference.progress(),
+            // A violation in the relaxed program says nothing about the original.
+            Stage::Relaxed { relaxed, .. } => {
+                Progress { violates_invariant: false, ..relaxed.progress }
+            }
+        }
+    }
+}
+
+impl<'d> ExhaustiveSearch<'d> {
+    pub fn new(task: Task<'d>, programs: &'d ProgramArena) -> Self {
+        ExhaustiveSearch {
+            stage: Stage::Start(task.algorithm),
             task,
             programs,
-            stage,
-            earlier: None,
+            liveness_evidence: None,
             algorithms: Vec::new(),
-            progress,
+            progress: Progress::default(),
             work: 0,
-            restored: 0,
+            restored_work: 0,
         }
     }
 
     /// Does a little work, and returns the result if the search has ended. With `dismiss`, it ends
     /// as soon as it can, which may take a few more calls.
     pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
-        let is_starting = match &self.stage {
-            Stage::Reference(search) => search.is_starting(),
-            stage => matches!(stage, Stage::Start(_)),
-        };
-        let stage = match std::mem::replace(&mut self.stage, Stage::Start(self.task.algorithm)) {
+        let placeholder = Stage::Start(self.task.algorithm);
+        let stage = std::mem::replace(&mut self.stage, placeholder);
+        let is_starting = stage.is_starting();
+        let next_stage = match stage {
             Stage::Start(algorithm) => self.start(algorithm, storage),
             Stage::Safety(driver) => self.step_safety(driver, storage, dismiss),
-            Stage::Fair(driver) => self.step_fair(driver, storage, dismiss),
-            Stage::Reference(search) => self.step_reference(search, storage, dismiss),
-            Stage::Relaxed(mut relaxed, mut search) => match relaxed.step(storage, dismiss) {
-                Some(found) => {
-                    search.add_relaxed(found);
-                    Stage::Reference(search)
+            Stage::Liveness(driver) => self.step_liveness(driver, storage, dismiss),
+            Stage::Reference(reference) => self.step_reference(reference, storage, dismiss),
+            Stage::Relaxed { mut relaxed, mut reference } => match relaxed.step(storage, dismiss) {
+                Some(evidence) => {
+                    reference.add_relaxed(evidence);
+                    Stage::Reference(reference)
                 }
-                None => Stage::Relaxed(relaxed, search),
+                None => Stage::Relaxed { relaxed, reference },
             },
             ended @ Stage::Ended(_) => ended,
         };
-        self.record(match &stage {
-            Stage::Start(_) | Stage::Ended(_) => Progress::default(),
-            Stage::Safety(driver) => driver.progress,
-            Stage::Fair(driver) => driver.progress,
-            Stage::Reference(search) => search.progress(),
-            Stage::Relaxed(relaxed, _) => {
-                Progress { violates_invariant: false, ..relaxed.progress }
-            }
-        });
+
+        self.record_progress(next_stage.progress());
         if is_starting {
-            self.restored += self.progress.transitions;
+            // Whatever a search has right after its start comes from a checkpoint.
+            self.restored_work += self.progress.transitions;
         }
-        if let Stage::Ended(found) = stage {
-            return Some(*found);
+
+        if let Stage::Ended(evidence) = next_stage {
+            return Some(*evidence);
         }
-        self.stage = stage;
+        self.stage = next_stage;
         None
     }
 
-    fn record(&mut self, progress: Progress) {
+    /// Ends the search as soon as possible, and returns what it has found.
+    pub fn dismiss(&mut self, storage: &mut Storage<'_>) -> Evidence {
+        loop {
+            if let Some(evidence) = self.step(storage, true) {
+                return evidence;
+            }
+        }
+    }
+
+    fn record_progress(&mut self, progress: Progress) {
+        // The count drops to 0 between two searches.
         self.work += progress.transitions.saturating_sub(self.progress.transitions);
         self.progress = progress;
     }
 
     fn start(&mut self, algorithm: Algorithm, storage: &mut Storage<'_>) -> Stage<'d> {
-        let Task { program, options, ref budget, .. } = self.task;
         let stage = match algorithm {
-            Algorithm::Safety => {
-                let search = TableSearch::new(program, &budget.search_share(), options.reductions);
-                Stage::Safety(Box::new(Driver::new(search, &(program, options), storage)))
+            Algorithm::Safety => Stage::Safety(Box::new(safety::start(&self.task, storage))),
+            Algorithm::Liveness => {
+                let Some(driver) = liveness::start(&self.task, storage) else {
+                    let reason = "the liveness search is off, or does not support the program";
+                    return self.fall_back_on_reference(Evidence::open(self.task.program), reason);
+                };
+                Stage::Liveness(Box::new(driver))
             }
-            Algorithm::Fair => match fair::start(&self.task, storage) {
-                Some(driver) => Stage::Fair(Box::new(driver)),
-                None => return self.fall_back(Evidence::open(program)),
-            },
-            Algorithm::Reference => Stage::Reference(Box::new(Reference::new(self.task.clone()))),
+            Algorithm::Reference => {
+                Stage::Reference(Box::new(ReferenceSearches::new(self.task.clone())))
+            }
         };
+        debug!(algorithm = algorithm.name(), "started an algorithm");
         self.algorithms.push(algorithm);
         stage
     }
@@ -132,73 +169,88 @@ impl<'d> Exhaustive<'d> {
     fn step_safety(
         &mut self,
         mut driver: Box<Driver<TableSearch<'d>>>,
-        to: &mut Storage<'_>,
+        storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        let Some(end) = driver.step(to, dismiss) else { return Stage::Safety(driver) };
-        self.record(driver.progress);
-        // Silent paths reach such limits of a step early. Another search may find a violation
-        // before them.
-        if matches!(end, End::Bound(Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)) {
-            return Stage::Start(Algorithm::Fair);
+        let Some(end) = driver.step(storage, dismiss) else { return Stage::Safety(driver) };
+        self.record_progress(driver.progress);
+
+        // The safety search lets each node run far ahead through steps that no other node notices,
+        // so it meets these limits early. Another search may find a violation before them.
+        if let End::Bound(limit) = end
+            && matches!(limit, Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)
+        {
+            info!(%limit, "falling back on the liveness search: the safety search hit a limit");
+            return Stage::Start(Algorithm::Liveness);
         }
-        if let Some(found) = safety::evidence(&self.task, driver.search, end) {
-            return Stage::Ended(Box::new(shorten_violations(&self.task, found)));
+        if let Some(evidence) = safety::evidence(&self.task, driver.search, end) {
+            return Stage::Ended(Box::new(shorten_violations(&self.task, evidence)));
         }
-        let may_be_dead =
-            self.task.program.has(Feature::Fifo) && self.task.options.reductions.eager;
-        assert!(may_be_dead, "internal error: a run of the search on tables does not replay");
-        self.task.options.reductions.eager = false;
+
+        // A counterexample is spurious. The only legitimate cause is that the search has dropped
+        // dead messages from an ordered channel, where they hold up the later ones.
+        let reductions = &mut self.task.options.reductions;
+        let may_be_spurious = self.task.program.has(Feature::Fifo) && reductions.eager;
+        assert!(may_be_spurious, "internal error: a run of the search on tables does not replay");
+        info!("restarting the safety search with its dead messages, because a run did not replay");
+        reductions.eager = false;
         Stage::Start(Algorithm::Safety)
     }
 
-    fn step_fair(
+    fn step_liveness(
         &mut self,
         mut driver: Box<Driver<FairSearch<'d>>>,
-        to: &mut Storage<'_>,
+        storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        let Some(end) = driver.step(to, dismiss) else { return Stage::Fair(driver) };
-        self.record(driver.progress);
-        let found = fair::evidence(self.task.program, driver.search, end);
-        if found.bound() == Some(Bound::Copies) {
-            return self.fall_back(found);
+        let Some(end) = driver.step(storage, dismiss) else { return Stage::Liveness(driver) };
+        self.record_progress(driver.progress);
+
+        let evidence = liveness::evidence(self.task.program, driver.search, end);
+        if evidence.bound() == Some(Bound::Copies) {
+            let reason = "the liveness search cannot decide all goals (bound:copies)";
+            return self.fall_back_on_reference(evidence, reason);
         }
-        Stage::Ended(Box::new(shorten_violations(&self.task, found)))
+        Stage::Ended(Box::new(shorten_violations(&self.task, evidence)))
     }
 
-    /// Lets the reference search take over, unless the task compares choices, which that search
-    /// cannot do.
-    fn fall_back(&mut self, mut found: Evidence) -> Stage<'d> {
+    /// Lets the reference search take over from the liveness search, which has found `evidence`.
+    fn fall_back_on_reference(&mut self, mut evidence: Evidence, reason: &str) -> Stage<'d> {
         if self.task.choices.is_some() {
-            found.stop_at(Bound::Copies);
-            return Stage::Ended(Box::new(found));
+            info!(reason, "ending the task, because no other search can compare choices");
+            evidence.record_stop(StopReason::Bound(Bound::Copies));
+            return Stage::Ended(Box::new(evidence));
         }
-        let SearchStatistics { searches, local_steps, .. } = found.statistics;
+        info!(reason, "falling back on the reference search");
+
+        // The answer will report the size of the reference search, so only the totals are kept.
+        let SearchStatistics { searches, local_steps, .. } = evidence.statistics;
         let statistics = SearchStatistics { searches, local_steps, ..SearchStatistics::default() };
-        self.earlier = Some(Evidence { cut: None, statistics, ..found });
+        self.liveness_evidence = Some(Evidence { cut: None, statistics, ..evidence });
         Stage::Start(Algorithm::Reference)
     }
 
     fn step_reference(
         &mut self,
-        mut search: Box<Reference<'d>>,
-        to: &mut Storage<'_>,
+        mut reference: Box<ReferenceSearches<'d>>,
+        storage: &mut Storage<'_>,
         dismiss: bool,
     ) -> Stage<'d> {
-        if let Some(mut found) = search.step(to, dismiss) {
-            found.merge(self.earlier.take().unwrap_or_default());
-            found.limit_models(self.task.options.max_models);
-            return Stage::Ended(Box::new(found));
+        if let Some(mut evidence) = reference.step(storage, dismiss) {
+            evidence.merge(self.liveness_evidence.take().unwrap_or_default());
+            evidence.limit_models(self.task.options.max_models);
+            return Stage::Ended(Box::new(evidence));
         }
-        let relaxed = if search.wants_relaxation() {
-            relaxation::relaxed(self.task.program)
-        } else {
-            Vec::new()
-        };
-        let Some(program) = relaxed.into_iter().next() else { return Stage::Reference(search) };
-        let task =
-            Task::new(self.programs.alloc(program), self.task.options, self.task.budget.clone());
-        Stage::Relaxed(Box::new(Exhaustive::new(task, self.programs)), search)
+
+        if reference.wants_relaxation()
+            && let Some(program) = relaxation::candidates(self.task.program).into_iter().next()
+        {
+            info!("falling back on a relaxed program: the reference search left facts undecided");
+            let program = self.programs.alloc(program);
+            let task = Task::new(program, self.task.options, self.task.budget.clone());
+            let relaxed = Box::new(ExhaustiveSearch::new(task, self.programs));
+            return Stage::Relaxed { relaxed, reference };
+        }
+        Stage::Reference(reference)
     }
 }

@@ -1,4 +1,5 @@
-//! Decides a problem for many instances of its program: for all small ones, or for all cases of
+//! Decides a problem for a *family* of instances of its program, one *case* after another. The
+//! cases are either [small instances](crate::instances), or [valuations](crate::valuations) of
 //! unknown inputs.
 //!
 //! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An
@@ -15,17 +16,21 @@ use crate::scheduler::{Context, Storage, decide_in};
 use crate::statistics::SearchStatistics;
 use analysis::Analysis;
 use dedalus::program::Program;
+use itertools::Itertools;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::cell::RefCell;
+use tracing::{info, info_span};
 
 /// Reading and analyzing a case takes about as long as this many transitions.
-const READING: usize = 1 << 9;
+const READING_WORK: usize = 1 << 9;
 
 /// The random runs after a search that gave up take about as long as this many transitions.
-pub(crate) const OPEN: usize = 1 << 16;
+pub(crate) const SIMULATION_WORK: usize = 1 << 16;
 
-/// Sees what happens while the cases of a family are decided. A function sees only the progress.
+/// Callbacks for what happens while the cases of a family are decided. A closure can serve as a
+/// watcher that only receives the progress.
+// RENAME: CaseWatcher
 pub trait Watcher {
     /// Gets the progress of a search.
     fn progress(&mut self, progress: Progress);
@@ -41,6 +46,13 @@ impl<F: FnMut(Progress)> Watcher for F {
     }
 }
 
+/// A case in which a rule fails with a runtime error.
+pub(crate) struct FailedCase {
+    pub failure: Box<RuntimeFailure>,
+    /// The latest answer with a violation, if one was confirmed before the error.
+    pub earlier_violation: Option<Box<Answer>>,
+}
+
 /// What is known about the cases so far.
 pub(crate) struct Family<'f> {
     problem: &'f Problem<'f>,
@@ -50,12 +62,13 @@ pub(crate) struct Family<'f> {
     holding: Vec<Goal>,
     /// The goals that fail in some case, each with the text of the first one.
     failing: Vec<(Goal, String)>,
-    found: Option<(Answer, Found)>,
+    /// The refuting case whose runs the final answer will show, with its own answer.
+    refutation: Option<(Answer, Found)>,
     /// The first limit that left a goal open in some case.
     bound: Option<Bound>,
     statistics: SearchStatistics,
-    cases: usize,
-    open_cases: usize,
+    case_count: usize,
+    inconclusive_count: usize,
     /// Whether the remaining cases are left out, because the plan does not need them.
     is_over: bool,
 }
@@ -68,112 +81,135 @@ impl<'f> Family<'f> {
             budget,
             holding: problem.goals.iter().collect(),
             failing: Vec::new(),
-            found: None,
+            refutation: None,
             bound: None,
             statistics: SearchStatistics::default(),
-            cases: 0,
-            open_cases: 0,
+            case_count: 0,
+            inconclusive_count: 0,
             is_over: false,
         }
     }
 
-    /// Decides the program of one case within `budget`.
-    ///
-    /// # Errors
-    /// If a rule fails with a runtime error, returns it, and the answer with the violations that
-    /// were found before.
-    pub fn decide(
+    /// Decides one case within `budget`, without adding it yet. `text` is its instance or
+    /// valuation, and `read` the program with that.
+    pub fn decide_case(
         &self,
         text: &str,
         read: &Read,
         budget: &Budget,
         watcher: &mut dyn Watcher,
-    ) -> Result<Answer, (Box<RuntimeFailure>, Option<Box<Answer>>)> {
+    ) -> Result<Answer, FailedCase> {
+        let _span = info_span!("case", text).entered();
         let (program, analysis) = readable(read, text);
+        let problem = self.problem.instance(program, analysis);
+
+        // Both callbacks need the watcher.
         let watcher = RefCell::new(watcher);
-        let mut violated = None;
+        let mut earlier_violation = None;
         let context = Context {
             budget,
             storage: Storage::Memory,
             watch: &mut |progress| watcher.borrow_mut().progress(progress),
             on_interim: Some(&mut |answer| {
                 if !answer.violations.is_empty() {
-                    watcher.borrow_mut().counterexample(&self.interim(answer), text, read);
-                    violated = Some(Box::new(answer.clone()));
+                    watcher.borrow_mut().counterexample(&self.interim_answer(answer), text, read);
+                    earlier_violation = Some(Box::new(answer.clone()));
                 }
             }),
         };
-        let decided = decide_in(&self.problem.instance(program, analysis), self.plan, context);
-        let (answer, _) = decided.map_err(|error| (error, violated))?;
+        let result = decide_in(&problem, self.plan, context);
+        let (answer, _) = result.map_err(|failure| FailedCase { failure, earlier_violation })?;
+        info!(verdict = answer.verdict.name(), "finished a case");
 
-        if self.found.is_none() && matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated)
-        {
-            watcher.borrow_mut().counterexample(&self.interim(&answer), text, read);
+        if self.refutation.is_none() && answer.verdict.is_negative() {
+            watcher.borrow_mut().counterexample(&self.interim_answer(&answer), text, read);
         }
         Ok(answer)
     }
 
-    /// Returns what the counterexamples of one case say about the family. Nothing holds yet, since
+    /// Returns what the counterexamples of one case say about the family. No goal holds yet, since
     /// later cases may refute it.
-    fn interim(&self, answer: &Answer) -> Answer {
-        let mut interim = reopened(answer.clone(), self.problem.goals.iter());
+    fn interim_answer(&self, case_answer: &Answer) -> Answer {
+        let mut interim = reopen_goals(case_answer.clone(), self.problem.goals.iter());
         interim.restrictions.clear();
         interim.elsewhere.clone_from(&self.failing);
         interim
     }
 
-    /// Adds the answer for one case, and returns its verdict. With `unsettled`, the program stands
-    /// only for a part of the case, because this limit was reached. Then only its counterexamples
-    /// count.
-    pub fn add(
+    /// Adds the answer for one case, and returns the verdict on that case.
+    ///
+    /// `unsettled` is given if the program that was searched represents only a part of the case,
+    /// and is the limit that caused this. Then only its counterexamples count.
+    pub fn add_case(
         &mut self,
         text: &str,
         read: Read,
         answer: Answer,
         unsettled: Option<Bound>,
     ) -> Verdict {
+        let verdict = answer.verdict;
         self.statistics.add(&answer.known.statistics);
-        self.cases += 1;
-        self.open_cases += usize::from(answer.verdict == Verdict::Inconclusive);
-        let limit = if let Basis::Bound(bound) = answer.basis { Some(bound) } else { unsettled };
-        self.bound = self.bound.or(limit);
-        // If all goals hold and the answer is still inconclusive, a rule may fail in a run that was
-        // not searched.
-        let is_open = |goal| answer.goal_status(goal) == GoalStatus::Open;
-        let counts = unsettled.is_none() && (limit.is_none() || answer.goals.iter().any(is_open));
-        self.holding
-            .retain(|&goal| counts && matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
-        for goal in
-            answer.goals.iter().filter(|&goal| answer.goal_status(goal) == GoalStatus::Fails)
-        {
-            if self.failing.iter().all(|(known, _)| *known != goal) {
+        self.case_count += 1;
+        if verdict == Verdict::Inconclusive {
+            self.inconclusive_count += 1;
+        }
+
+        self.update_holding(&answer, unsettled);
+        self.update_failing(&answer, text);
+        self.is_over = self.can_stop_after(&answer);
+
+        let is_best_refutation = match &self.refutation {
+            None => verdict.is_negative(),
+            Some((best, _)) => best.verdict == Verdict::Diffluent && verdict == Verdict::Violated,
+        };
+        if is_best_refutation {
+            self.refutation = Some((answer, Found { text: text.to_string(), read }));
+        }
+
+        if verdict.is_positive() && unsettled.is_some() { Verdict::Inconclusive } else { verdict }
+    }
+
+    /// Keeps only the goals that also hold in a new case, and records the limit that it reached.
+    fn update_holding(&mut self, answer: &Answer, unsettled: Option<Bound>) {
+        self.holding.retain(|&goal| matches!(answer.goal_status(goal), GoalStatus::Holds(_)));
+
+        if let Basis::Bound(bound) = answer.basis {
+            self.bound.get_or_insert(bound);
+            // If the answer is inconclusive although no goal is open, a rule may fail in a run that
+            // was not searched.
+            let is_open = |goal| answer.goal_status(goal) == GoalStatus::Open;
+            if !answer.goals.iter().any(is_open) {
+                self.holding.clear();
+            }
+        }
+        if let Some(bound) = unsettled {
+            self.leave_open(bound);
+        }
+    }
+
+    fn update_failing(&mut self, answer: &Answer, text: &str) {
+        for goal in answer.goals.iter() {
+            let has_failed_before = self.failing.iter().any(|(failing, _)| *failing == goal);
+            if answer.goal_status(goal) == GoalStatus::Fails && !has_failed_before {
                 self.failing.push((goal, text.to_string()));
             }
         }
-        let verdict = answer.verdict;
-        let shown = self.found.as_ref().map(|(answer, _)| answer.verdict);
-        self.is_over = !self.plan.search.every_model()
-            && match self.plan.until {
-                Until::Refuted => !self.failing.is_empty(),
-                Until::Violated if verdict == Verdict::Violated => true,
-                Until::Violated | Until::AllDecided | Until::AllContested => {
-                    self.failing.len() == answer.goals.count()
-                }
-            };
-        match (verdict, shown) {
-            (Verdict::Diffluent | Verdict::Violated, None)
-            | (Verdict::Violated, Some(Verdict::Diffluent)) => {
-                self.found = Some((answer, Found { text: text.to_string(), read }));
-            }
-            (Verdict::Confluent | Verdict::Holds, _) if unsettled.is_some() => {
-                return Verdict::Inconclusive;
-            }
-            _ => {}
-        }
-        verdict
     }
 
-    /// Adds a case about which nothing is known, because this limit was reached.
+    /// Returns whether the plan needs no further case after the one with this answer.
+    fn can_stop_after(&self, answer: &Answer) -> bool {
+        if self.plan.search.lists_all_models() {
+            return false;
+        }
+        let all_goals_fail = self.failing.len() == answer.goals.count();
+        match self.plan.until {
+            Until::Refuted => !self.failing.is_empty(),
+            Until::Violated => answer.verdict == Verdict::Violated || all_goals_fail,
+            Until::AllDecided | Until::AllContested => all_goals_fail,
+        }
+    }
+
+    /// Records that no goal is known to hold in some case, because this limit was reached.
     pub fn leave_open(&mut self, bound: Bound) {
         self.bound.get_or_insert(bound);
         self.holding.clear();
@@ -187,7 +223,9 @@ impl<'f> Family<'f> {
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that
     /// gave up, count too.
     pub fn work(&self) -> usize {
-        self.statistics.transitions + self.cases * READING + self.open_cases * OPEN
+        self.statistics.transitions
+            + self.case_count * READING_WORK
+            + self.inconclusive_count * SIMULATION_WORK
     }
 
     /// Returns the first limit that left a goal open in some case.
@@ -195,58 +233,72 @@ impl<'f> Family<'f> {
         self.bound
     }
 
-    /// Returns the answer, and the case whose runs it shows. `cut` is the limit because of which
-    /// cases are missing.
-    pub fn finish(self, cut: Option<Bound>) -> (Answer, Option<Found>) {
-        let holds = |goal| cut.is_none() && !self.is_over && self.holding.contains(&goal);
-        let Some((answer, found)) = self.found else {
-            let mut known = Evidence::open(&self.problem.program);
-            known.statistics = self.statistics;
-            known.cut = self.bound.or(cut).map(StopReason::Bound);
-            // Each case has a verdict of its own, for which errors were ruled out.
-            known.error_free =
-                if known.cut.is_none() { ErrorFree::Observers } else { ErrorFree::None };
-            for goal in self.problem.goals.iter().filter(|&goal| holds(goal)) {
-                match goal {
-                    Goal::Outcome => known.outcome = Status::EXPLORED,
-                    Goal::Property(index) => known.properties[index] = Status::EXPLORED,
-                }
-            }
-            return (Answer::new(self.problem, known, Vec::new(), self.budget), None);
+    /// Returns the answer for the family, and the case whose runs it shows. `enumeration_limit` is
+    /// the limit that kept the caller from adding all cases, if any.
+    pub fn finish(mut self, enumeration_limit: Option<Bound>) -> (Answer, Option<Found>) {
+        let may_lack_cases = enumeration_limit.is_some() || self.is_over;
+        if may_lack_cases {
+            self.holding.clear();
+        }
+        let Some((case_answer, case)) = self.refutation else {
+            return (self.unrefuted_answer(enumeration_limit), None);
         };
-        let answer = reopened(answer, self.problem.goals.iter().filter(|&goal| !holds(goal)));
+
+        // A goal that holds in this case need not hold in the others.
+        let unproved = self.problem.goals.iter().filter(|goal| !self.holding.contains(goal));
+        let answer = reopen_goals(case_answer, unproved);
         let mut known = answer.known.into_evidence();
         known.statistics = self.statistics;
-        (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(found))
+        (Answer { known: Knowledge::new(known), elsewhere: self.failing, ..answer }, Some(case))
+    }
+
+    /// Returns the answer for a family in which no case has a counterexample.
+    fn unrefuted_answer(&self, enumeration_limit: Option<Bound>) -> Answer {
+        let mut known = Evidence::open(&self.problem.program);
+        known.statistics = self.statistics;
+        match self.bound.or(enumeration_limit) {
+            Some(bound) => known.record_stop(StopReason::Bound(bound)),
+            // Each case has a verdict of its own, for which errors were ruled out.
+            None => known.error_free = ErrorFree::Observers,
+        }
+
+        for &goal in &self.holding {
+            match goal {
+                Goal::Outcome => known.outcome = Status::EXPLORED,
+                Goal::Property(index) => known.properties[index] = Status::EXPLORED,
+            }
+        }
+        Answer::new(self.problem, known, Vec::new(), self.budget)
     }
 }
 
-/// Forgets that these goals hold in the case that an answer is about.
-fn reopened(answer: Answer, goals: impl Iterator<Item = Goal>) -> Answer {
+/// Forgets that these goals hold. Those that fail keep their counterexamples.
+fn reopen_goals(answer: Answer, goals: impl Iterator<Item = Goal>) -> Answer {
     let mut known = answer.known.into_evidence();
     for goal in goals {
         match goal {
-            Goal::Outcome => reopen(&mut known.outcome),
-            Goal::Property(index) => reopen(&mut known.properties[index]),
+            Goal::Outcome => reopen_if_holds(&mut known.outcome),
+            Goal::Property(index) => reopen_if_holds(&mut known.properties[index]),
         }
     }
     Answer { known: Knowledge::new(known), ..answer }
 }
 
-fn reopen<C>(status: &mut Status<C>) {
+fn reopen_if_holds<C>(status: &mut Status<C>) {
     if status.holds() {
         *status = Status::Open;
     }
 }
 
-/// Returns the program that was read with an instance or a valuation.
+/// Returns the program that was read with the generated instance or valuation `text`.
 ///
 /// # Panics
 /// Panics if it has errors. That is an internal error.
+// RENAME: expect_program
 pub fn readable<'a>(read: &'a Read, text: &str) -> &'a (Program, Analysis) {
-    read.program.as_ref().unwrap_or_else(|| {
-        let why: Vec<&str> =
-            read.diagnostics.iter().map(|finding| finding.message.as_str()).collect();
-        panic!("internal error: a case that cannot be read: {text}: {}", why.join("; "))
-    })
+    let Some(program) = &read.program else {
+        let messages = read.diagnostics.iter().map(|diagnostic| &diagnostic.message).join("; ");
+        panic!("internal error: a case that cannot be read: {text}: {messages}")
+    };
+    program
 }

@@ -1,13 +1,12 @@
 //! Searches the runs of one instance, for questions that need its ultimate models and not a
 //! verdict.
 
-pub use crate::exhaustive::MAX_COPIES;
 use crate::knowledge::{Ending, Evidence, UltimateModel};
 use crate::plan::Plan;
 use crate::problem::Problem;
-use crate::scheduler::{Context, gather};
-use crate::task::Task;
+use crate::scheduler::{Context, search_without_replay};
 pub use crate::task::{Detail, Options};
+use crate::task::{Task, WantedRun};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use search::explore::Progress;
@@ -26,7 +25,7 @@ pub fn explore_instance(
 
 /// Like [`explore_instance`], in a given context.
 pub fn explore_instance_in(program: &Program, options: Options, context: Context<'_>) -> Evidence {
-    search(Task::new(program, options, context.budget.clone()), context)
+    search_task(Task::new(program, options, context.budget.clone()), context)
 }
 
 /// Returns a fair run of `program` with exactly this ultimate model, if there is one and no limit
@@ -38,20 +37,15 @@ pub fn run_with_model(
     options: Options,
     watch: &mut dyn FnMut(Progress),
 ) -> Option<Schedule> {
-    let wanted = Some((Ending { model: model.clone(), ..Ending::default() }, false));
-    search(
-        Task { wanted, ..Task::new(program, options, budget.clone()) },
-        Context::new(budget, watch),
-    )
-    .run
+    let ending = Ending { model: model.clone(), ..Ending::default() };
+    let mut task = Task::new(program, options, budget.clone());
+    task.wanted_run = Some(WantedRun { ending, is_exact: false });
+    search_task(task, Context::new(budget, watch)).run
 }
 
-fn search(task: Task<'_>, context: Context<'_>) -> Evidence {
+fn search_task(task: Task<'_>, context: Context<'_>) -> Evidence {
     let analysis = analysis::analyse(task.program);
-    gather(
-        &Problem::new(task.program, &analysis),
-        Plan::CHECK.searching(task.options),
-        Some(task),
-        context,
-    )
+    let problem = Problem::new(task.program, &analysis);
+    let plan = Plan::CHECK.searching(task.options);
+    search_without_replay(&problem, plan, Some(task), context)
 }

@@ -1,8 +1,10 @@
 //! Looks for a counterexample in the small instances of a program, for `prove`. Each column gets
 //! only a few values, so finding none proves nothing, not even within the bounds.
 //!
-//! Instances that differ only in names are checked once, and smaller instances come first.
-//! [`crate::family`] says which of them is the answer.
+//! This relies on the small scope hypothesis, as Alloy does: most bugs have small counterexamples.
+//! [`columns`] finds the values that each column needs, [`universe`] lists the possible facts, and
+//! [`enumerate`] lists sets of them, smaller ones first and up to symmetry. [`crate::family`] says
+//! which instance the answer is about.
 
 mod columns;
 mod enumerate;
@@ -10,21 +12,21 @@ mod universe;
 
 use crate::answer::Scope;
 pub use crate::elsewhere::{Bounds, FamilyAnswer, Searched};
-use crate::family::{Family, Watcher, readable};
+use crate::family::{FailedCase, Family, Watcher, readable};
 use crate::plan::Plan;
-use crate::problem::{Inputs, Problem};
+use crate::problem::{InputDomain, Problem};
 use crate::read::bare::Bare;
-use dedalus::program::Program;
-use enumerate::next_level;
+use enumerate::{FactSet, next_level};
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
-use std::ops::ControlFlow;
-use universe::universes;
+use universe::{Universe, universes};
 
 /// Why small instances cannot be searched.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: SmallInstancesError
 pub enum NotSearched {
     /// The program names more nodes than the bound allows.
+    // RENAME: TooManyNodes
     Nodes,
     /// The program has observer rules, which read facts of several nodes.
     Observers,
@@ -32,10 +34,13 @@ pub enum NotSearched {
     /// declared type.
     Compound,
     /// There are too many possible facts.
+    // RENAME: TooManyFacts
     Facts,
-    /// No instance has a verdict.
+    /// In every instance, a rule fails with a runtime error.
+    // RENAME: AllFailing
     Failing,
-    /// No instance counts.
+    /// The assumptions exclude every instance.
+    // RENAME: AllExcluded
     Excluded,
 }
 
@@ -48,6 +53,7 @@ pub enum NotSearched {
 /// # Panics
 /// Panics if the reference evaluator cannot replay a run of the answer. That is an internal error,
 /// and better than a wrong verdict.
+// RENAME: search_small_instances
 pub fn search_briefly(
     problem: &Problem<'_>,
     bare: &Bare,
@@ -56,76 +62,95 @@ pub fn search_briefly(
     budget: &Budget,
     watcher: &mut dyn Watcher,
 ) -> Result<FamilyAnswer, NotSearched> {
-    let mut searched = Searched { bounds, instances: 0, erring: 0, excluded: 0 };
-    let small = Problem { inputs: Inputs::Given, ..problem.clone() };
-    let mut family = Family::new(&small, plan.without_proofs(), budget);
-    let mut is_spent = false;
-    let cut = each(&problem.program, bare, bounds, budget, &mut |text| {
-        is_spent = family.work() > max_work;
-        if is_spent {
-            return ControlFlow::Break(());
+    let universes = universes(&problem.program, &bare.named, bounds)?;
+    let per_instance = Problem { inputs: InputDomain::Given, ..problem.clone() };
+    let mut search = InstanceSearch {
+        family: Family::new(&per_instance, plan.without_proofs(), budget),
+        searched: Searched { bounds, instances: 0, erring: 0, excluded: 0 },
+        bare,
+        budget,
+        max_work,
+        watcher,
+    };
+    let enumeration_limit = search.check_all(&universes).err();
+    let InstanceSearch { family, searched, .. } = search;
+
+    if enumeration_limit.is_none() {
+        if searched.instances == 0 {
+            return Err(NotSearched::Excluded);
         }
-        let read = bare.with(text);
-        if is_excluded(&readable(&read, text).0) {
-            searched.excluded += 1;
-        } else {
-            searched.instances += 1;
-            match family.decide(text, &read, budget, watcher) {
-                Ok(answer) => drop(family.add(text, read, answer, None)),
-                Err((_, Some(violated))) => drop(family.add(text, read, *violated, None)),
-                Err((_, None)) => searched.erring += 1,
-            }
+        if searched.erring == searched.instances {
+            return Err(NotSearched::Failing);
         }
-        if family.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    })?;
-    if searched.erring == searched.instances && cut.is_none() && !is_spent {
-        return Err(if searched.instances == 0 {
-            NotSearched::Excluded
-        } else {
-            NotSearched::Failing
-        });
     }
-    let cut = cut.or(is_spent.then_some(Bound::Transitions));
-    let bound = cut.or(family.bound());
-    let (mut answer, found) = family.finish(cut);
-    if found.is_none() {
+
+    let bound = enumeration_limit.or(family.bound());
+    let (mut answer, case) = family.finish(enumeration_limit);
+    if case.is_none() {
         answer.scope = Scope::Bounded;
     }
-    Ok(FamilyAnswer { answer, found, searched: Some(searched), bound })
+    Ok(FamilyAnswer { answer, found: case, searched: Some(searched), bound })
 }
 
-/// Calls `judge` with the text of each instance of `program`, until it breaks. `bare` is the
-/// program without its instance. Returns the limit that ended the enumeration, if one did.
-///
-/// # Errors
-/// Returns an error if the search is not possible.
-fn each(
-    program: &Program,
-    bare: &Bare,
-    bounds: Bounds,
-    budget: &Budget,
-    judge: &mut dyn FnMut(&str) -> ControlFlow<()>,
-) -> Result<Option<Bound>, NotSearched> {
-    let mut universes = universes(program, &bare.named, bounds)?;
-    for facts in 0..=bounds.facts {
-        for universe in &mut universes {
-            let previous = std::mem::take(&mut universe.level);
-            let sets: Box<dyn Iterator<Item = Vec<u32>>> = if facts == 0 {
-                Box::new(std::iter::once(Vec::new()))
-            } else {
-                Box::new(next_level(&previous, universe.facts.len() as u32, &universe.images))
-            };
-            for set in sets {
-                if let Err(bound) = budget.check() {
-                    return Ok(Some(bound));
-                }
-                let text = universe.text(&set);
-                universe.level.push(set);
-                if judge(&text).is_break() {
-                    return Ok(None);
+struct InstanceSearch<'s> {
+    family: Family<'s>,
+    searched: Searched,
+    bare: &'s Bare,
+    budget: &'s Budget,
+    max_work: usize,
+    watcher: &'s mut dyn Watcher,
+}
+
+impl InstanceSearch<'_> {
+    /// Checks instances, ordered by their number of facts and then of nodes, until no more are
+    /// needed. An error is the limit that ended the enumeration.
+    fn check_all(&mut self, universes: &[Universe]) -> Result<(), Bound> {
+        // For each universe, the sets of facts that have the latest size.
+        let mut levels: Vec<Vec<FactSet>> = vec![Vec::new(); universes.len()];
+        for size in 0..=self.searched.bounds.facts {
+            for (universe, level) in universes.iter().zip(&mut levels) {
+                let smaller = std::mem::take(level);
+                let sets: Box<dyn Iterator<Item = FactSet>> = if size == 0 {
+                    Box::new(std::iter::once(FactSet::new()))
+                } else {
+                    Box::new(next_level(&smaller, universe.fact_count(), &universe.symmetries))
+                };
+
+                for set in sets {
+                    self.check_limits()?;
+                    self.check_instance(&universe.instance_text(&set));
+                    if self.family.is_over() {
+                        return Ok(());
+                    }
+                    level.push(set);
                 }
             }
         }
+        Ok(())
     }
-    Ok(None)
+
+    fn check_limits(&self) -> Result<(), Bound> {
+        self.budget.check()?;
+        if self.family.work() > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
+    }
+
+    fn check_instance(&mut self, text: &str) {
+        let read = self.bare.with(text);
+        let (program, _) = readable(&read, text);
+        if is_excluded(program) {
+            self.searched.excluded += 1;
+            return;
+        }
+
+        self.searched.instances += 1;
+        let answer = match self.family.decide_case(text, &read, self.budget, self.watcher) {
+            Ok(answer) => answer,
+            Err(FailedCase { earlier_violation: Some(answer), .. }) => *answer,
+            Err(FailedCase { earlier_violation: None, .. }) => {
+                self.searched.erring += 1;
+                return;
+            }
+        };
+        self.family.add_case(text, read, answer, None);
+    }
 }

@@ -1,75 +1,78 @@
-//! All jobs, and the table that gives each its share of the work.
+//! All jobs, and the plans that give each its share of the work ([`crate::plan`]).
 //!
-//! To add a job, write a file in `jobs/` with a type that implements `Job` and a constant [`Kind`],
-//! and add its module and its rows here. A job never decides a verdict: it returns evidence, whose
-//! runs the scheduler replays and whose proofs it examines.
+//! To add a job, write a file in `jobs/` with a type that implements `Job` and a constant
+//! [`JobKind`], and add its module and its rows here. A job never decides a verdict: it returns
+//! evidence, whose runs the scheduler replays and whose proofs it audits.
 
+mod lead_search;
 mod other_instances;
-mod random_runs;
-mod run_axioms;
-mod searches;
+mod proofs;
+mod racing_searches;
+mod simulation;
 mod theorem;
 
-use crate::plan::Share::{Last, Lead, Once, Retried, Steady};
-use crate::plan::{Kind, Method, Plan, Share, Until};
+use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
+use crate::plan::{JobKind, Method, Plan, Until, WorkShare};
 use crate::task::{Detail, Options};
-pub use other_instances::SMALL;
+use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
-use random_runs::RANDOM_RUNS;
-use run_axioms::{GUESSED_LEMMAS, PROOF, RUN_AXIOMS};
-use searches::{REFERENCE_SEARCH, RELAXED_SEARCH, SEARCH};
+use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};
+use racing_searches::{REFERENCE_SEARCH, RELAXED_SEARCH};
+use simulation::SIMULATION;
 use theorem::THEOREM;
 
+// Times and amounts of work are numbers of transitions, written with these factors.
 const K: usize = 1 << 10;
 const M: usize = 1 << 20;
 
-/// The work of a job that has limits of its own.
-const ITS_OWN: usize = 0;
+/// Placeholder: this job sets its own budget.
+const OWN_BUDGET: usize = 0;
 
-/// All plans end with these rows. The other searches rarely win, but then by orders of magnitude.
+/// Appends the rows with which all plans end. The two racing searches rarely beat the lead search,
+/// but when they do, it is by orders of magnitude.
 macro_rules! with_searches {
     ($($row:expr,)*) => {
         &[
             $($row,)*
             (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
             (REFERENCE_SEARCH, Retried { from: 128 * K, percent: 3 }),
-            (SEARCH, Lead),
+            (LEAD_SEARCH, Lead),
         ]
     };
 }
 
-const CHECK: &[(Kind, Share)] = with_searches![
-    (THEOREM, Once { at: 0, work: ITS_OWN }),
-    (THEOREM, Last { percent: 0, at_least: ITS_OWN }),
-    // A unit of these runs is much cheaper than a transition, and most bugs that they find at all
-    // are found at once.
-    (RANDOM_RUNS, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
-    (RANDOM_RUNS, Steady { from: 32 * K, to: usize::MAX, percent: 120 }),
+const CHECK: &[(JobKind, WorkShare)] = with_searches![
+    (THEOREM, Once { at: 0, work: OWN_BUDGET }),
+    (THEOREM, Last { percent: 0, at_least: OWN_BUDGET }),
+    // A unit of simulation is much cheaper than a transition of the search. Its share starts high,
+    // because most bugs that it finds at all show up in the first runs.
+    (SIMULATION, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
+    (SIMULATION, Steady { from: 32 * K, to: usize::MAX, percent: 120 }),
     // By now the search has taken seconds, so a bug that it has not found is far from the start.
-    (RANDOM_RUNS, Steady { from: 2 * M, to: 16 * M, percent: 360 }),
-    (RANDOM_RUNS, Last { percent: 0, at_least: 256 * K }),
-    (PROOF, Retried { from: 128 * K, percent: 100 }),
-    (PROOF, Last { percent: 100, at_least: 2 * M }),
-    (GUESSED_LEMMAS, Last { percent: 100, at_least: 400 * K }),
+    (SIMULATION, Steady { from: 2 * M, to: 16 * M, percent: 360 }),
+    (SIMULATION, Last { percent: 0, at_least: 256 * K }),
+    (CONFLUENCE_PROOF, Retried { from: 128 * K, percent: 100 }),
+    (CONFLUENCE_PROOF, Last { percent: 100, at_least: 2 * M }),
+    (PROOF_WITH_GUESSES, Last { percent: 100, at_least: 400 * K }),
 ];
 
-/// Random runs cannot end a search for all models, so they matter only after a limit. A few early
-/// ones serve an interrupt.
-const EXPLORE: &[(Kind, Share)] = with_searches![
-    (RANDOM_RUNS, Once { at: 256 * K, work: 16 * K }),
-    (RANDOM_RUNS, Last { percent: 120, at_least: 256 * K }),
+/// Simulation cannot list all models, so it matters only if the search reaches a limit. The few
+/// early runs leave something to report if the user interrupts the search.
+const EXPLORE: &[(JobKind, WorkShare)] = with_searches![
+    (SIMULATION, Once { at: 256 * K, work: 16 * K }),
+    (SIMULATION, Last { percent: 120, at_least: 256 * K }),
 ];
 
 /// Most wrong programs have a counterexample among their first states, so even the proofs wait for
 /// the first tick.
-const PROVE: &[(Kind, Share)] = with_searches![
-    (THEOREM, Once { at: 0, work: ITS_OWN }),
-    (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),
+const PROVE: &[(JobKind, WorkShare)] = with_searches![
+    (THEOREM, Once { at: 0, work: OWN_BUDGET }),
+    (SIMULATION, Once { at: 8 * K, work: 256 * K }),
     (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
-    (RUN_AXIOMS, Once { at: 8 * K, work: ITS_OWN }),
-    (RANDOM_RUNS, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
+    (SHORT_PROOF, Once { at: 8 * K, work: OWN_BUDGET }),
+    (SIMULATION, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
     (RANDOM_INSTANCES, Once { at: 128 * K, work: 512 * K }),
-    (GUESSED_LEMMAS, Once { at: 128 * K, work: ITS_OWN }),
+    (PROOF_WITH_GUESSES, Once { at: 128 * K, work: OWN_BUDGET }),
     (RANDOM_INSTANCES, Last { percent: 0, at_least: 4 * M }),
     (SMALL_INSTANCES, Last { percent: 0, at_least: 4 * M }),
 ];
@@ -99,10 +102,10 @@ impl Plan {
     /// The plan of `prove --recheck`, for the claims of a certificate that need no query.
     pub const RECHECK: Plan = Plan {
         shares: with_searches![
-            (THEOREM, Once { at: 0, work: ITS_OWN }),
-            (PROOF, Once { at: 0, work: M }),
-            (RANDOM_RUNS, Once { at: 8 * K, work: 256 * K }),
-            (RANDOM_RUNS, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
+            (THEOREM, Once { at: 0, work: OWN_BUDGET }),
+            (CONFLUENCE_PROOF, Once { at: 0, work: M }),
+            (SIMULATION, Once { at: 8 * K, work: 256 * K }),
+            (SIMULATION, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
         ],
         ..Plan::PROVE
     };

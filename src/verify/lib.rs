@@ -1,20 +1,31 @@
 //! Decides the questions that a program asks. No other crate decides a verdict.
 //!
-//! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, with
-//! which shares, and when to stop. The [`scheduler`] runs them in one loop. Their [`Evidence`] is
-//! checked and merged into one [`Knowledge`], and the [`Answer`] is a function of that. [`family`]
-//! decides many instances.
+//! A [`Problem`] is a program with its goals, and a [`Plan`] says which [`jobs`] work on it, how
+//! much, and when to stop. The [`scheduler`] interleaves the jobs in one loop. It confirms the
+//! [`Evidence`] that they return and merges it into [`Knowledge`], from which the [`Answer`]
+//! follows.
+//!
+//! | To | See |
+//! |---|---|
+//! | turn files into a checked program | [`read`] |
+//! | decide its goals | [`decide`] |
+//! | decide them for all values of unknown inputs | [`valuations`] |
+//! | look for a counterexample among small instances | [`instances`] |
+//! | list ultimate models, without a verdict | [`instance`], [`datalog_model`] |
+//! | find out whether a rule ever applies | [`probe`] |
 //!
 //! ```
 //! use dedalus::syntax::load::Input;
 //! use semantics::budget::Budget;
 //! use verify::{Plan, Problem, Verdict, decide, read::read};
 //!
-//! let text = "nodes a; never bad; start(#a)@1; bad() :- start();".to_string();
-//! let input = Input::Text { name: "bad.ded".to_string(), text };
-//! let (program, analysis) = read(&[input], &Default::default()).program.expect("a valid program");
-//! let answer = decide(&Problem::new(&program, &analysis), Plan::CHECK, &Budget::default(), &mut |_| ());
-//! assert_eq!(answer.expect("no rule fails").verdict, Verdict::Violated);
+//! let text = "nodes a, b; start(#a)@1; ping(#b)@async :- start(#a); never ping;";
+//! let input = Input::Text { name: "ping.ded".to_string(), text: text.to_string() };
+//! let model = read(&[input], &Default::default()).into_model().expect("a valid program");
+//!
+//! let problem = Problem::new(&model.program, &model.analysis);
+//! let answer = decide(&problem, Plan::CHECK, &Budget::default(), &mut |_progress| ());
+//! assert_eq!(answer.expect("no runtime error").verdict, Verdict::Violated);
 //! ```
 
 mod agenda;

@@ -1,23 +1,22 @@
-//! Finds out whether bodies of rules are true in some reachable step, after the questions of a
-//! program are decided.
+//! Finds out whether bodies of rules are true in some reachable step. After the *main search* has
+//! decided the goals of a program, this serves to warn that a property may hold vacuously.
 //!
 //! Each body gets a *probe*: a rule with this body, for a new relation that no rule reads and that
 //! is declared with `never`. Probes change no run. A body is true in some step exactly if its probe
-//! is violated.
+//! is violated. For `commit()@next :- vote(X), X > 2;`, that is `probe() :- vote(X), X > 2;`.
 //!
 //! 1. Random runs with exact message counts and without reductions strike off the probes that they
 //!    violate. Usually, these are all, and that is much cheaper than a search.
 //! 2. A search decides the other probes. Simplifications and reductions preserve `never`, so they
 //!    hide no violation.
 //!
-//! All work is counted and not timed. It depends on the size of the search that answered the
-//! questions of the program.
+//! Work is counted instead of timed, and its limits depend on the size of the main search.
 
-use crate::instance::Options;
 use crate::knowledge::{Evidence, Status};
 use crate::plan::{Plan, Until};
 use crate::problem::Problem;
-use crate::scheduler::{Context, gather};
+use crate::scheduler::{Context, search_without_replay};
+use crate::task::Options;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, Head, HeadTerm, Program, Property, PropertyKind,
@@ -26,41 +25,46 @@ use dedalus::program::{
 use dedalus::schedule::Schedule;
 use explorer::reduction::Reductions;
 use explorer::simulation::Sampler;
+use itertools::Itertools;
 use semantics::budget::Budget;
 use semantics::replay::replay;
 use semantics::simulate::Simulation;
 use semantics::violation::violation;
 use std::collections::{BTreeMap, BTreeSet};
+use tracing::debug;
 
-/// The random runs take this many steps for each transition of the answer, within [`MIN_STEPS`] and
-/// [`MAX_STEPS`].
+/// The random runs take this many steps for each transition of the main search, within
+/// [`MIN_STEPS`] and [`MAX_STEPS`].
 const STEPS_PER_TRANSITION: usize = 8;
 const MIN_STEPS: usize = 1 << 8;
 const MAX_STEPS: usize = 1 << 13;
 
-/// After a large search, they take one more step for this many transitions, because a second search
-/// costs far more.
+/// After a large main search, they may exceed [`MAX_STEPS`] and take one step for this many of its
+/// transitions, because a second search would cost far more.
 const TRANSITIONS_PER_STEP: usize = 32;
 
 /// The maximum number of times that [`Prober::values`] looks for more values.
 const MAX_ROUNDS: usize = 32;
 
-/// The maximum number of facts in a step. The search for the answer may have left out rules that
+/// The maximum number of facts in a step. The main search may have left out rules that
 /// derive far more.
 const MAX_FACTS: usize = 1 << 16;
 
-/// A search with this many transitions takes a moment only.
+/// A search with this many transitions takes only a moment.
+// RENAME: SMALL_SEARCH
 pub const SMALL: usize = 1 << 15;
 
-/// The searches for probes may be as large as this many searches for the answer. Probes weaken
-/// reductions.
-const SEARCHES: usize = 4;
+/// The searches for probes may together be this many times as large as the main search, since
+/// probes weaken reductions.
+const SEARCH_FACTOR: usize = 4;
 
 /// The values that variables take.
+// RENAME: VariableValues
 pub type Values = BTreeMap<VariableId, BTreeSet<Value>>;
 
 /// Whether a body is true in some reachable step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: BodyTruth
 pub enum Truth {
     /// It is true in this many distinct local steps of the random runs. With 0, only the search has
     /// found such a step.
@@ -73,8 +77,9 @@ pub enum Truth {
 
 /// The result of [`Prober::sample`].
 #[derive(Debug, Clone, Default)]
+// RENAME: SampledProbes
 pub struct Probed {
-    /// The result for each body.
+    /// The result for each body, which is never [`Truth::Never`].
     pub truths: Vec<Truth>,
     /// The number of distinct local steps of the random runs in which some body is true.
     pub steps: usize,
@@ -83,63 +88,65 @@ pub struct Probed {
 /// An instance, and the limits for probing it.
 #[derive(Debug, Clone, Copy)]
 pub struct Prober<'a> {
-    /// The program.
+    /// The program, without probes.
     pub program: &'a Program,
     /// The reductions that a search may use.
     pub reductions: Reductions,
-    /// The number of transitions that the answer took.
+    /// The number of transitions of the main search.
     pub transitions: usize,
     /// The limits of the user.
     pub budget: &'a Budget,
 }
 
 impl Prober<'_> {
-    /// Finds out whether the bodies of `rules` are ever true. A head only says whether its rule is
-    /// an observer rule.
+    /// Finds out whether the bodies of `rules` are ever true. Their heads are ignored, except to
+    /// tell which of them are observer rules.
     pub fn probe(&self, rules: &[Rule]) -> Vec<Truth> {
         let mut truths = self.sample(rules, false).truths;
-        if truths.contains(&Truth::Unknown) {
-            let open = rules.iter().zip(&mut truths).filter(|(_, truth)| **truth == Truth::Unknown);
-            let (rules, open): (Vec<Rule>, Vec<&mut Truth>) =
-                open.map(|(rule, truth)| (rule.clone(), truth)).unzip();
-            let found = self.search(
-                &with_probes(self.program, &rules, &[]),
-                Until::AllDecided,
-                &mut self.limits(),
-            );
-            for (truth, status) in open.into_iter().zip(&found.properties) {
-                match status {
-                    Status::Fails(_) => *truth = Truth::Sometimes(0),
-                    Status::Holds(_) if found.cut.is_none() => *truth = Truth::Never,
-                    Status::Holds(_) | Status::Open => {}
-                }
-            }
+        let unknown: Vec<usize> =
+            truths.iter().positions(|truth| *truth == Truth::Unknown).collect();
+        if unknown.is_empty() {
+            return truths;
+        }
+
+        debug!(probes = unknown.len(), "searching for the bodies that no random run made true");
+        let remaining: Vec<Rule> = unknown.iter().map(|&index| rules[index].clone()).collect();
+        let program = with_probes(self.program, &remaining, &[]);
+        let evidence = self.search(&program, Until::AllDecided, &mut self.limits());
+        for (index, status) in unknown.into_iter().zip(&evidence.properties) {
+            truths[index] = match status {
+                Status::Fails(_) => Truth::Sometimes(0),
+                Status::Holds(_) if evidence.cut.is_none() => Truth::Never,
+                Status::Holds(_) | Status::Open => Truth::Unknown,
+            };
         }
         truths
     }
 
-    /// Like [`Self::probe`], but with random runs only. They end as soon as all bodies were true,
-    /// except with `counts`.
-    pub fn sample(&self, rules: &[Rule], counts: bool) -> Probed {
+    /// Like [`Self::probe`], but with random runs only. They end as soon as each body has been
+    /// true, unless the caller `wants_counts` that say how often.
+    pub fn sample(&self, rules: &[Rule], wants_counts: bool) -> Probed {
         if rules.is_empty() {
             return Probed::default();
         }
+
         let program = with_probes(self.program, rules, &[]);
         let mut sampler = self.sampler(&program);
-        let is_done = |sampler: &Sampler<'_>| !counts && !sampler.hits().contains(&None);
-        while sampler.can_go_on() && sampler.error.is_none() && !is_done(&sampler) {
+        while sampler.can_go_on() && sampler.error.is_none() {
+            if !wants_counts && sampler.hits().iter().all(Option::is_some) {
+                break;
+            }
             sampler.take_run();
         }
-        let truths = sampler
-            .hits()
-            .iter()
-            .map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes))
-            .collect();
-        Probed { truths, steps: sampler.violating_steps() }
+
+        let truths =
+            sampler.hits().iter().map(|hits| hits.map_or(Truth::Unknown, Truth::Sometimes));
+        Probed { truths: truths.collect(), steps: sampler.violating_steps() }
     }
 
-    /// Collects the values that each variable takes in its body, in any run, until they are enough
-    /// for the caller. Returns `None` if a limit is reached first.
+    /// For each body and variable in `columns`, collects the values with which the variable matches
+    /// the atoms of the body in any run, until `is_enough` accepts them. Returns `None` if a limit
+    /// is reached first.
     ///
     /// Each round has probes for "the variable has a value that is not known yet", and reads such
     /// values from a run that violates one. So all values are real, and none is missing once a
@@ -153,29 +160,26 @@ impl Prober<'_> {
         let mut values: Values =
             variables.iter().map(|&variable| (variable, BTreeSet::new())).collect();
         let mut budget = self.limits();
+
         for _ in 0..MAX_ROUNDS {
             if columns.is_empty() || is_enough(&values) {
                 return Some(values);
             }
-            let bodies = columns
+
+            let bodies: Vec<Rule> = columns
                 .iter()
-                .map(|(body, variable)| excluding(body, *variable, &values[variable]));
-            let program = with_probes(self.program, &bodies.collect::<Vec<_>>(), &variables);
-            let runs = self.violations(&program, &mut budget)?;
+                .map(|(body, variable)| excluding_values(body, *variable, &values[variable]))
+                .collect();
+            let program = with_probes(self.program, &bodies, &variables);
+            let runs = self.find_violations(&program, &mut budget)?;
             if runs.is_empty() {
                 return Some(values);
             }
+
             for (index, run) in runs {
-                let probe = &program.properties[index];
-                let simulation = &mut Simulation::new(&program, &budget);
-                let steps = violation(simulation, &run, probe).ok()?.records;
-                let observed = simulation.snapshot(probe.relation, false).ok()?;
-                let facts =
-                    steps.iter().flat_map(|step| &step.derived).chain(observed.iter().flatten());
-                let found = facts
-                    .filter(|fact| fact.relation == probe.relation)
-                    .filter_map(|fact| fact.values.last());
-                values.get_mut(&variables[index])?.extend(found);
+                let new_values =
+                    probed_values(&program, &program.properties[index], &run, &budget)?;
+                values.get_mut(&variables[index])?.extend(new_values);
             }
         }
         None
@@ -183,31 +187,33 @@ impl Prober<'_> {
 
     /// Returns runs for some violated probes, each with the index of its probe. There are none only
     /// if all probes hold. Returns `None` if a limit is reached first.
-    fn violations(&self, program: &Program, budget: &mut Budget) -> Option<Vec<(usize, Schedule)>> {
+    fn find_violations(
+        &self,
+        program: &Program,
+        budget: &mut Budget,
+    ) -> Option<Vec<(usize, Schedule)>> {
         let mut sampler = self.sampler(program);
         sampler.seeks.fill(true);
         let mut runs = sampler.sample(usize::MAX);
         if !runs.is_empty() {
             return Some(runs);
         }
-        let found = self.search(program, Until::Refuted, budget);
-        let is_complete = found.cut.is_none() && !found.has_open_property();
-        for (index, status) in found.properties.into_iter().enumerate() {
+
+        let evidence = self.search(program, Until::Refuted, budget);
+        let is_complete = evidence.cut.is_none() && !evidence.has_open_property();
+        for (index, status) in evidence.properties.into_iter().enumerate() {
             if let Status::Fails(run) = status {
                 runs.push((index, run));
             }
         }
-        (is_complete || !runs.is_empty()).then_some(runs)
+        if is_complete || !runs.is_empty() { Some(runs) } else { None }
     }
 
-    /// Returns the limits for all searches of one question.
+    /// Returns the limits that all searches for one call share.
     fn limits(&self) -> Budget {
+        let transitions = self.transitions.saturating_mul(SEARCH_FACTOR).max(SMALL);
         Budget {
-            max_transitions: self
-                .transitions
-                .saturating_mul(SEARCHES)
-                .max(SMALL)
-                .min(self.budget.max_transitions),
+            max_transitions: transitions.min(self.budget.max_transitions),
             max_facts: MAX_FACTS.min(self.budget.max_facts),
             ..self.budget.half()
         }
@@ -217,22 +223,22 @@ impl Prober<'_> {
         let steps =
             self.transitions.saturating_mul(STEPS_PER_TRANSITION).clamp(MIN_STEPS, MAX_STEPS);
         let steps = steps.max(self.transitions / TRANSITIONS_PER_STEP);
-        Sampler::new(
-            program,
-            &Budget { max_states: steps, max_transitions: steps, ..self.limits() },
-        )
+        let budget = Budget { max_states: steps, max_transitions: steps, ..self.limits() };
+        Sampler::new(program, &budget)
     }
 
-    /// Searches a program with probes, and takes the work from `budget`.
+    /// Searches a program with probes, and deducts the work from `budget`.
     fn search(&self, program: &Program, until: Until, budget: &mut Budget) -> Evidence {
         let plan = Plan::CHECK
             .until(until)
             .searching(Options { reductions: self.reductions, ..Options::DEFAULT });
         let analysis = analysis::analyse(program);
         let problem = Problem::new(program, &analysis).without_outcome();
-        let found = gather(&problem, plan, None, Context::new(budget, &mut |_| ()));
-        *budget = budget.after(found.statistics.states, found.statistics.transitions);
-        found
+
+        let evidence =
+            search_without_replay(&problem, plan, None, Context::new(budget, &mut |_| ()));
+        *budget = budget.after(evidence.statistics.states, evidence.statistics.transitions);
+        evidence
     }
 }
 
@@ -241,13 +247,31 @@ impl Prober<'_> {
 pub fn last_step_with(program: &Program, rule: Rule, run: &Schedule) -> Option<usize> {
     let probed = with_probes(program, &[rule], &[]);
     let steps = replay(&probed, run, &Budget::default()).ok()?;
-    steps.iter().rposition(|step| {
-        step.derived.iter().any(|fact| fact.relation == probed.properties[0].relation)
-    })
+    let probe = probed.properties[0].relation;
+    steps.iter().rposition(|step| step.derived.iter().any(|fact| fact.relation == probe))
 }
 
-/// Returns `body` with the condition that `variable` has none of these values.
-fn excluding(body: &Rule, variable: VariableId, values: &BTreeSet<Value>) -> Rule {
+/// Replays a run that violates a probe with a column, and returns the values in that column.
+fn probed_values(
+    program: &Program,
+    probe: &Property,
+    run: &Schedule,
+    budget: &Budget,
+) -> Option<Vec<Value>> {
+    let mut simulation = Simulation::new(program, budget);
+    let steps = violation(&mut simulation, run, probe).ok()?.records;
+
+    // The probe of an ordinary rule has its facts in the steps, and that of an observer rule in the
+    // last snapshot.
+    let running_only = false;
+    let snapshot = simulation.snapshot(probe.relation, running_only).ok()?;
+    let facts = steps.iter().flat_map(|step| &step.derived).chain(snapshot.iter().flatten());
+    let probe_facts = facts.filter(|fact| fact.relation == probe.relation);
+    Some(probe_facts.filter_map(|fact| fact.values.last().copied()).collect())
+}
+
+/// Returns `body` with its conditions replaced by `variable != value` for each of these values.
+fn excluding_values(body: &Rule, variable: VariableId, values: &BTreeSet<Value>) -> Rule {
     let differs = |&value: &Value| Condition::Compare {
         comparator: Comparator::Ne,
         left: Expr::Variable(variable),
@@ -258,50 +282,57 @@ fn excluding(body: &Rule, variable: VariableId, values: &BTreeSet<Value>) -> Rul
     Rule { conditions: values.iter().map(differs).collect(), ..body.clone() }
 }
 
-/// Returns `program` with a probe for each rule as its only questions. If `shown` is not empty, it
+/// Returns `program` with a probe for each rule as its only goals. If `columns` is not empty, it
 /// has a variable for each rule, which becomes the column of the probe.
-fn with_probes(program: &Program, rules: &[Rule], shown: &[VariableId]) -> Program {
+fn with_probes(program: &Program, rules: &[Rule], columns: &[VariableId]) -> Program {
     let mut probed = Program {
         properties: Vec::new(),
         outputs: Vec::new(),
         choices: Vec::new(),
         ..program.clone()
     };
-    let is_observer = |rule: &Rule| program.relation(rule.head.relation).observer;
-    if !rules.iter().any(is_observer) {
+    if !rules.iter().any(|rule| is_observer_rule(program, rule)) {
         probed.observers = Vec::new();
         probed.environment.history = Vec::new();
         probed.environment.crashed = None;
     }
+
     for (index, rule) in rules.iter().enumerate() {
-        let terms: Vec<_> = shown
-            .get(index)
-            .map(|&column| HeadTerm::Expr(Expr::Variable(column)))
-            .into_iter()
-            .collect();
-        let observer = is_observer(rule);
-        let span = rule.span;
-        let name = format!("probe {}", probed.relations.len());
-        let relation = probed
-            .add_relation(Relation { observer, ..Relation::derived(name, terms.len(), span) });
-        probed.properties.push(Property {
-            kind: PropertyKind::Never,
-            relation,
-            span,
-            promise: None,
-        });
-        let mut head = Head { relation, destination: Destination::Here, terms, span };
-        if observer {
-            head.terms.insert(0, HeadTerm::Expr(Expr::Constant(NOWHERE)));
-            probed.environment.unlocated.push(relation);
-            probed
-                .environment
-                .history
-                .extend((rule.kind == RuleKind::Inductive).then_some(relation));
-            probed.observers.push(Rule { head, ..rule.clone() });
-        } else {
-            probed.rules.push(Rule { kind: RuleKind::Deductive, head, ..rule.clone() });
-        }
+        add_probe(&mut probed, rule, columns.get(index).copied());
     }
     probed
+}
+
+/// Adds `probe(column) :- body;` for the body of `rule`, and the property `never probe;`.
+fn add_probe(program: &mut Program, rule: &Rule, column: Option<VariableId>) {
+    let span = rule.span;
+    let observer = is_observer_rule(program, rule);
+    let terms = match column {
+        Some(variable) => vec![HeadTerm::Expr(Expr::Variable(variable))],
+        None => Vec::new(),
+    };
+
+    let name = format!("probe {}", program.relations.len());
+    let relation =
+        program.add_relation(Relation { observer, ..Relation::derived(name, terms.len(), span) });
+    program.properties.push(Property { kind: PropertyKind::Never, relation, span, promise: None });
+
+    let mut head = Head { relation, destination: Destination::Here, terms, span };
+    if !observer {
+        program.rules.push(Rule { kind: RuleKind::Deductive, head, ..rule.clone() });
+        return;
+    }
+
+    // The head of an observer rule starts with its location, and a probe has none.
+    head.terms.insert(0, HeadTerm::Expr(Expr::Constant(NOWHERE)));
+    program.environment.unlocated.push(relation);
+    let is_history_rule = rule.kind == RuleKind::Inductive;
+    if is_history_rule {
+        program.environment.history.push(relation);
+    }
+    program.observers.push(Rule { head, ..rule.clone() });
+}
+
+fn is_observer_rule(program: &Program, rule: &Rule) -> bool {
+    program.relation(rule.head.relation).observer
 }

@@ -1,4 +1,7 @@
 //! What is asked: a program, its goals, and the inputs for which they must hold.
+//!
+//! A *goal* is either one declared property or confluence, which we also call the goal of the
+//! *outcome*. An *instance* is one network with its input facts.
 
 use crate::read::bare::Bare;
 use analysis::Analysis;
@@ -24,6 +27,15 @@ impl Goal {
             Goal::Property(index) => Some(index),
         }
     }
+
+    /// Returns whether this is a `reachable` property. It asks for one run, whereas all other goals
+    /// are about every run.
+    pub(crate) fn is_reachability(self, program: &Program) -> bool {
+        match self {
+            Goal::Outcome => false,
+            Goal::Property(index) => program.properties[index].kind == PropertyKind::Reachable,
+        }
+    }
 }
 
 /// A set of goals.
@@ -38,11 +50,9 @@ pub struct Goals {
 impl Goals {
     /// Iterates over the goals: first the properties, then the outcome.
     pub fn iter(&self) -> impl Iterator<Item = Goal> + '_ {
-        self.properties
-            .iter()
-            .copied()
-            .map(Goal::Property)
-            .chain(self.outcome.then_some(Goal::Outcome))
+        let properties = self.properties.iter().copied().map(Goal::Property);
+        let outcome = if self.outcome { Some(Goal::Outcome) } else { None };
+        properties.chain(outcome)
     }
 
     /// Returns the number of goals.
@@ -50,26 +60,34 @@ impl Goals {
         self.iter().count()
     }
 
+    /// Returns whether there are no goals.
+    pub fn is_empty(&self) -> bool {
+        !self.outcome && self.properties.is_empty()
+    }
+
+    /// Keeps only the goals for which `is_wanted` is true.
+    pub(crate) fn retain(&mut self, is_wanted: impl Fn(Goal) -> bool) {
+        if self.outcome && !is_wanted(Goal::Outcome) {
+            self.outcome = false;
+        }
+        self.properties.retain(|&index| is_wanted(Goal::Property(index)));
+    }
+
     /// Returns whether all goals are `reachable` properties, which are about one network and so
     /// leave nothing to prove.
     pub fn are_only_reachable(&self, program: &Program) -> bool {
-        !self.outcome
-            && self
-                .properties
-                .iter()
-                .all(|&index| program.properties[index].kind == PropertyKind::Reachable)
+        self.iter().all(|goal| goal.is_reachability(program))
     }
 
     /// Returns `program` with these goals and no others. It has no outputs unless the outcome is
-    /// among them. A `reachable` property becomes a `never` property, so that searches know only
-    /// one kind.
-    pub(crate) fn program<'p>(&self, program: &'p Program) -> Cow<'p, Program> {
-        if self.outcome
-            && self.properties.len() == program.properties.len()
-            && !program.has(Feature::Reachable)
-        {
+    /// among them. A `reachable` property becomes a `never` property, whose counterexample is the
+    /// run that was asked for. [`crate::Evidence::widen`] translates the results back.
+    pub(crate) fn narrow<'p>(&self, program: &'p Program) -> Cow<'p, Program> {
+        let has_all_goals = self.outcome && self.properties.len() == program.properties.len();
+        if has_all_goals && !program.has(Feature::Reachable) {
             return Cow::Borrowed(program);
         }
+
         let properties =
             self.properties.iter().map(|&index| program.properties[index].as_searched()).collect();
         let mut narrowed = Program { properties, ..program.clone() };
@@ -83,7 +101,7 @@ impl Goals {
 
 /// The networks and inputs for which the goals must hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Inputs {
+pub enum InputDomain {
     /// The network and the facts of the program.
     Given,
     /// All values of the unknown inputs. The facts of the program only stand in for them.
@@ -93,6 +111,19 @@ pub enum Inputs {
 }
 
 /// A program with its network, its limits on faults, and its goals.
+///
+/// ```
+/// use dedalus::syntax::load::Input;
+/// use verify::{Goal, Problem, read::read};
+///
+/// let text = "nodes a, b; start(#a)@1; ping(#b)@async :- start(#a); never ping;";
+/// let input = Input::Text { name: "ping.ded".to_string(), text: text.to_string() };
+/// let model = read(&[input], &Default::default()).into_model().expect("a valid program");
+///
+/// // The program declares a property and no output, so it does not ask for confluence.
+/// let problem = Problem::new(&model.program, &model.analysis);
+/// assert_eq!(Vec::from_iter(problem.goals.iter()), [Goal::Property(0)]);
+/// ```
 #[derive(Debug, Clone)]
 pub struct Problem<'p> {
     /// The program.
@@ -102,7 +133,7 @@ pub struct Problem<'p> {
     /// The questions to decide.
     pub goals: Goals,
     /// The networks and inputs that the questions are about.
-    pub inputs: Inputs,
+    pub inputs: InputDomain,
     /// The program without its instance, if jobs may look for counterexamples in other instances.
     pub bare: Option<&'p Bare>,
 }
@@ -119,23 +150,29 @@ impl<'p> Problem<'p> {
             program: Cow::Borrowed(program),
             analysis,
             goals,
-            inputs: Inputs::Given,
+            inputs: InputDomain::Given,
             bare: None,
         }
     }
 
     /// Returns the same goals for another instance of the program.
+    // RENAME: for_instance
     pub fn instance<'i>(&self, program: &'i Program, analysis: &'i Analysis) -> Problem<'i> {
-        let same = Problem { goals: self.goals.clone(), ..Problem::new(program, analysis) };
-        let asks_more = self.goals.outcome && !program.asks_for_outcome()
-            || self.program.choices.len() < program.choices.len();
-        if asks_more { same.with_single_outcome() } else { same }
+        let problem = Problem { goals: self.goals.clone(), ..Problem::new(program, analysis) };
+
+        // If `with_single_outcome` has changed our program, the new one needs the same change.
+        let adds_outcome = self.goals.outcome && !program.asks_for_outcome();
+        let ignores_choices = self.program.choices.len() < program.choices.len();
+        if adds_outcome || ignores_choices { problem.with_single_outcome() } else { problem }
     }
 
-    /// Returns whether the runs of the program's own instance count. It needs a network. Among all
-    /// inputs, it counts only if it satisfies the assumptions.
+    /// Returns whether the program comes with an instance whose runs can refute the goals. It must
+    /// have nodes, and under [`InputDomain::Any`] it must also satisfy the assumptions.
     pub fn has_instance(&self) -> bool {
-        !(self.program.nodes.is_empty() || self.inputs == Inputs::Any && is_excluded(&self.program))
+        if self.program.nodes.is_empty() {
+            return false;
+        }
+        self.inputs != InputDomain::Any || !is_excluded(&self.program)
     }
 
     /// Returns the task of proving some goals for all instances.
@@ -149,7 +186,7 @@ impl<'p> Problem<'p> {
         }
     }
 
-    /// Returns what rules out a proof of a goal from the axioms about runs, if anything does.
+    /// Returns what keeps the prover from attempting a goal, if anything does.
     pub fn obstacle(&self, goal: Goal) -> Option<Obstacle> {
         obstacle(self.proof_task(&self.goals), goal.property())
     }
@@ -180,13 +217,16 @@ impl<'p> Problem<'p> {
         self
     }
 
-    /// Asks about every network and every input. A key of an input relation is then an assumption,
-    /// and no goal.
+    /// Asks about every network and every input. A key of an input relation is then an assumption
+    /// rather than a goal.
     #[must_use]
     pub fn for_any_inputs(mut self) -> Self {
         let program = &self.program;
-        let is_assumed = |index: usize| matches!(program.properties[index].promise, Some(Promise::Key(about)) if program.relation(about).is_edb());
+        let is_assumed = |index: usize| match program.properties[index].promise {
+            Some(Promise::Key(relation)) => program.relation(relation).is_edb(),
+            _ => false,
+        };
         self.goals.properties.retain(|&index| !is_assumed(index));
-        Problem { inputs: Inputs::Any, ..self }
+        Problem { inputs: InputDomain::Any, ..self }
     }
 }

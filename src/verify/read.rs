@@ -1,7 +1,12 @@
 //! Reads files, and returns a checked and analyzed program.
+//!
+//! Reading parses the files, expands the items that depend on the instance ([`with_facts`]),
+//! resolves names, tests the instance against the assumptions, and runs the static analysis. Two
+//! kinds of program are templates from which many can be read: one that is [`bare`] lacks its
+//! instance, and one that is [`open`] has unknown inputs.
 
 pub mod bare;
-mod initial;
+mod computed_facts;
 pub mod open;
 
 use crate::read::bare::Bare;
@@ -17,8 +22,10 @@ use prover::lattice_laws;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 
-/// The relation of a generated fact whose only purpose is its `#`. Without it, a program that has
-/// lost its other located facts would be read in the first-column spelling.
+/// The relation of a generated fact whose only purpose is to contain a `#`.
+///
+/// If a program has no `#` at all, the first column of each relation is its location (semantics §1,
+/// *Location*). So whenever we remove facts that may have had the only `#`, we add this one.
 pub const LOCATION_MARKER: &str = "watershed_located";
 
 /// A valid program with its sources and its analysis.
@@ -34,6 +41,7 @@ pub struct Model {
 
 /// The result of reading a program.
 #[derive(Debug)]
+// RENAME: ReadResult
 pub struct Read {
     /// The texts of the program.
     pub sources: SourceMap,
@@ -47,6 +55,10 @@ pub struct Read {
 }
 
 impl Read {
+    fn failed(sources: SourceMap, diagnostics: Vec<Diagnostic>) -> Self {
+        Read { sources, program: None, diagnostics, open: None }
+    }
+
     /// Returns the model, or `None` if there are errors or unknown inputs.
     pub fn into_model(self) -> Option<Model> {
         let (program, analysis) = self.program?;
@@ -75,109 +87,147 @@ pub fn read_bare(inputs: &[Input], options: &resolve::Options) -> (Read, Option<
 }
 
 /// Like [`read()`], but replaces the network and the input facts by an instance that a user wrote.
+// RENAME: read_with_instance
 pub fn read_given(inputs: &[Input], options: &resolve::Options, instance: &str) -> Read {
     let loaded = load(inputs);
-    // The nodes that can fail are nodes of the instance.
-    let faults = resolve::Faults { nodes: None, ..options.faults.clone() };
-    let own = resolve::Options { faults, ..options.clone() };
-    let mut read = read_loaded(with_facts(loaded.clone(), &own), &own);
-    let Some((program, _)) = &read.program else { return read };
-    let given = Bare::new(&loaded, program, options).with_given(instance);
-    read.diagnostics.extend(given.diagnostics);
-    Read { diagnostics: read.diagnostics, ..given }
+
+    // First read the program with its own instance. `--faulty` must wait, because it names nodes of
+    // the new one.
+    let mut original_options = options.clone();
+    original_options.faults.nodes = None;
+    let original = read_loaded(with_facts(loaded.clone(), &original_options), &original_options);
+    let Some((program, _)) = &original.program else { return original };
+
+    let replaced = Bare::new(&loaded, program, options).with_user_instance(instance);
+    let mut diagnostics = original.diagnostics;
+    diagnostics.extend(replaced.diagnostics);
+    Read { diagnostics, ..replaced }
 }
 
 /// Replaces the facts that have a body by plain facts, and each `forall` by plain rules. The
 /// resolver accepts only these.
+// RENAME: expand_facts_and_foralls
 pub fn with_facts(mut loaded: Loaded, options: &resolve::Options) -> Loaded {
-    initial::write_out(&loaded.sources, &mut loaded.trees, options, &mut loaded.diagnostics);
-    resolve::forall::write_out(
-        &loaded.sources,
-        &mut loaded.trees,
-        options,
-        &mut loaded.diagnostics,
-    );
+    let Loaded { sources, trees, diagnostics } = &mut loaded;
+    computed_facts::expand(sources, trees, options, diagnostics);
+    resolve::forall::write_out(sources, trees, options, diagnostics);
     loaded
 }
 
 fn read_loaded(mut loaded: Loaded, options: &resolve::Options) -> Read {
-    let (unknowns, misplaced) = Unknowns::collect(&loaded.trees);
-    let closed = unknowns.is_empty().then(|| std::mem::take(&mut loaded.trees));
+    let (unknowns, misplaced_unknowns) = Unknowns::collect(&loaded.trees);
+    if !loaded.lacks_file() {
+        loaded.diagnostics.extend(misplaced_unknowns);
+    }
+
+    let mut read = if unknowns.is_empty() {
+        check_and_analyze(loaded, &unknowns, options)
+    } else {
+        read_open(loaded, unknowns, options)
+    };
+    read.diagnostics.retain(|diagnostic| !read.sources.silences(diagnostic));
+    read
+}
+
+/// Reads a program with unknown inputs. It is checked with *stand-ins*: a fresh symbol for each
+/// unknown constant, and all `maybe` facts present.
+fn read_open(mut loaded: Loaded, unknowns: Unknowns, options: &resolve::Options) -> Read {
     let stand_ins = unknowns.stand_ins(&loaded.trees);
-    let trees = closed.unwrap_or_else(|| stand_ins.apply(&loaded.trees));
-    let (program, mut resolving) = resolve::resolve(&loaded.sources, &trees, options);
-    let without_file = loaded.lacks_file();
-    let mut diagnostics = std::mem::take(&mut loaded.diagnostics);
-    diagnostics.extend(misplaced.into_iter().filter(|_| !without_file));
-    diagnostics.extend(several_networks(&trees));
-    let broken = any_error(&diagnostics);
-    if broken {
-        forgive_absence(&loaded.sources, &mut resolving);
+    let with_stand_ins = Loaded {
+        sources: loaded.sources.clone(),
+        trees: stand_ins.apply(&loaded.trees),
+        diagnostics: std::mem::take(&mut loaded.diagnostics),
+    };
+    let mut read = check_and_analyze(with_stand_ins, &unknowns, options);
+    read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
+
+    let Some((program, analysis)) = read.program.take() else { return read };
+    if let Some(error) = unknown_address_error(&program, &unknowns, &stand_ins) {
+        read.diagnostics.push(error);
+        return read;
     }
-    // In two cases, errors about the meaning of the program would be misleading. If a file cannot
-    // be read, what it declares seems to be missing. If all items with `#` have syntax errors, they
-    // are not in the trees, and locations would be read in the other spelling.
-    let marked = || loaded.sources.files().any(|(_, file)| file.text.contains('#'));
-    let respelled = broken && !trees.iter().any(Ast::marks_locations) && marked();
-    if !without_file && !respelled {
-        resolving.retain(|finding| !diagnostics.contains(finding));
-        diagnostics.extend(resolving);
-    }
-    let located = unknowns.facts.iter().filter(|fact| fact.location.is_some());
-    let may_differ: Vec<&str> = located.map(|fact| fact.name.text.as_str()).collect();
-    let ambiguous: Vec<_> =
-        program.iter().flat_map(|program| resolve::ambiguous(program, &may_differ)).collect();
-    let excluded =
-        program.as_ref().filter(|_| !broken && unknowns.is_empty()).and_then(assumptions::broken);
-    let broken = broken || !ambiguous.is_empty() || excluded.is_some();
-    diagnostics.extend(ambiguous.into_iter().chain(excluded));
-    let mut program = program.filter(|_| !broken).map(|program| {
-        lattice_laws::prove(&program, &mut diagnostics);
-        let analysis = analyse(&program);
-        diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
-        (program, analysis)
-    });
-    if program.is_none() {
+
+    read.diagnostics.push(values_needed_error(&unknowns));
+    let options = options.clone();
+    read.open = Some(Box::new(Open { loaded, options, unknowns, stand_ins, program, analysis }));
+    read
+}
+
+/// Returns whether a diagnostic objects to a symbol that only stands in for an unknown integer.
+fn is_about_stand_in(diagnostic: &Diagnostic, sources: &SourceMap) -> bool {
+    let Some(label) = &diagnostic.primary else { return false };
+    diagnostic.code == codes::SYMBOL_AMONG_INTEGERS && sources.text(label.span).starts_with('?')
+}
+
+/// Checks and analyzes a program in which the `unknowns`, if any, were replaced by stand-ins.
+fn check_and_analyze(mut loaded: Loaded, unknowns: &Unknowns, options: &resolve::Options) -> Read {
+    let program = resolve_and_check(&mut loaded, unknowns, options);
+    let Loaded { sources, mut diagnostics, .. } = loaded;
+    let Some(program) = program else {
         // An error often makes a name look unused, and one mistake should be reported once.
-        diagnostics.retain(|finding| {
-            ![codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD].contains(&finding.code)
-        });
+        let about_unused_names = [codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD];
+        diagnostics.retain(|diagnostic| !about_unused_names.contains(&diagnostic.code));
+        return Read::failed(sources, diagnostics);
+    };
+
+    lattice_laws::prove(&program, &mut diagnostics);
+    let analysis = analyse(&program);
+    diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
+    Read { sources, program: Some((program, analysis)), diagnostics, open: None }
+}
+
+/// Returns the program unless it has errors, and adds all problems to the diagnostics of `loaded`.
+fn resolve_and_check(
+    loaded: &mut Loaded,
+    unknowns: &Unknowns,
+    options: &resolve::Options,
+) -> Option<Program> {
+    loaded.diagnostics.extend(several_networks_warning(&loaded.trees));
+    let has_earlier_error = any_error(&loaded.diagnostics);
+    let (program, resolver_diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, options);
+    add_resolver_diagnostics(loaded, resolver_diagnostics);
+    let program = program?;
+
+    // A `maybe` fact at one node can make its relation differ between nodes, even if the stand-ins
+    // do not.
+    let located_unknowns = unknowns.facts.iter().filter(|fact| fact.location.is_some());
+    let may_differ: Vec<&str> = located_unknowns.map(|fact| fact.name.text.as_str()).collect();
+    let mut errors = resolve::ambiguous(&program, &may_differ);
+
+    // Stand-ins need not satisfy the assumptions.
+    if !has_earlier_error && unknowns.is_empty() {
+        errors.extend(assumptions::broken(&program));
     }
-    let mut open = None;
-    let sources = loaded.sources.clone();
-    if !unknowns.is_empty() {
-        // Symbols have replaced the unknown constants, so this diagnostic does not apply to them.
-        let of_unknown = |diagnostic: &Diagnostic| {
-            diagnostic.code == codes::SYMBOL_AMONG_INTEGERS
-                && diagnostic
-                    .primary
-                    .as_ref()
-                    .is_some_and(|label| sources.text(label.span).starts_with('?'))
-        };
-        diagnostics.retain(|diagnostic| !of_unknown(diagnostic));
-        if let Some(error) = program
-            .as_ref()
-            .and_then(|(program, _)| unknown_address(program, &unknowns, &stand_ins))
-        {
-            diagnostics.push(error);
-            program = None;
-        } else if let Some((program, analysis)) = program.take() {
-            diagnostics.push(values_needed(&unknowns));
-            open = Some(Box::new(Open::new(
-                loaded,
-                options.clone(),
-                (unknowns, stand_ins),
-                program,
-                analysis,
-            )));
+
+    let is_valid = !has_earlier_error && errors.is_empty();
+    loaded.diagnostics.extend(errors);
+    if is_valid { Some(program) } else { None }
+}
+
+/// Adds the resolver's diagnostics, except those that may be consequences of an earlier error.
+fn add_resolver_diagnostics(loaded: &mut Loaded, mut diagnostics: Vec<Diagnostic>) {
+    // If a file cannot be read, everything that it declares seems to be missing.
+    if loaded.lacks_file() {
+        return;
+    }
+
+    if any_error(&loaded.diagnostics) {
+        // If all items with `#` have syntax errors, they are not in the trees, and the resolver has
+        // mistaken the first columns for locations.
+        let text_has_hash = loaded.sources.files().any(|(_, file)| file.text.contains('#'));
+        let trees_have_hash = loaded.trees.iter().any(Ast::marks_locations);
+        if text_has_hash && !trees_have_hash {
+            return;
         }
+        drop_errors_about_missing_items(&loaded.sources, &mut diagnostics);
     }
-    diagnostics.retain(|finding| !sources.silences(finding));
-    Read { sources, program, diagnostics, open }
+
+    diagnostics.retain(|diagnostic| !loaded.diagnostics.contains(diagnostic));
+    loaded.diagnostics.extend(diagnostics);
 }
 
 /// Returns an error if the inferred network has a node that only stands in for an unknown constant.
-fn unknown_address(
+fn unknown_address_error(
     program: &Program,
     unknowns: &Unknowns,
     stand_ins: &Valuation,
@@ -188,69 +238,68 @@ fn unknown_address(
     let (name, span) = unknowns.constants.iter().find(|(name, _)| is_node(name))?;
     let message =
         format!("the network cannot be inferred, because a message can be sent to `?{name}`");
-    let finding = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
-    Some(finding.help("declare the network, such as `nodes a, b;`"))
+    let error = Diagnostic::at(codes::MISPLACED_UNKNOWN, *span, message, "may be an address");
+    Some(error.help("declare the network, such as `nodes a, b;`"))
 }
 
 /// Returns a warning if several files declare a network, because they are probably separate
 /// programs.
-fn several_networks(trees: &[Ast]) -> Option<Diagnostic> {
+fn several_networks_warning(trees: &[Ast]) -> Option<Diagnostic> {
     let is_network =
         |item: &&Item| matches!(item.kind, ItemKind::Declaration(Declaration::Nodes(_)));
     let mut networks = trees.iter().filter_map(|tree| tree.items.iter().find(is_network));
     let first = networks.next()?;
     let second = networks.next()?;
+
     let message = "several files declare a network, but all files are read as one program";
-    Some(
-        Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here")
-            .with(first.span, "and here")
-            .help(
-                "to check several programs, run the command once for each, or use `watershed test`",
-            ),
-    )
+    let help = "to check several programs, run the command once for each, or use `watershed test`";
+    let warning = Diagnostic::at(codes::SEVERAL_NETWORKS, second.span, message, "declared here");
+    Some(warning.with(first.span, "and here").help(help))
 }
 
-fn values_needed(unknowns: &Unknowns) -> Diagnostic {
-    let finding = match unknowns.constants.first() {
-        Some((name, span)) => {
-            let message = format!(
-                "the facts have unknown constants, such as `?{name}`, but values are needed here"
-            );
-            Diagnostic::at(codes::VALUES_NEEDED, *span, message, "not known")
-        }
-        None => {
-            let message = "it is unknown whether some facts are given, but this must be known here";
-            match unknowns.facts.first() {
-                Some(fact) => Diagnostic::at(codes::VALUES_NEEDED, fact.span, message, "not known"),
-                None => Diagnostic::new(codes::VALUES_NEEDED, message),
-            }
-        }
+/// Returns the error for the commands that cannot handle unknown inputs.
+fn values_needed_error(unknowns: &Unknowns) -> Diagnostic {
+    let help = "choose values with `--valuation '?v == 1, …'`, or write them into the program. \
+                Only `check`, `explore` and `prove` answer for all values";
+    if let Some((name, span)) = unknowns.constants.first() {
+        let message = format!(
+            "the facts have unknown constants, such as `?{name}`, but values are needed here"
+        );
+        return Diagnostic::at(codes::VALUES_NEEDED, *span, message, "not known").help(help);
+    }
+
+    let message = "it is unknown whether some facts are given, but this must be known here";
+    let error = match unknowns.facts.first() {
+        Some(fact) => Diagnostic::at(codes::VALUES_NEEDED, fact.span, message, "not known"),
+        None => Diagnostic::new(codes::VALUES_NEEDED, message),
     };
-    finding.help("choose values with `--valuation '?v == 1, …'`, or write them into the program. Only `check`, `explore` and `prove` \
-        answer for all values")
+    error.help(help)
 }
 
 /// Removes errors about missing items that may only be missing because of a syntax error. These are
 /// relations whose names occur elsewhere in the texts, and errors that depend on the network.
-fn forgive_absence(sources: &SourceMap, diagnostics: &mut Vec<Diagnostic>) {
-    let mut words: FxHashMap<&str, usize> = FxHashMap::default();
+fn drop_errors_about_missing_items(sources: &SourceMap, diagnostics: &mut Vec<Diagnostic>) {
+    let mut occurrences: FxHashMap<&str, usize> = FxHashMap::default();
     for (_, file) in sources.files() {
-        for word in file.text.split(|c: char| !in_name(c)) {
-            *words.entry(word).or_default() += 1;
+        for word in words(&file.text) {
+            *occurrences.entry(word).or_default() += 1;
         }
     }
-    diagnostics.retain(|diagnostic| match diagnostic.code {
+
+    let may_be_spurious = |diagnostic: &Diagnostic| match diagnostic.code {
         codes::UNKNOWN_RELATION | codes::NEVER_DERIVED | codes::NEVER_UNDERIVABLE => {
-            let Some(label) = &diagnostic.primary else { return true };
+            let Some(label) = &diagnostic.primary else { return false };
             let text = &sources.file(label.span.file).text[label.span.start as usize..];
-            let name = text.split(|c: char| !in_name(c)).next().unwrap_or_default();
-            words.get(name).is_none_or(|&times| times < 2)
+            let name = words(text).next().unwrap_or_default();
+            occurrences.get(name).is_some_and(|&count| count > 1)
         }
-        codes::EMPTY_NETWORK | codes::RULE_OUTSIDE | codes::NODE_UNKNOWN => false,
-        _ => true,
-    });
+        codes::EMPTY_NETWORK | codes::RULE_OUTSIDE | codes::NODE_UNKNOWN => true,
+        _ => false,
+    };
+    diagnostics.retain(|diagnostic| !may_be_spurious(diagnostic));
 }
 
-fn in_name(c: char) -> bool {
-    c.is_ascii_alphanumeric() || c == '_' || c == '?'
+/// Splits a text at each character that cannot be part of a name.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'))
 }

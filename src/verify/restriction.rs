@@ -3,9 +3,10 @@
 //! "Holds" is only as strong as the runs that were considered. So an answer lists each restriction
 //! that the evidence for its goals relied on, and every format describes its scope from this list.
 
-use crate::knowledge::{Evidence, Reason, Status};
+use crate::knowledge::Evidence;
 use crate::problem::{Goal, Goals};
 use dedalus::program::{Expr, Feature, Program, RelationId, Rule};
+use itertools::Itertools;
 use prover::Assumption;
 use std::collections::BTreeSet;
 
@@ -69,23 +70,18 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
     use Feature::*;
     match feature {
         Serial => {
-            let nodes = program
-                .node_ids()
-                .filter(|&node| program.is_serial(node))
-                .map(|node| program.node_value(node));
-            vec![Restriction::Assumed(Assumption::Serial(Vec::new(), nodes.collect()))]
+            let serial_nodes = program.node_ids().filter(|&node| program.is_serial(node));
+            let nodes = serial_nodes.map(|node| program.node_value(node)).collect();
+            let roles = Vec::new();
+            vec![Restriction::Assumed(Assumption::Serial(roles, nodes))]
         }
         Fifo => vec![Restriction::Assumed(Assumption::Fifo)],
         Drift => Vec::from_iter(program.delivery.drift.map(Restriction::Drift)),
         Timely => vec![Restriction::Timely],
         Inputs => {
-            let limited = program
-                .environment
-                .inputs
-                .iter()
-                .enumerate()
-                .filter(|(_, rule)| rule.limit.is_some());
-            limited.map(|(index, _)| Restriction::Assumed(Assumption::InputLimit(index))).collect()
+            let rules = program.environment.inputs.iter();
+            let limited = rules.positions(|rule| rule.limit.is_some());
+            limited.map(|index| Restriction::Assumed(Assumption::InputLimit(index))).collect()
         }
         // Faults add runs, and every answer states their limits.
         Omissions | Crashes | SeenCrashes | Restarts | Duplications => Vec::new(),
@@ -101,11 +97,13 @@ pub(crate) fn of_proved_goals(
     goals: &Goals,
     known: &Evidence,
 ) -> BTreeSet<Restriction> {
-    let is_proved = |goal: &Goal| matches!(known.status(*goal), Status::Holds(Reason::Theorem(_)));
+    let is_proved = |goal: &Goal| known.status(*goal).theorem().is_some();
     let proved: Vec<Goal> = goals.iter().filter(is_proved).collect();
     if proved.is_empty() {
         return BTreeSet::new();
     }
+
+    // A theorem about the form of the rules has no finding, and makes no assumptions.
     let proofs = proved.into_iter().filter_map(|goal| known.finding(goal)?.proof());
     of_proof(program, proofs.flat_map(|proof| proof.assumptions.iter().cloned()))
 }
@@ -117,6 +115,8 @@ pub fn of_proof(
 ) -> BTreeSet<Restriction> {
     let mut restrictions: BTreeSet<Restriction> =
         assumptions.into_iter().map(Restriction::Assumed).collect();
+
+    // These parts of the program stay the same in all instances.
     if let Some(valuation) = &program.premises.valuation
         && valuation.fixes_derived_facts
     {
@@ -129,16 +129,13 @@ pub fn of_proof(
         restrictions.insert(Restriction::GivenFacts);
     }
 
+    // A proof takes for granted that all expressions are well defined.
     if all_rules(program).any(|rule| rule.can_err) {
         restrictions.insert(Restriction::NoRuntimeError);
     }
-    let needs_integers = |id: &RelationId| {
-        program.relation(*id).is_edb() && program.integers[id.0 as usize].contains(&true)
-    };
-    let numeric: Vec<RelationId> =
-        (0..program.relations.len() as u32).map(RelationId).filter(needs_integers).collect();
-    if !numeric.is_empty() {
-        restrictions.insert(Restriction::IntegerInputs(numeric));
+    let integer_inputs = inputs_with_integers(program);
+    if !integer_inputs.is_empty() {
+        restrictions.insert(Restriction::IntegerInputs(integer_inputs));
     }
     if has_unproved_law(program) {
         restrictions.insert(Restriction::TestedLaws);
@@ -146,13 +143,28 @@ pub fn of_proof(
     restrictions
 }
 
+/// Returns the input relations that have a column with whose values rules compute.
+fn inputs_with_integers(program: &Program) -> Vec<RelationId> {
+    let mut inputs = Vec::new();
+    for (index, relation) in program.relations.iter().enumerate() {
+        if relation.is_edb() && program.integers[index].contains(&true) {
+            inputs.push(RelationId(index as u32));
+        }
+    }
+    inputs
+}
+
 fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.rules.iter().chain(&program.observers).chain(&program.premises.initial)
 }
 
+/// Returns whether a law of a declared lattice or function, such as associativity, has no proof.
 fn has_unproved_law(program: &Program) -> bool {
     let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-    let mut parts = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
-    lattices.any(|lattice| !lattice.is_proved())
-        || parts.any(|part| matches!(part, Expr::Apply(function, _) if function.has_unproved_law()))
+    if lattices.any(|lattice| !lattice.is_proved()) {
+        return true;
+    }
+
+    let mut exprs = all_rules(program).flat_map(|rule| rule.exprs()).flat_map(Expr::parts);
+    exprs.any(|expr| matches!(expr, Expr::Apply(function, _) if function.has_unproved_law()))
 }

@@ -1,37 +1,42 @@
 //! The one loop that decides a problem.
 //!
-//! Each round goes through the table of shares and lets every job work that is due. The exhaustive
-//! search comes last, and works until the next tick of the clock. When it has nothing left to
-//! search, the other jobs get one last round.
+//! Each *round* goes through the plan's table of shares, and runs every job that is due
+//! ([`crate::plan`] defines these terms). The lead search comes last, and works until the next tick
+//! of the clock. When the [`Agenda`] has no task left for it, the other jobs get one last round.
+//!
+//! `WATERSHED_LOG=info` shows each job's work, and why a search was dismissed or restarted.
 
 use crate::agenda::Agenda;
-use crate::answer::{Answer, JobSummary, RuntimeFailure, Verdict};
-use crate::confirm::{Replays, cross_examined};
+use crate::answer::{Answer, JobSummary, RuntimeFailure};
+use crate::confirm::{Replays, audit_proofs};
 use crate::elsewhere::OtherInstances;
 use crate::knowledge::{Evidence, Knowledge, Status, StopReason};
-use crate::plan::{Clock, Found, Job, Kind, Lead, Method, Plan, Report, Request, Resources, Share};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
+use crate::plan::{Clock, JobKind, Method, Plan, WorkShare};
 use crate::problem::{Goal, Problem};
-use crate::task::{Programs, Task};
+use crate::task::{ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
 use search::explore::Progress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
+use tracing::{debug, info, info_span};
 
 /// The limits that can end the process in the middle of a job, so that only an [interim
 /// answer](Context::on_interim) is left.
 pub const SUDDEN_LIMITS: [Bound; 3] = [Bound::Time, Bound::Memory, Bound::Interrupt];
 
-/// Where the states of a search are kept, and who sees its progress.
+/// What the caller provides for deciding a problem: limits, storage and callbacks.
+// RENAME: SchedulerContext
 pub struct Context<'c> {
-    /// The limits.
+    /// The limits that the user has set.
     pub budget: &'c Budget,
-    /// Where the exhaustive search keeps its states.
+    /// Where the lead search keeps its states.
     pub storage: Storage<'c>,
-    /// Sees the progress. Here, [`Progress::violates_invariant`] means that a violation was found
-    /// and replayed.
+    /// Receives the progress of searches. Here, [`Progress::violates_invariant`] means that a
+    /// violation was found and replayed.
     pub watch: &'c mut dyn FnMut(Progress),
-    /// Gets the answer so far whenever more is known and the work goes on, so that it survives the
-    /// end of the process.
+    /// Receives the answer so far whenever more is known and the work goes on, so that the caller
+    /// has something to print if one of the [`SUDDEN_LIMITS`] ends the process.
     pub on_interim: Option<&'c mut dyn FnMut(&Answer)>,
 }
 
@@ -72,43 +77,44 @@ pub fn decide_in(
     plan: Plan,
     context: Context<'_>,
 ) -> Result<(Answer, OtherInstances), Box<RuntimeFailure>> {
-    let programs = Programs::new();
+    let programs = ProgramArena::new();
     let mut scheduler = Scheduler::new(problem, plan, &programs, context);
     scheduler.run();
     scheduler.finish()
 }
 
-/// Gives the theorems and proofs of a plan the one round that they would have at this time. Returns
-/// the answer if they show all goals.
+/// Tries to decide a problem without searching: runs those theorems and proofs of a plan that are
+/// due at the time `clock`. Returns an answer only if all goals hold.
 pub fn decide_by_rules(
     problem: &Problem<'_>,
     plan: Plan,
     clock: Clock,
     budget: &Budget,
 ) -> Option<Answer> {
-    let programs = Programs::new();
+    let programs = ProgramArena::new();
     let watch = &mut |_| ();
     let mut scheduler = Scheduler::new(problem, plan, &programs, Context::new(budget, watch));
     scheduler.rows.retain(|row| row.kind.method >= Method::Theorem);
     scheduler.clock = clock;
-    scheduler.round();
+    scheduler.run_round();
+
     let (answer, _) = scheduler.finish().ok()?;
-    matches!(answer.verdict, Verdict::Confluent | Verdict::Holds).then_some(answer)
+    if answer.verdict.is_positive() { Some(answer) } else { None }
 }
 
 /// Returns what the searches of a plan find, without replaying it. With `task`, they work on that
 /// instead of the goals.
-pub(crate) fn gather(
+pub(crate) fn search_without_replay(
     problem: &Problem<'_>,
     plan: Plan,
     task: Option<Task<'_>>,
     context: Context<'_>,
 ) -> Evidence {
-    let programs = Programs::new();
+    let programs = ProgramArena::new();
     let mut scheduler = Scheduler::new(problem, plan.searches_only(), &programs, context);
     scheduler.replays = None;
     if let Some(task) = task {
-        scheduler.agenda.fix(task);
+        scheduler.agenda.set_only_task(task);
     }
     scheduler.run();
     scheduler.known.into_evidence()
@@ -117,30 +123,59 @@ pub(crate) fn gather(
 /// A row of the table of shares.
 #[derive(Clone, Copy)]
 struct Row {
-    kind: Kind,
-    share: Share,
+    kind: JobKind,
+    share: WorkShare,
     /// The time at which the share was last used.
-    served: Option<usize>,
+    last_used: Option<usize>,
+}
+
+impl Row {
+    fn is_lead(&self) -> bool {
+        matches!(self.share, WorkShare::Lead)
+    }
+
+    fn is_search(&self) -> bool {
+        self.kind.method == Method::Search
+    }
+}
+
+/// Returns the rows of those jobs that the plan allows and that support the program.
+fn enabled_rows(problem: &Problem<'_>, plan: Plan) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for &(kind, share) in plan.shares {
+        if kind.method > plan.max_method {
+            continue;
+        }
+        if problem.program.is_within(kind.supports) {
+            rows.push(Row { kind, share, last_used: None });
+        } else {
+            debug!(job = kind.name, "skipping a job that does not support the program's features");
+        }
+    }
+    rows
 }
 
 struct Scheduler<'d, 'c> {
     problem: &'d Problem<'d>,
     plan: Plan,
-    programs: &'d Programs,
+    programs: &'d ProgramArena,
     budget: &'d Budget,
     resources: Resources<'c>,
     on_interim: Option<&'c mut dyn FnMut(&Answer)>,
+
     rows: Vec<Row>,
     /// The jobs that have been due so far, by name.
     jobs: BTreeMap<&'static str, Box<dyn Job<'d> + 'd>>,
     summaries: Vec<JobSummary>,
+
     agenda: Agenda<'d>,
     clock: Clock,
-    /// The work of the exhaustive search, which can be ahead of the clock, and how much of it came
-    /// before the current task.
-    searched: usize,
-    searched_before: usize,
-    lead: Lead,
+    lead: LeadStatus,
+    /// The work of the lead search on all tasks, which can be ahead of the clock.
+    lead_work: usize,
+    /// The part of `lead_work` that went into earlier tasks.
+    lead_work_before_task: usize,
+
     known: Knowledge,
     /// `None` if no verdict follows, so that runs need no replay.
     replays: Option<Replays>,
@@ -153,19 +188,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn new(
         problem: &'d Problem<'d>,
         plan: Plan,
-        programs: &'d Programs,
+        programs: &'d ProgramArena,
         context: Context<'c>,
     ) -> Self {
         let Context { budget, storage, watch, on_interim } = context;
-        let is_on = |(kind, _): &&(Kind, Share)| {
-            kind.method <= plan.max_method && problem.program.is_within(kind.supports)
-        };
-        let rows = plan
-            .shares
-            .iter()
-            .filter(is_on)
-            .map(|&(kind, share)| Row { kind, share, served: None })
-            .collect();
         Scheduler {
             problem,
             plan,
@@ -173,14 +199,14 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             budget,
             resources: Resources { storage, watch },
             on_interim,
-            rows,
+            rows: enabled_rows(problem, plan),
             jobs: BTreeMap::new(),
             summaries: Vec::new(),
             agenda: Agenda::new(problem, plan, programs, budget),
             clock: Clock::default(),
-            searched: 0,
-            searched_before: 0,
-            lead: Lead::default(),
+            lead: LeadStatus::default(),
+            lead_work: 0,
+            lead_work_before_task: 0,
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
             elsewhere: OtherInstances::default(),
@@ -190,174 +216,252 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     /// The main loop.
     fn run(&mut self) {
-        while self.round() {
-            if self.searched >= self.clock.next_tick() && self.agenda.task().is_some() {
-                self.clock.work = self.clock.next_tick();
+        loop {
+            let had_task = self.run_round();
+            if !had_task {
+                break;
+            }
+            let next_tick = self.clock.next_tick();
+            if self.lead_work >= next_tick && self.agenda.task().is_some() {
+                self.clock.work = next_tick;
             }
         }
-        self.clock = Clock { work: self.searched, has_ended: true };
-        self.round();
+
+        debug!(work = self.lead_work, "nothing is left to search, so the last round begins");
+        self.clock = Clock { work: self.lead_work, has_ended: true };
+        self.run_round();
     }
 
-    /// Lets each job that is due do its share. Returns whether the searches had a task.
-    fn round(&mut self) -> bool {
+    /// Lets each job that is due do its share. Returns whether the lead search had a task.
+    fn run_round(&mut self) -> bool {
         let mut has_task = false;
         for index in 0..self.rows.len() {
-            let kind = self.rows[index].kind;
-            if kind.method == Method::Search {
-                has_task = !self.clock.has_ended && self.update_task();
+            let row = self.rows[index];
+            if row.is_search() && !self.clock.has_ended {
+                has_task = self.update_task();
             }
-            if let Some(report) = self.serve(index) {
-                self.learn(kind.name, report);
+            if let Some(report) = self.run_job_if_due(index) {
+                self.process_report(row.kind.name, report);
             }
         }
         has_task
     }
 
-    /// Lets the job of a row work, if its share is due and it has something to do.
-    fn serve(&mut self, index: usize) -> Option<Report> {
-        let Row { kind, share, served } = self.rows[index];
-        let Scheduler { problem, plan, budget, mut clock, lead, .. } = *self;
-        let is_lead = matches!(share, Share::Lead);
-        if kind.method == Method::Search && !is_lead {
-            // These searches are not saved, so catching up would take all the time of each command
-            // that resumes.
-            clock.work = clock.work.saturating_sub(self.searched_before + lead.restored)
-                + plan.search.head_start;
+    /// Runs the job of the row with this index, if its share is due and it has something to do.
+    fn run_job_if_due(&mut self, index: usize) -> Option<JobReport> {
+        let row = self.rows[index];
+        let clock = self.clock_for(row);
+        let mut work = row.share.due_work(clock, row.last_used)?;
+        if row.is_lead() {
+            work = work.saturating_sub(self.lead_work);
         }
-        let work =
-            share.due(clock, served)?.saturating_sub(if is_lead { self.searched } else { 0 });
-        let request = Request {
-            problem,
-            plan,
-            known: &self.known,
-            task: self.agenda.task(),
-            lead,
-            clock,
-            work,
-            budget,
-        };
-        let must_stop = self.must_stop();
-        let job = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
-        if must_stop || !job.is_ready(&request) {
+        if self.reason_to_stop().is_some() {
             return None;
         }
-        if let Some(on_interim) = &mut self.on_interim
-            && let Some(replays) = &self.replays
-            && std::mem::take(&mut self.has_news)
-        {
-            on_interim(&interim_answer(problem, &self.known, replays, budget));
+
+        let request = JobRequest {
+            problem: self.problem,
+            plan: self.plan,
+            known: &self.known,
+            task: self.agenda.task(),
+            lead: self.lead,
+            clock,
+            work,
+            budget: self.budget,
+        };
+        let JobKind { name, create, .. } = row.kind;
+        let job = self.jobs.entry(name).or_insert_with(|| create(self.programs));
+        if !job.is_ready(&request) {
+            return None;
         }
+
+        // The process may end while the job works, so first hand over what is known.
+        if self.has_news
+            && let Some(on_interim) = &mut self.on_interim
+            && let Some(replays) = &self.replays
+        {
+            self.has_news = false;
+            on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
+        }
+
+        info!(job = name, clock = clock.work, share = work, "running a job");
+        let _span = info_span!("job", name).entered();
         let report = job.advance(&request, &mut self.resources);
-        self.rows[index].served = Some(clock.work);
-        if is_lead {
-            self.searched += report.work;
+        self.rows[index].last_used = Some(clock.work);
+        if row.is_lead() {
+            self.lead_work += report.work;
         }
         Some(report)
     }
 
-    fn must_stop(&self) -> bool {
-        self.agenda.must_stop(&self.known) || self.elsewhere.refuting().is_some()
+    /// Returns the time as the job of a row sees it.
+    ///
+    /// For a racing search, time starts with the current task, and work that was restored from a
+    /// checkpoint does not count. Racing searches are not saved, so each command that resumes would
+    /// otherwise spend all its time letting them catch up.
+    fn clock_for(&self, row: Row) -> Clock {
+        let is_racing = row.is_search() && !row.is_lead();
+        if !is_racing {
+            return self.clock;
+        }
+        let start = self.lead_work_before_task + self.lead.restored_work;
+        let work = self.clock.work.saturating_sub(start) + self.plan.search.head_start;
+        Clock { work, ..self.clock }
+    }
+
+    /// Returns why no job should work any more, in words for the log, or `None` to go on.
+    fn reason_to_stop(&self) -> Option<&'static str> {
+        if self.elsewhere.refuting().is_some() {
+            return Some("another instance refutes a goal");
+        }
+        self.agenda.reason_to_stop(&self.known)
+    }
+
+    /// Returns why the current task is no longer needed, or `None` if it still is.
+    fn reason_to_dismiss(&self) -> Option<&'static str> {
+        self.reason_to_stop().or_else(|| self.agenda.why_outdated(&self.known, self.clock))
     }
 
     /// Makes sure that the searches work on the goals that are open now, since a search for fewer
     /// goals is often much smaller. Returns whether there is a task.
     fn update_task(&mut self) -> bool {
-        let Some(&Row { kind, .. }) = self.rows.iter().find(|row| matches!(row.share, Share::Lead))
-        else {
-            return false;
-        };
+        let Some(lead_row) = self.rows.iter().find(|row| row.is_lead()) else { return false };
+        let JobKind { name, create, .. } = lead_row.kind;
+
         while self.agenda.task().is_some()
-            && (self.must_stop() || self.agenda.is_outdated(&self.known, self.clock))
+            && let Some(reason) = self.reason_to_dismiss()
         {
-            let search = self.jobs.entry(kind.name).or_insert_with(|| (kind.create)(self.programs));
+            info!(reason, states = self.lead.progress.states, "dismissing the search");
+            let search = self.jobs.entry(name).or_insert_with(|| create(self.programs));
             let report = search.dismiss(&mut self.resources);
-            self.learn(kind.name, report);
+            self.process_report(name, report);
         }
-        if self.agenda.task().is_none()
-            && !self.must_stop()
-            && self.agenda.start(&self.known, self.clock)
-        {
-            self.known.resume();
+
+        if self.agenda.task().is_none() && self.reason_to_stop().is_none() {
+            self.agenda.start_next_task(&self.known, self.clock);
+            if self.agenda.task().is_some() {
+                self.known.forget_dismissal();
+            }
         }
         self.agenda.task().is_some()
     }
 
-    /// Adds what a job has found.
-    fn learn(&mut self, name: &'static str, report: Report) {
-        let mut statuses: Vec<_> =
-            self.problem.goals.iter().map(|goal| (goal, self.status(goal))).collect();
-        match report.found {
-            Found::Nothing => {}
-            Found::Paused(lead) => self.lead = lead,
-            Found::Evidence(found) if self.plan.cross_examines => {
-                self.merge(cross_examined(found, self.problem, self.budget));
+    /// Adds a job's result to what is known, and credits the job with the goals that this decides.
+    fn process_report(&mut self, job: &'static str, report: JobReport) {
+        let JobReport { result, work, stages } = report;
+        let goals = &self.problem.goals;
+        let old_statuses: Vec<_> = goals.iter().map(|goal| self.status(goal)).collect();
+        info!(job, work, result = result.label(), "the job has returned");
+        self.add_result(result);
+
+        for (goal, old_status) in goals.iter().zip(old_statuses) {
+            let status = self.status(goal);
+            if status != old_status {
+                info!(job, ?goal, holds = status.holds(), "the job has decided a goal");
+                self.has_news = true;
+                self.summary_mut(job).decided.push(goal);
             }
-            Found::Evidence(found) | Found::Audited(found) => self.merge(found),
-            Found::Searched(found) => self.end_task(found, false),
-            Found::Dismissed(found) => self.end_task(found, true),
-            Found::Elsewhere(found) => self.elsewhere.merge(found),
         }
-        statuses.retain(|(goal, before)| self.status(*goal) != *before);
-        self.has_news |= !statuses.is_empty();
-        let index =
-            self.summaries.iter().position(|job| job.name == name).unwrap_or(self.summaries.len());
-        if index == self.summaries.len() {
-            self.summaries.push(JobSummary { name, ..JobSummary::default() });
-        }
-        let summary = &mut self.summaries[index];
-        summary.work += report.work;
-        summary.decided.extend(statuses.into_iter().map(|(goal, _)| goal));
-        for stage in report.stages {
+
+        let summary = self.summary_mut(job);
+        summary.work += work;
+        for stage in stages {
             if !summary.stages.contains(&stage) {
                 summary.stages.push(stage);
             }
         }
     }
 
-    /// Returns the status of a goal, which also fails if it does in another instance.
+    fn add_result(&mut self, result: JobResult) {
+        match result {
+            JobResult::Nothing => {}
+            JobResult::Paused(lead) => self.lead = lead,
+            JobResult::Evidence(mut evidence) => {
+                if self.plan.cross_examines {
+                    evidence = audit_proofs(evidence, self.problem, self.budget);
+                }
+                self.replay_and_merge(evidence);
+            }
+            JobResult::Audited(evidence) => self.replay_and_merge(evidence),
+            JobResult::Finished(evidence) => self.end_task(evidence, TaskEnd::Finished),
+            JobResult::Dismissed(evidence) => self.end_task(evidence, TaskEnd::Dismissed),
+            JobResult::Elsewhere(instances) => self.elsewhere.merge(instances),
+        }
+    }
+
+    /// Returns the summary of a job, which is created on first use.
+    fn summary_mut(&mut self, name: &'static str) -> &mut JobSummary {
+        let index = match self.summaries.iter().position(|summary| summary.name == name) {
+            Some(index) => index,
+            None => {
+                self.summaries.push(JobSummary { name, ..JobSummary::default() });
+                self.summaries.len() - 1
+            }
+        };
+        &mut self.summaries[index]
+    }
+
+    /// Returns the status of a goal, counting a counterexample in another instance as a failure.
     fn status(&self, goal: Goal) -> Status<()> {
-        let elsewhere = self.elsewhere.refuting().map(|(_, answer)| answer.known.status(goal));
-        elsewhere.filter(Status::fails).unwrap_or_else(|| self.known.status(goal))
+        if let Some((_, answer)) = self.elsewhere.refuting()
+            && answer.known.status(goal).fails()
+        {
+            return Status::Fails(());
+        }
+        self.known.status(goal)
     }
 
-    /// Hands the result of the current task to the agenda, and drops the jobs that were working on
-    /// it.
-    fn end_task(&mut self, found: Evidence, is_dismissed: bool) {
-        for row in self.rows.iter_mut().filter(|row| row.kind.method == Method::Search) {
+    /// Drops the jobs that were working on the current task, and hands its result to the agenda.
+    fn end_task(&mut self, about_task: Evidence, end: TaskEnd) {
+        for row in self.rows.iter_mut().filter(|row| row.is_search()) {
             self.jobs.remove(row.kind.name);
-            row.served = None;
+            row.last_used = None;
         }
-        self.searched_before = self.searched;
-        self.lead = Lead::default();
-        if let Some(found) = self.agenda.complete(found, is_dismissed) {
-            self.merge(found);
+        self.lead_work_before_task = self.lead_work;
+        self.lead = LeadStatus::default();
+
+        if let Some(limit) = about_task.bound() {
+            info!(%limit, states = about_task.statistics.states, "the search has reached a limit");
+        }
+        if let Some(about_problem) = self.agenda.end_task(about_task, end) {
+            self.replay_and_merge(about_problem);
         }
     }
 
-    /// Adds evidence about the problem. A run counts only after its replay.
-    fn merge(&mut self, mut found: Evidence) {
-        let Some(replays) = &mut self.replays else { return self.known.merge(found) };
-        let is_violated = replays.confirm(&mut found, &self.problem.program, self.budget);
-        self.has_news |= !found.findings.is_empty();
-        self.known.merge(found);
+    /// Adds evidence about the problem. A run for a property counts only after its replay.
+    fn replay_and_merge(&mut self, mut evidence: Evidence) {
+        let Some(replays) = &mut self.replays else {
+            self.known.merge(evidence);
+            return;
+        };
 
-        // Other news can wait for the next job, but even dismissing a search may take too long to
-        // risk a violation.
-        if is_violated && let Some(on_interim) = &mut self.on_interim {
+        let old_violations = replays.violations.len();
+        replays.confirm(&mut evidence, &self.problem.program, self.budget);
+        if !evidence.findings.is_empty() {
+            self.has_news = true;
+        }
+        self.known.merge(evidence);
+
+        // Other news waits until the next job starts. A violation is handed over at once, because
+        // the process may not even survive the time that it takes to dismiss a search.
+        let has_new_violation = replays.violations.len() > old_violations;
+        if has_new_violation && let Some(on_interim) = &mut self.on_interim {
             on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
         }
     }
 
     fn finish(self) -> Result<(Answer, OtherInstances), Box<RuntimeFailure>> {
         let mut known = self.known.into_evidence();
-        without_error(&known)?;
+        ensure_no_runtime_error(&known)?;
         known.limit_models(self.plan.search.max_models);
+
         let Replays { violations, mut examples } = self.replays.unwrap_or_default();
         examples.sort_by_key(|example| example.property.span);
+
+        // Creating the answer replays the divergence, if there is one, which can reveal an error.
         let answer = Answer::new(self.problem, known, violations, self.budget);
-        // A divergence was replayed only now.
-        without_error(&answer.known)?;
+        ensure_no_runtime_error(&answer.known)?;
+        debug!(verdict = answer.verdict.name(), basis = %answer.basis, "all jobs have ended");
         Ok((Answer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
     }
 }
@@ -370,17 +474,16 @@ fn interim_answer(
     budget: &Budget,
 ) -> Answer {
     let mut known = known.clone();
-    known.stop(StopReason::Dismissed);
-    Answer {
-        examples: replays.examples.clone(),
-        ..Answer::new(problem, known, replays.violations.clone(), budget)
-    }
+    known.record_stop(StopReason::Dismissed);
+    let answer = Answer::new(problem, known, replays.violations.clone(), budget);
+    Answer { examples: replays.examples.clone(), ..answer }
 }
 
-/// Fails if some run has ended with a runtime error.
-fn without_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
-    let Some(StopReason::RuntimeError { error, schedule }) = known.cut.clone() else {
-        return Ok(());
-    };
-    Err(Box::new(RuntimeFailure { error, schedule }))
+fn ensure_no_runtime_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
+    match known.cut.clone() {
+        Some(StopReason::RuntimeError { error, schedule }) => {
+            Err(Box::new(RuntimeFailure { error, schedule }))
+        }
+        _ => Ok(()),
+    }
 }

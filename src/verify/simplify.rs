@@ -3,6 +3,14 @@
 //! Here, a problem is a program: its goals are its properties and, if it has outputs, its outcome.
 //! A simplification never searches. Each file says why its answer is the same, and which results
 //! carry over.
+//!
+//! | Simplification | What it does |
+//! |---|---|
+//! | [`relevant`] | drops the rules outside the cone of influence of the `never` properties |
+//! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
+//! | [`invariants`] | gives safety and liveness separate searches |
+//! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
+//! | [`choice`] | reduces confluence up to `choice` and inputs to searches for ultimate models |
 
 pub(crate) mod choice;
 pub(crate) mod invariants;
@@ -10,11 +18,11 @@ mod needed_faults;
 pub(crate) mod relaxation;
 pub mod relevant;
 
-use crate::task::{Algorithm, Programs, Task};
+use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::feature::Supports;
 
-/// All simplifications, each with the features that it supports. It is off for a program with any
-/// other.
+/// All simplifications, each with the features that it supports. A simplification is off for a
+/// program with any other feature.
 pub const SUPPORT: [(&str, Supports); 5] = [
     (invariants::NAME, invariants::supports),
     (needed_faults::NAME, needed_faults::supports),
@@ -24,18 +32,23 @@ pub const SUPPORT: [(&str, Supports); 5] = [
 ];
 
 /// Applies the simplifications from which all results carry over, and chooses the algorithm that
-/// suits the rest.
-pub(crate) fn simplified<'d>(mut task: Task<'d>, programs: &'d Programs) -> Task<'d> {
+/// suits the simplified program.
+pub(crate) fn simplified<'d>(mut task: Task<'d>, programs: &'d ProgramArena) -> Task<'d> {
     if let Some(smaller) = needed_faults::without_needless_faults(task.program) {
         task.program = programs.alloc(smaller);
         task.simplifications.push(needed_faults::NAME);
     }
-    if let Some(smaller) = relevant::relevant(task.program) {
-        task.simplifications
-            .extend((smaller.rules.len() < task.program.rules.len()).then_some(relevant::NAME));
+
+    if let Some(smaller) = relevant::slice_for_invariants(task.program) {
+        if smaller.rules.len() < task.program.rules.len() {
+            task.simplifications.push(relevant::NAME);
+        }
         task.program = programs.alloc(smaller);
     }
-    // The safety search has no partial-order reduction, and tries all batches.
+
+    // The safety search has no partial-order reduction, and tries every batch of messages that a
+    // node could receive in one step. Where the liveness search can avoid that, it is the better
+    // choice even for `never`.
     if task.is_about_safety()
         && !explorer::liveness::reduces_batches(task.program, task.options.reductions)
     {

@@ -1,4 +1,7 @@
 //! Search statistics: how much work an answer took.
+//!
+//! A search may start over several times on one task. Most sizes describe only its last attempt,
+//! which the fields call the *last search*. The sizes of different tasks and instances add up.
 
 use dedalus::program::NodeId;
 use explorer::reduction::Savings;
@@ -14,24 +17,24 @@ pub struct SearchStatistics {
     pub frontier: usize,
     /// The number of transitions of the last search, including self-loops.
     pub transitions: usize,
-    /// The number of transitions to known states, summed over all searches. Such transitions show
+    /// The number of these transitions that led to a known state. Such transitions show
     /// that different schedules lead to the same state.
     pub duplicates: usize,
     /// The number of local steps in all searches. Each transition has one.
     pub local_steps: u64,
-    /// The number of maximal fair components.
+    /// The number of maximal strongly connected parts in which a fair run can stay forever.
     pub components: usize,
-    /// The number of states in the graph of loops, which a search on tables judges after its other
-    /// states.
+    /// The number of states in the graph of loops, on which [`explorer::liveness`] judges
+    /// fairness.
     pub loop_states: usize,
-    /// The number of searches. A wrong guess, a pumped message, and an increase of the cap each
-    /// start another one.
+    /// The number of searches. Another one starts when a reduction has guessed wrong, when a
+    /// message turns out to be *pumped* (a loop adds copies of it), and when [`Self::cap`] grows.
     pub searches: usize,
-    /// The node and the number of messages in flight to it, if their deliveries were too many to
-    /// list and this ended the search.
+    /// If the search ended because one node could receive too many combinations of messages: that
+    /// node, and the number of messages in flight to it.
     pub fullest_buffer: Option<(NodeId, usize)>,
-    /// The cap on copies of pumped messages in the last search. It is 0 if that search was exact,
-    /// or on tables.
+    /// How many copies of a pumped message the last search counted. It is 0 if that search was
+    /// exact, or on tables.
     pub cap: u32,
     /// What the last search has left out, if it was a search on tables of local steps.
     pub tables: Option<Savings>,
@@ -40,8 +43,8 @@ pub struct SearchStatistics {
 }
 
 impl SearchStatistics {
-    /// Returns the statistics of a search on tables that has taken this many moves since the last
-    /// of its starts.
+    /// Returns the statistics of a search on tables that has started `starts` times, and has taken
+    /// `moves` transitions since the last start.
     pub(crate) fn of_tables(
         progress: Progress,
         moves: usize,
@@ -52,7 +55,7 @@ impl SearchStatistics {
             states: progress.states,
             frontier: progress.states - progress.expanded,
             transitions: moves,
-            duplicates: (moves + 1).saturating_sub(progress.states),
+            duplicates: count_duplicates(progress.states, moves),
             local_steps: progress.transitions as u64,
             searches: starts,
             tables: Some(savings),
@@ -60,15 +63,14 @@ impl SearchStatistics {
         }
     }
 
-    /// Returns the statistics of all searches, of which `found` is the last one. It has this cap.
-    pub(crate) fn with_search(self, found: &Exploration, cap: u32) -> SearchStatistics {
-        let statistics = found.statistics;
+    /// Replaces the sizes by those of a reference search with this cap, and keeps the totals.
+    pub(crate) fn with_last_search(self, exploration: &Exploration, cap: u32) -> SearchStatistics {
+        let statistics = exploration.statistics;
         SearchStatistics {
             states: statistics.states,
             frontier: statistics.states - statistics.expanded,
             transitions: statistics.transitions,
-            // For each state but the first, there is one transition that led to a new state.
-            duplicates: (statistics.transitions + 1).saturating_sub(statistics.states),
+            duplicates: count_duplicates(statistics.states, statistics.transitions),
             cap,
             ..self
         }
@@ -85,12 +87,22 @@ impl SearchStatistics {
         self.solver_calls += other.solver_calls;
     }
 
-    /// Returns the statistics of this work and of later work on the same instance. What is about
-    /// the last search is taken from the later work, if it has a search with states.
+    /// Adds the statistics of later work on the same instance. The fields that do not add up, such
+    /// as the frontier, come from `later` unless it has searched no state.
     #[must_use]
-    pub fn followed_by(self, later: SearchStatistics) -> SearchStatistics {
-        let (mut last, other) = if later.states > 0 { (later, self) } else { (self, later) };
-        last.add(&other);
-        last
+    pub fn followed_by(mut self, mut later: SearchStatistics) -> SearchStatistics {
+        if later.states > 0 {
+            later.add(&self);
+            later
+        } else {
+            self.add(&later);
+            self
+        }
     }
+}
+
+/// Returns how many transitions led to a known state, given that each state but the initial one was
+/// discovered by exactly one transition.
+fn count_duplicates(states: usize, transitions: usize) -> usize {
+    (transitions + 1).saturating_sub(states)
 }

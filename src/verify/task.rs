@@ -1,4 +1,8 @@
 //! What an exhaustive search is asked to do.
+//!
+//! A *task* is a simplified program whose goals are those that were open when the search began. A
+//! search either finishes its task or is *dismissed*, which means that it is ended early because
+//! the rest of it is no longer needed.
 
 use dedalus::program::{Program, RelationId};
 pub use explorer::liveness::Detail;
@@ -6,8 +10,9 @@ use explorer::liveness::Ending;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 
-/// What to compute of an instance.
+/// What an exhaustive search should find out, and with which reductions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ExhaustiveOptions
 pub struct Options {
     /// The maximum number of ultimate models to list (`--max-models`).
     pub max_models: usize,
@@ -15,21 +20,21 @@ pub struct Options {
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
     pub detail: Detail,
-    /// The number of transitions that a search seems to have at its start. With it, tests get the
-    /// other searches that only large ones have beside them.
+    /// For tests: a number of transitions that the lead search pretends to have taken already. This
+    /// makes the racing searches due on small programs, where they would otherwise never run.
     pub head_start: usize,
-    /// Whether searches on tables start as if they were large
-    /// ([`explorer::liveness::Options::is_large`]), for tests.
+    /// For tests: whether to use from the start what only pays off in a large search
+    /// ([`explorer::liveness::Options::is_large`]).
     pub is_large: bool,
 }
 
 impl Options {
-    /// Returns whether all ultimate models are wanted, whatever it takes.
-    pub const fn every_model(&self) -> bool {
+    /// Returns whether all ultimate models are wanted, even after the verdict is clear.
+    pub const fn lists_all_models(&self) -> bool {
         matches!(self.detail, Detail::Models)
     }
 
-    /// The options of a command line without options.
+    /// The defaults of the command line.
     pub const DEFAULT: Options = Options {
         max_models: 1000,
         reductions: Reductions::ALL,
@@ -46,29 +51,54 @@ impl Default for Options {
 }
 
 /// Owns the programs that are derived from a problem, so that paused searches can borrow them.
-pub(crate) type Programs = typed_arena::Arena<Program>;
+pub(crate) type ProgramArena = typed_arena::Arena<Program>;
 
 /// A search with this many transitions is large enough that other jobs may be faster.
-pub(crate) const LARGE: usize = 1 << 18;
+pub(crate) const LARGE_SEARCH: usize = 1 << 18;
 
-/// The ways to search all runs. Each falls back on the next one.
+/// The ways to search all runs. Each falls back on the next one. The first two are the *searches on
+/// tables*, so called because they evaluate each local step once and keep the result in a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Algorithm {
     /// [`explorer::safety`], for `never` properties only.
     Safety,
-    /// [`explorer::liveness`].
-    Fair,
-    /// [`search::explore`].
+    /// [`explorer::liveness`], which also decides confluence and `finally`.
+    Liveness,
+    /// [`search::explore`], which has no reductions and supports every program.
     Reference,
 }
 
 impl Algorithm {
+    /// Returns the name that `-v` prints.
     pub fn name(self) -> &'static str {
         match self {
             Algorithm::Safety => "safety on tables",
-            Algorithm::Fair => "fair runs on tables",
+            Algorithm::Liveness => "fair runs on tables",
             Algorithm::Reference => "reference search",
         }
+    }
+}
+
+/// How the search for a task came to an end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TaskEnd {
+    /// It is complete or has reached a limit, so repeating it would not help.
+    Finished,
+    /// It was ended early, so another search may still decide the goals that it left open.
+    Dismissed,
+}
+
+/// Describes a fair run that a search should return in [`crate::Evidence::run`].
+#[derive(Debug, Clone)]
+pub(crate) struct WantedRun {
+    pub ending: Ending,
+    /// Whether the crashed nodes and the inputs of `ending` must match too, besides its model.
+    pub is_exact: bool,
+}
+
+impl WantedRun {
+    pub fn accepts(&self, ending: &Ending) -> bool {
+        if self.is_exact { *ending == self.ending } else { ending.model == self.ending.model }
     }
 }
 
@@ -81,37 +111,45 @@ pub(crate) struct Task<'d> {
     pub budget: Budget,
     /// The algorithm to begin with.
     pub algorithm: Algorithm,
-    /// The number of open goals of the problem. `None` if the task is for models or runs, so that a
-    /// violation does not end it.
-    pub goals: Option<usize>,
-    /// See [`explorer::liveness::Options::choices`].
+    /// The number of open goals of the problem. `None` if the task only lists models or looks for a
+    /// run, in which case a violation does not end it.
+    pub goal_count: Option<usize>,
+    /// If this is given, two outcomes are compared only if they agree on their inputs and on these
+    /// relations. The reference search cannot do that.
     pub choices: Option<&'d [RelationId]>,
-    /// See [`explorer::liveness::Options::wanted`].
-    pub wanted: Option<(Ending, bool)>,
-    /// The names of the simplifications that led to it.
+    /// A run to look for instead of comparing outcomes.
+    pub wanted_run: Option<WantedRun>,
+    /// The names of the simplifications that led to this task.
     pub simplifications: Vec<&'static str>,
 }
 
 impl<'d> Task<'d> {
+    /// Creates the task of finding the ultimate models and violations of a program as it is.
     pub fn new(program: &'d Program, options: Options, budget: Budget) -> Self {
-        let algorithm = Algorithm::Fair;
         Task {
             program,
             options,
             budget,
-            algorithm,
-            goals: None,
+            algorithm: Algorithm::Liveness,
+            goal_count: None,
             choices: None,
-            wanted: None,
-            simplifications: vec![],
+            wanted_run: None,
+            simplifications: Vec::new(),
         }
     }
 
-    /// Returns whether [`Algorithm::Safety`] can decide it.
+    /// Returns whether the task is for a verdict, as opposed to a list of models or a wanted run.
+    pub fn is_for_verdict(&self) -> bool {
+        self.goal_count.is_some()
+    }
+
+    /// Returns whether [`Algorithm::Safety`] can decide the task.
     pub fn is_about_safety(&self) -> bool {
-        let Task { program, options, goals, .. } = self;
-        let has_goals =
-            goals.is_some() && !program.properties.is_empty() && !program.nodes.is_empty();
-        has_goals && options.reductions.tables && program.is_within(explorer::safety::supports)
+        let program = self.program;
+        self.is_for_verdict()
+            && !program.properties.is_empty()
+            && !program.nodes.is_empty()
+            && self.options.reductions.tables
+            && program.is_within(explorer::safety::supports)
     }
 }

@@ -1,18 +1,24 @@
-//! Answers for all values of unknown inputs. [`prover::path_conditions`] divides the values into
-//! cases, so that runs cannot distinguish the values of a case. Each case is decided with one
-//! valuation.
+//! Decides a problem for all values of its unknown inputs.
+//!
+//! As in symbolic execution, [`prover::path_conditions`] divides the values into *cases*, such that
+//! runs cannot distinguish the values of one case. It is then enough to search one *valuation* (one
+//! choice of values) for each case.
+//!
+//! For example, let node `a` send `bid(?v)` to `b`, which has the rule `high() :- bid(X), X > 10;`.
+//! There are two cases, `?v > 10` and `?v <= 10`, and a search with `?v == 11` shows that the first
+//! one violates `never high`.
 
 mod cases;
 
 use crate::answer::{Answer, RuntimeFailure, Verdict};
 use crate::family::{Family, Watcher};
 use crate::plan::{Clock, Plan, Until};
-use crate::problem::{Goals, Inputs, Problem};
+use crate::problem::{Goals, InputDomain, Problem};
 use crate::read::Read;
 use crate::read::open::Open;
 use crate::restriction::Restriction;
 use crate::scheduler::decide_by_rules;
-use cases::{Case, Cases, Next};
+use cases::{Case, Cases};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use prover::Assumption;
@@ -20,13 +26,16 @@ use prover::path_conditions::condition::Line;
 use prover::path_conditions::oracle::Counts;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
+use std::ops::ControlFlow::{Break, Continue};
+use tracing::info;
 
-/// A case that needs more transitions waits until the others are decided, because one of them may
-/// fail at once.
-const BRIEF: usize = 1 << 16;
+/// A case that needs more transitions than this is postponed until the others are decided, because
+/// one of them may have a counterexample that is found at once.
+const FIRST_PASS_TRANSITIONS: usize = 1 << 16;
 
 /// A case and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: DecidedCase
 pub struct Decided {
     /// The conditions that define the case, in addition to the program's assumptions. Conditions
     /// about which facts are given come first.
@@ -39,6 +48,7 @@ pub struct Decided {
 
 /// The cases that were searched.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: SearchedCases
 pub struct Searched {
     /// The text of the unknown inputs.
     pub unknowns: String,
@@ -46,7 +56,7 @@ pub struct Searched {
     pub has_assumptions: bool,
     /// The decided cases, in the order of the search.
     pub cases: Vec<Decided>,
-    /// The index of the case to which the answer belongs. `None` if the answer is about all cases.
+    /// The index of the case whose runs the answer shows. `None` if the answer is about all cases.
     pub answered: Option<usize>,
     /// The limit because of which some cases may be missing.
     pub bound: Option<Bound>,
@@ -69,23 +79,25 @@ impl Searched {
         }
     }
 
-    /// The case to which the answer belongs. `None` if the answer is about all cases.
+    /// Returns the case whose runs the answer shows, or `None` if the answer is about all cases.
     pub fn answered(&self) -> Option<&Decided> {
         self.cases.get(self.answered?)
     }
 
-    /// The valuation of the case to which the answer belongs.
+    /// Returns the valuation of the case whose runs the answer shows.
     pub fn valuation(&self) -> Option<&str> {
         self.answered().map(|case| case.valuation.as_str())
     }
 }
 
-/// The result of the search.
+/// The result of deciding a problem for all values of its unknown inputs.
 #[derive(Debug)]
+// RENAME: ValuationsAnswer
 pub struct FamilyAnswer {
-    /// The answer for the case that was found, or for all cases if there is none.
+    /// The answer for the case that refutes a goal, or for all cases if there is none.
     pub answer: Answer,
     /// The program with the values of this case. `None` if the answer is about all cases.
+    // RENAME: refuting
     pub found: Option<Read>,
     /// The cases that were searched.
     pub searched: Searched,
@@ -93,6 +105,7 @@ pub struct FamilyAnswer {
 
 /// Why there is no answer.
 #[derive(Debug)]
+// RENAME: ValuationsError
 pub enum NoAnswer {
     /// No values satisfy the comparisons after `assume`.
     Contradictory,
@@ -123,119 +136,213 @@ pub fn search(
     budget: &Budget,
     watcher: &mut dyn Watcher,
 ) -> Result<FamilyAnswer, NoAnswer> {
-    let problem =
-        Problem { goals, inputs: Inputs::Unknown, ..Problem::new(&open.program, &open.analysis) };
-    let mut cases = Cases::of(open, budget);
-    let mut searched = Searched::new(open);
-    if cases.are_none() || cases.failure.is_some() {
-        return Err(without_cases(cases));
+    let problem = Problem {
+        goals,
+        inputs: InputDomain::Unknown,
+        ..Problem::new(&open.program, &open.analysis)
+    };
+    let mut cases = Cases::new(open, budget);
+    let has_no_valuation = cases.probe_for_contradiction();
+    if has_no_valuation || cases.failure.is_some() {
+        return Err(explain_missing_cases(cases));
     }
+
+    let searched = Searched::new(open);
     if let Some(answer) = decide_by_rules(&problem, plan, Clock::default(), budget) {
         return Ok(FamilyAnswer { answer, found: None, searched });
     }
-    let mut family = Family::new(&problem, plan, budget);
-    let brief = Budget { max_transitions: BRIEF.min(budget.max_transitions), ..budget.clone() };
-    let mut large: Vec<Case> = Vec::new();
-    // Returns whether the case is decided.
-    let mut decide = |family: &mut Family<'_>, cases: &Cases<'_>, case: &Case, within: &Budget| {
-        let valuation = cases.unknowns.show(&case.valuation);
-        let read = cases.with(&case.valuation);
-        if read.program.as_ref().is_some_and(|(program, _)| !admits(program)) {
-            return Ok(true);
-        }
-        let watcher: &mut dyn Watcher = if case.excluded.is_some() { &mut |_| () } else { watcher };
-        let decided = decide_case(family, &valuation, &read, [within, budget], plan.until, watcher);
-        let is_positive =
-            |answer: &Answer| matches!(answer.verdict, Verdict::Holds | Verdict::Confluent);
-        let verdict = match (decided, case.excluded) {
-            (Ok(None), _) => return Ok(false),
-            (Ok(Some(answer)), None) => family.add(&valuation, read, answer, case.unsettled),
-            (Ok(Some(answer)), Some(_)) if is_positive(&answer) => {
-                family.add(&valuation, read, answer, case.unsettled)
+
+    let mut search = CaseSearch {
+        family: Family::new(&problem, plan, budget),
+        searched,
+        postponed: Vec::new(),
+        admits,
+        until: plan.until,
+        budget,
+        watcher,
+    };
+    search.run_first_pass(&mut cases)?;
+    let are_all_excluded = !cases.has_allowed_valuation && cases.bound.is_none();
+    if are_all_excluded || cases.failure.is_some() {
+        return Err(explain_missing_cases(cases));
+    }
+    search.run_second_pass(&cases)?;
+    Ok(search.finish(&cases, open))
+}
+
+/// Decides one case after another.
+struct CaseSearch<'s> {
+    family: Family<'s>,
+    searched: Searched,
+    /// The cases that were too large for the first pass.
+    postponed: Vec<Case>,
+    admits: fn(&Program) -> bool,
+    until: Until,
+    /// The user's limits, which apply to each case.
+    budget: &'s Budget,
+    watcher: &'s mut dyn Watcher,
+}
+
+impl CaseSearch<'_> {
+    /// Gives each case a short search, until no further case is needed.
+    fn run_first_pass(&mut self, cases: &mut Cases<'_>) -> Result<(), NoAnswer> {
+        let max_transitions = FIRST_PASS_TRANSITIONS.min(self.budget.max_transitions);
+        let pass_budget = Budget { max_transitions, ..self.budget.clone() };
+
+        let early_end = cases.visit_all(&mut |cases, case| {
+            let result = self.add_or_postpone(cases, case, &pass_budget);
+            if result.is_err() || self.family.is_over() { Break(result) } else { Continue(()) }
+        });
+        early_end.unwrap_or(Ok(()))
+    }
+
+    /// Searches the postponed cases with the full budget.
+    fn run_second_pass(&mut self, cases: &Cases<'_>) -> Result<(), NoAnswer> {
+        for case in std::mem::take(&mut self.postponed) {
+            if self.family.is_over() {
+                break;
             }
-            (_, Some(bound)) => {
-                family.leave_open(bound);
+            self.add_or_postpone(cases, &case, self.budget)?;
+        }
+        Ok(())
+    }
+
+    /// Decides a case and records its verdict, or postpones it if `pass_budget` is not enough.
+    fn add_or_postpone(
+        &mut self,
+        cases: &Cases<'_>,
+        case: &Case,
+        pass_budget: &Budget,
+    ) -> Result<(), NoAnswer> {
+        let valuation = cases.unknowns.show(&case.valuation);
+        let read = cases.instantiate(&case.valuation);
+        if let Some((program, _)) = &read.program
+            && !(self.admits)(program)
+        {
+            return Ok(());
+        }
+
+        let verdict = match (self.decide(case, &valuation, &read, pass_budget), case.excluded) {
+            (Ok(None), _) => {
+                info!(%valuation, "postponing a large case, whose search will start over");
+                self.postponed.push(case.clone());
+                return Ok(());
+            }
+            (Ok(Some(answer)), None) => {
+                self.family.add_case(&valuation, read, answer, case.unsettled)
+            }
+            (Err(failure), None) => {
+                return Err(NoAnswer::RuntimeError(failure, Box::new(read), valuation));
+            }
+            // The assumptions do not allow this valuation, so only a positive answer counts.
+            (Ok(Some(answer)), Some(_)) if answer.verdict.is_positive() => {
+                self.family.add_case(&valuation, read, answer, case.unsettled)
+            }
+            (_, Some(limit)) => {
+                info!(%valuation, %limit, "leaving a case open, for lack of an allowed valuation");
+                self.family.leave_open(limit);
                 Verdict::Inconclusive
             }
-            (Err(error), None) => {
-                return Err(NoAnswer::RuntimeError(error, Box::new(read), valuation));
-            }
         };
-        searched.cases.push(Decided { conditions: case.conditions.clone(), valuation, verdict });
-        Ok(true)
-    };
-    let any = cases.each(&mut |cases, case| {
-        if !decide(&mut family, cases, case, &brief)? {
-            large.push(case.clone());
-        }
-        Ok(if family.is_over() { Next::Stop } else { Next::Go })
-    })?;
-    if cases.failure.is_some() || !any && cases.bound.is_none() {
-        return Err(without_cases(cases));
+
+        let conditions = case.conditions.clone();
+        self.searched.cases.push(Decided { conditions, valuation, verdict });
+        Ok(())
     }
-    for case in &large {
-        if !family.is_over() {
-            decide(&mut family, &cases, case, budget)?;
+
+    /// Returns the answer for the valuation of a case, or `None` if the case should be postponed.
+    fn decide(
+        &mut self,
+        case: &Case,
+        valuation: &str,
+        read: &Read,
+        pass_budget: &Budget,
+    ) -> Result<Option<Answer>, Box<RuntimeFailure>> {
+        // The user must not be shown a counterexample that the assumptions exclude.
+        let watcher: &mut dyn Watcher =
+            if case.excluded.is_some() { &mut |_| () } else { self.watcher };
+        let mut decide_within = |budget| {
+            self.family.decide_case(valuation, read, budget, watcher).map_err(|case| case.failure)
+        };
+
+        let answer = decide_within(pass_budget)?;
+        let full_budget_may_help = answer.known.bound() == Some(Bound::Transitions)
+            && pass_budget.max_transitions < self.budget.max_transitions;
+        if !full_budget_may_help {
+            return Ok(Some(answer));
         }
+        if !answer.known.has_violation() {
+            return Ok(None);
+        }
+        if self.until <= Until::Violated {
+            return Ok(Some(answer));
+        }
+
+        // The second search may run out of time before it finds all violations of the first.
+        info!(valuation, "restarting a violated case with the full budget, for its other goals");
+        let second_answer = decide_within(self.budget)?;
+        let has_lost_violations = second_answer.violations.len() < answer.violations.len();
+        Ok(Some(if has_lost_violations { answer } else { second_answer }))
     }
-    searched.counts = cases.counts;
-    searched.bound = family.bound().or(cases.bound);
-    let (mut answer, found) = family.finish(cases.bound);
-    answer.known.count_solver_calls(searched.counts.solved);
-    cover_all_values(&mut answer, open);
-    searched.answered = found
-        .as_ref()
-        .and_then(|found| searched.cases.iter().position(|case| case.valuation == found.text));
-    Ok(FamilyAnswer { answer, found: found.map(|found| found.read), searched })
+
+    fn finish(self, cases: &Cases<'_>, open: &Open) -> FamilyAnswer {
+        let CaseSearch { family, mut searched, .. } = self;
+        searched.counts = cases.counts;
+        searched.bound = family.bound().or(cases.bound);
+
+        let (mut answer, refuting) = family.finish(cases.bound);
+        answer.known.count_solver_calls(searched.counts.solved);
+        cover_all_values(&mut answer, open);
+        if let Some(refuting) = &refuting {
+            searched.answered =
+                searched.cases.iter().position(|case| case.valuation == refuting.text);
+        }
+        FamilyAnswer { answer, found: refuting.map(|case| case.read), searched }
+    }
 }
 
 /// Returns the text of some valuation that the assumptions allow and that `admits` accepts, without
 /// searching any runs.
 pub fn sample(open: &Open, admits: fn(&Program) -> bool, budget: &Budget) -> Option<String> {
-    let mut cases = Cases::of(open, budget);
+    let mut cases = Cases::new(open, budget);
     cases.follows_runs = false;
 
-    // The first such valuation ends the enumeration, as an error would.
-    let found = cases.each(&mut |cases, case| {
-        let is_admitted =
-            cases.with(&case.valuation).program.is_some_and(|(program, _)| admits(&program));
+    cases.visit_all(&mut |cases, case| {
+        let read = cases.instantiate(&case.valuation);
+        let is_admitted = read.program.is_some_and(|(program, _)| admits(&program));
         if case.excluded.is_none() && is_admitted {
-            Err(cases.unknowns.show(&case.valuation))
+            Break(cases.unknowns.show(&case.valuation))
         } else {
-            Ok(Next::Go)
+            Continue(())
         }
-    });
-    found.err()
+    })
 }
 
 /// Explains why the assumptions leave no cases to answer for.
-fn without_cases(cases: Cases<'_>) -> NoAnswer {
+fn explain_missing_cases(cases: Cases<'_>) -> NoAnswer {
     match cases.failure.or(cases.contradiction) {
-        Some(finding) => NoAnswer::Assumption(Box::new(finding)),
+        Some(error) => NoAnswer::Assumption(Box::new(error)),
         None => NoAnswer::Contradictory,
     }
 }
 
-/// Replaces the valuation among the restrictions of an answer by what limits all values. A goal
-/// holds only if it does in all cases, even if the answer shows the runs of one.
+/// Restates the restrictions of an answer for one valuation as those of an answer for all values.
+/// The goals that hold in `answer` must hold in all cases, even if it shows the runs of one.
 pub fn cover_all_values(answer: &mut Answer, open: &Open) {
     answer.restrictions.retain(|restriction| !matches!(restriction, Restriction::Valuation(_)));
     if answer.goals.iter().any(|goal| answer.known.status(goal).holds()) {
-        answer.restrictions.extend(restrictions(open));
+        answer.restrictions.extend(restrictions_on_values(open));
     }
 }
 
 /// Returns what limits the values of the unknown inputs.
-fn restrictions(open: &Open) -> BTreeSet<Restriction> {
+fn restrictions_on_values(open: &Open) -> BTreeSet<Restriction> {
     let Open { program, unknowns, stand_ins, .. } = open;
     let declared = (0..program.premises.assumptions.len()).map(Assumption::Declared);
     let mut restrictions: BTreeSet<Restriction> = declared.map(Restriction::Assumed).collect();
-    restrictions.extend(
-        unknowns
-            .assumptions
-            .iter()
-            .map(|comparison| Restriction::Comparison(comparison.to_string())),
-    );
+    for comparison in &unknowns.assumptions {
+        restrictions.insert(Restriction::Comparison(comparison.to_string()));
+    }
 
     let are_integers = Line::new(program, unknowns, stand_ins).integers(program);
     for ((name, _), is_integer) in unknowns.constants.iter().zip(are_integers) {
@@ -244,26 +351,4 @@ fn restrictions(open: &Open) -> BTreeSet<Restriction> {
         }
     }
     restrictions
-}
-
-/// Decides one case within the first budget. Returns `None` if it has to wait, because only the
-/// second one may be enough.
-fn decide_case(
-    family: &Family<'_>,
-    valuation: &str,
-    read: &Read,
-    [within, budget]: [&Budget; 2],
-    until: Until,
-    watcher: &mut dyn Watcher,
-) -> Result<Option<Answer>, Box<RuntimeFailure>> {
-    let mut decide =
-        |budget| family.decide(valuation, read, budget, watcher).map_err(|(error, _)| error);
-    let answer = decide(within)?;
-    let is_cut = answer.known.bound() == Some(Bound::Transitions)
-        && within.max_transitions < budget.max_transitions;
-    if is_cut && !answer.known.has_violation() {
-        return Ok(None);
-    }
-    let again = (is_cut && until > Until::Violated).then(|| decide(budget)).transpose()?;
-    Ok(again.filter(|again| again.violations.len() >= answer.violations.len()).or(Some(answer)))
 }

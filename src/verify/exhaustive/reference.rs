@@ -1,15 +1,23 @@
 //! Runs the reference search with growing caps on the copies of messages.
 //!
-//! The search counts the copies of messages in flight exactly, until it finds a loop that adds
-//! copies of a message. From then on, only such a *pumped* message is counted up to a cap K
-//! ([`explorer::system::network`]). The graph of this search is read in two ways:
+//! A node that resends a message forever makes the state space infinite. The remedy is a counter
+//! abstraction, close to the ω of Karp and Miller's coverability tree (JCSS 1969,
+//! <https://doi.org/10.1016/S0022-0000(69)80011-5>). The search counts copies exactly until it
+//! finds a loop that adds copies of a message. It then starts over, and counts such a *pumped*
+//! message only up to a *cap* K, above which the count is ω ([`explorer::system::network`]). The
+//! resulting graph is read in two ways:
 //!
 //! - The whole graph contains all runs, and perhaps more. So what is certain there is certain.
-//! - The part without ω contains only real runs, but none with more than K copies in flight. So
-//!   what is contested there is contested.
+//! - The *exact part*, which is reachable without ω, contains only real runs, but none with more
+//!   than K copies in flight. So what is contested there is contested.
 //!
-//! If neither decides a fact, K grows, up to [`MAX_COPIES`], or further if a node is `serial`. If a
-//! limit then cuts the search, its exactly counted part still counts.
+//! If neither decides a fact, K grows, up to [`MAX_CAP`], or further if a node is `serial`. If a
+//! limit then ends the search, its exact part still counts.
+//!
+//! **Example.** Node `a` sends `ping` to `b` in every step, so `ping` is pumped. With K = 1, there
+//! are 0, 1 or ω copies in flight, and the exact part has the runs in which `b` receives each copy
+//! before `a` sends the next. A counterexample that needs two copies in flight at once appears only
+//! in the whole graph, where it might be spurious, until the search with K = 2 confirms it.
 
 use super::judge::Judge;
 use crate::knowledge::{Evidence, Status, StopReason};
@@ -21,42 +29,49 @@ use explorer::system::asynchronous::{Asynchronous, Counting};
 use explorer::system::network::MAX_DELIVERIES;
 use search::explore::{Exploration, Progress, ReferenceSearch, Stopped};
 use search::system::{Stored as _, System as _};
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Bound;
+use tracing::info;
+
+/// The cap of the first search.
+pub const FIRST_CAP: u32 = 1;
 
 /// The greatest cap on copies of a pumped message. If it is reached, facts may remain undecided.
-pub const MAX_COPIES: u32 = 4;
+const MAX_CAP: u32 = 4;
 
 /// The greatest cap if a node is `serial` and the last search had at most [`FEW_STATES`] states.
-/// While such a node receives other messages one by one, the copies of a pumped message pile up.
-/// All of them stay in flight in the loop.
-const MAX_SERIAL_COPIES: u32 = 16;
+/// Such a node needs more, because copies of a pumped message pile up while it receives its other
+/// messages one by one, and they all stay in flight during the loop of the run.
+const MAX_SERIAL_CAP: u32 = 16;
 const FEW_STATES: usize = 10_000;
 
-fn max_copies(program: &Program, last: &SearchStatistics) -> u32 {
-    let is_serial = program.node_ids().any(|node| program.is_serial(node));
-    if is_serial && last.states <= FEW_STATES { MAX_SERIAL_COPIES } else { MAX_COPIES }
+/// However small the budget is, this many outgoing transitions of a state may be listed.
+const MIN_CHOICE_LIMIT: usize = 10_000;
+
+fn max_cap(program: &Program, last_search: &SearchStatistics) -> u32 {
+    let has_serial_node = program.node_ids().any(|node| program.is_serial(node));
+    if has_serial_node && last_search.states <= FEW_STATES { MAX_SERIAL_CAP } else { MAX_CAP }
 }
 
 /// The reference searches for one task. Each learns from those before it which messages are pumped.
-pub struct Reference<'d> {
+pub struct ReferenceSearches<'d> {
     task: Task<'d>,
+    /// The pumped messages and the cap, for the running search or else for the next one.
     counting: Counting,
     statistics: SearchStatistics,
     running: Option<(Asynchronous<'d>, ReferenceSearch)>,
     /// The result with the greatest cap so far.
     best: Option<Evidence>,
     wants_relaxation: bool,
+    /// Whether no further search will start.
     is_finished: bool,
 }
 
-impl<'d> Reference<'d> {
+impl<'d> ReferenceSearches<'d> {
     pub fn new(task: Task<'d>) -> Self {
-        let counting = Counting { cap: 1, ..Counting::default() };
-        let statistics = SearchStatistics::default();
-        Reference {
+        ReferenceSearches {
             task,
-            counting,
-            statistics,
+            counting: Counting { cap: FIRST_CAP, ..Counting::default() },
+            statistics: SearchStatistics::default(),
             running: None,
             best: None,
             wants_relaxation: false,
@@ -64,21 +79,24 @@ impl<'d> Reference<'d> {
         }
     }
 
-    /// Returns whether it is between two searches.
-    pub fn is_starting(&self) -> bool {
+    pub fn is_between_searches(&self) -> bool {
         self.running.is_none()
     }
 
-    /// Returns whether the latest step has judged a complete search with the least cap, which left
-    /// the outcome undecided.
+    /// Returns whether now is the time to try a relaxed program: the latest step has completed the
+    /// search with the first cap, and that left the outcome undecided.
     pub fn wants_relaxation(&self) -> bool {
         self.wants_relaxation
     }
 
     pub fn progress(&self) -> Progress {
-        let mut progress =
-            self.running.as_ref().map(|(_, search)| search.progress()).unwrap_or_default();
-        progress.violates_invariant |= self.best.as_ref().is_some_and(Evidence::has_violation);
+        let mut progress = match &self.running {
+            Some((_, search)) => search.progress(),
+            None => Progress::default(),
+        };
+        if self.best.as_ref().is_some_and(Evidence::has_violation) {
+            progress.violates_invariant = true;
+        }
         progress
     }
 
@@ -88,151 +106,153 @@ impl<'d> Reference<'d> {
         self.wants_relaxation = false;
         match &mut self.running {
             None if self.is_finished => {}
-            None => self.start(storage),
+            None => self.start_search(storage),
+            Some(_) if dismiss => self.end_search(storage),
             Some((system, search)) => {
-                if !dismiss && search.step(system) {
+                let goes_on = search.step(system);
+                if goes_on {
                     return None;
                 }
-                self.end(storage);
+                self.end_search(storage);
             }
         }
-        let mut best = self.best.take_if(|_| self.is_finished)?;
-        if !best.busy.is_empty() && (best.has_open_property() || !best.undecided.is_empty()) {
-            best.cut.get_or_insert(StopReason::Bound(Bound::Timely));
-        } else {
+        if self.is_finished { self.take_result() } else { None }
+    }
+
+    fn take_result(&mut self) -> Option<Evidence> {
+        let mut best = self.best.take()?;
+
+        // Messages that pile up under `timely` matter only if they have left something open.
+        let is_open = best.has_open_property() || !best.undecided.is_empty();
+        if !is_open {
             best.busy.clear();
+        }
+        if !best.busy.is_empty() && best.cut.is_none() {
+            best.cut = Some(StopReason::Bound(Bound::Timely));
         }
         Some(best)
     }
 
-    fn start(&mut self, storage: &mut Storage<'_>) {
+    fn start_search(&mut self, storage: &mut Storage<'_>) {
         let Task { program, budget, .. } = &self.task;
         if let Storage::Cluster(store) = storage {
+            // The reference search cannot be distributed.
             store.note_unused();
         }
+
         let mut system = Asynchronous::new(program, budget, &self.counting);
+        let checkpoint_identity = (program, &self.counting);
         let search = ReferenceSearch::new(
             &mut system,
             budget.search_share(),
-            storage.slot(&(program, &self.counting)),
+            storage.slot(&checkpoint_identity),
         );
-        // Listing far more choices than the search may take would be in vain.
-        system
-            .limit_choices(Some(budget.max_transitions.clamp(FEW_STATES, MAX_DELIVERIES as usize)));
+
+        // It is pointless to list far more transitions of one state than the search may take.
+        let max_choices = budget.max_transitions.clamp(MIN_CHOICE_LIMIT, MAX_DELIVERIES as usize);
+        system.limit_choices(Some(max_choices));
         self.running = Some((system, search));
     }
 
-    fn end(&mut self, storage: &Storage<'_>) {
+    fn end_search(&mut self, storage: &Storage<'_>) {
         let Some((mut system, search)) = self.running.take() else { return };
         system.limit_choices(None);
-        let found = search.finish(&system);
+        let exploration = search.finish(&system);
         system.release_caches();
         self.statistics.searches += 1;
-        self.statistics.local_steps += found.statistics.transitions as u64;
-        match (&found.stopped, &mut self.best) {
-            (Some(Stopped::Pumped(messages)), _) => {
+        self.statistics.local_steps += exploration.statistics.transitions as u64;
+
+        match &exploration.stopped {
+            Some(Stopped::Pumped(messages)) => {
+                info!(
+                    messages = messages.len(),
+                    "restarting the reference search, because a loop adds copies of messages"
+                );
                 self.counting.pumped.extend(messages.iter().map(|&key| system.sent_message(key)));
             }
-            // The exactly counted part of a cut search consists of real runs. All that the complete
-            // search with a smaller cap has found stays valid, so the answer does not mention a
-            // limit.
-            (Some(stopped), Some(best)) => {
+            Some(stopped) if self.best.is_some() => {
                 if let (Storage::File(checkpoints), Stopped::At { .. }) = (storage, stopped) {
                     checkpoints.note_cut();
                 }
-                let statistics =
-                    SearchStatistics { searches: self.statistics.searches, ..best.statistics };
-                let more = Judge {
-                    task: &self.task,
-                    budget: &self.task.budget,
-                    system,
-                    found,
-                    statistics,
-                }
-                .evidence();
-                let error = more.cut.filter(|cut| matches!(cut, StopReason::RuntimeError { .. }));
-                best.merge(Evidence { cut: error, ..more });
-                best.statistics = statistics;
-                self.is_finished = true;
+                self.add_incomplete_search(system, exploration);
             }
-            _ => self.judge(system, found),
+            _ => self.judge_and_raise_cap(system, exploration),
         }
     }
 
-    /// Judges a search, and raises the cap if that may decide more.
-    fn judge(&mut self, system: Asynchronous<'d>, found: Exploration) {
+    /// Adds the real runs of a search that ended early to the result with a smaller cap. That
+    /// result stays valid, so the answer keeps its size and does not mention a limit.
+    fn add_incomplete_search(&mut self, system: Asynchronous<'d>, exploration: Exploration) {
+        let Some(best) = &mut self.best else { return };
+        info!(cap = self.counting.cap, "falling back on the previous cap: this search ended early");
+
+        let task = &self.task;
+        let statistics = SearchStatistics { searches: self.statistics.searches, ..best.statistics };
+        let mut evidence =
+            Judge { task, budget: &task.budget, system, exploration, statistics }.evidence();
+        if !evidence.has_runtime_error() {
+            evidence.cut = None;
+        }
+
+        best.merge(evidence);
+        best.statistics = statistics;
+        self.is_finished = true;
+    }
+
+    /// Judges a search, and prepares another with a greater cap if that may decide more.
+    fn judge_and_raise_cap(&mut self, system: Asynchronous<'d>, exploration: Exploration) {
+        let task = &self.task;
         let cap = self.counting.cap;
-        let statistics =
-            self.statistics.with_search(&found, if self.counting.is_exact() { 0 } else { cap });
-        let budget = &self.task.budget.after_interrupt();
-        let best = self
-            .best
-            .insert(Judge { task: &self.task, budget, system, found, statistics }.evidence());
-        let overflows = best.bound() == Some(Bound::Copies);
-        let is_undecided = !best.undecided.is_empty() || overflows && best.contested.is_empty();
-        let is_open = is_undecided || best.has_open_property() && best.cut.is_none();
-        let is_complete = best.cut.is_none() || overflows;
-        self.statistics = best.statistics;
-        self.is_finished = !is_open || cap >= max_copies(self.task.program, &best.statistics);
-        self.wants_relaxation =
-            cap == 1 && is_complete && is_undecided && best.contested.is_empty();
-        self.counting.cap += if cap < MAX_COPIES { 1 } else { cap };
+        let reported_cap = if self.counting.is_exact() { 0 } else { cap };
+        let statistics = self.statistics.with_last_search(&exploration, reported_cap);
+        let budget = &task.budget.after_interrupt();
+        let evidence = Judge { task, budget, system, exploration, statistics }.evidence();
+
+        let is_complete = evidence.cut.is_none();
+        let is_limited_by_cap = evidence.bound() == Some(Bound::Copies);
+        let may_be_confluent = evidence.contested.is_empty();
+        let is_outcome_undecided =
+            !evidence.undecided.is_empty() || (is_limited_by_cap && may_be_confluent);
+        let is_property_undecided = is_complete && evidence.has_open_property();
+        let greater_cap_may_help = is_outcome_undecided || is_property_undecided;
+
+        self.wants_relaxation = cap == FIRST_CAP
+            && (is_complete || is_limited_by_cap)
+            && is_outcome_undecided
+            && may_be_confluent;
+        self.is_finished =
+            !greater_cap_may_help || cap >= max_cap(task.program, &evidence.statistics);
+        self.counting.cap = if cap < MAX_CAP { cap + 1 } else { 2 * cap };
+        if !self.is_finished {
+            info!(
+                cap = self.counting.cap,
+                "the reference search must restart with a greater cap, because a goal is undecided"
+            );
+        }
+
+        self.statistics = evidence.statistics;
+        self.best = Some(evidence);
     }
 
-    /// Adds what holds with fewer restrictions or rules. No counterexample carries over.
-    pub fn add_relaxed(&mut self, mut found: Evidence) {
-        let has_error = matches!(found.cut, Some(StopReason::RuntimeError { .. }));
-        let Some(best) = self.best.as_mut().filter(|_| found.outcome.holds() && !has_error) else {
+    /// Adds the result for a relaxed program, provided that it shows confluence.
+    pub fn add_relaxed(&mut self, mut relaxed: Evidence) {
+        if !relaxed.outcome.holds() || relaxed.has_runtime_error() {
             return;
-        };
-        for status in found.properties.iter_mut().filter(|status| status.fails()) {
-            *status = Status::Open;
         }
-        // The answer is now about the other search.
+        let Some(best) = &mut self.best else { return };
+
+        // Its counterexamples may be spurious.
+        for status in &mut relaxed.properties {
+            if status.fails() {
+                *status = Status::Open;
+            }
+        }
+
+        // The answer now rests on the relaxed search, so it reports the size and limits of that.
         best.cut = None;
         best.statistics =
             SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
-        best.merge(found);
+        best.merge(relaxed);
         self.is_finished = !best.has_open_property();
     }
-}
-
-/// The maximum size of the search for shorter violations, as a multiple of the size of the reduced
-/// system.
-const WHOLE_TO_REDUCED: usize = 8;
-
-/// The search for shorter violations may always have this many states.
-const SHORTENING_STATES: usize = 1 << 12;
-
-/// Replaces violating runs by shorter ones. A reduction may leave out the shortest run to a
-/// violation. So this searches the whole system, up to a limit that depends on the size of the
-/// reduced system if that is complete.
-pub fn shorten_violations(task: &Task<'_>, mut known: Evidence) -> Evidence {
-    let budget = &task.budget;
-    let mut goals = task.program.properties.iter().zip(&known.properties);
-    if !goals.any(|(property, status)| status.fails() && !property.kind.is_eventual()) {
-        return known;
-    }
-    let reduced = if known.cut.is_none() { known.statistics.states } else { 0 };
-    let states = (WHOLE_TO_REDUCED * reduced).max(SHORTENING_STATES);
-    let short = Budget {
-        max_states: states.min(budget.max_states),
-        max_transitions: (WHOLE_TO_REDUCED * states).min(budget.max_transitions),
-        ..budget.half()
-    };
-    let counting = Counting { cap: 1, ..Counting::default() };
-    let mut system = Asynchronous::new(task.program, &short, &counting);
-    let is_single = known.properties.iter().filter(|status| !status.holds()).count() == 1;
-    let mut search = ReferenceSearch::new(&mut system, short, None);
-    while !(is_single && search.progress().violates_invariant) && search.step(&mut system) {}
-    let found = search.finish(&system);
-    let mut judge = Judge { task, budget, system, found, statistics: known.statistics };
-    let exact = judge.exact_part();
-    // Properties with `finally` stay as they are, because this search does not look for fair runs.
-    for (status, shorter) in known.properties.iter_mut().zip(judge.nevers(exact.as_ref(), false)) {
-        if status.fails() && shorter.fails() {
-            *status = shorter;
-        }
-    }
-    known
 }

@@ -1,18 +1,27 @@
-//! Turns the result of the search for violations of `never` ([`explorer::safety`]) into evidence.
+//! Starts the safety search ([`explorer::safety`]), and turns its result into evidence.
 
 use crate::knowledge::{Evidence, Status, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use explorer::driver::{End, Search as _};
+use explorer::driver::{Driver, End, Search as _, Storage};
 use explorer::safety::TableSearch;
 use search::system::Stop;
 use semantics::budget::{Bound, Budget};
 use semantics::simulate::{Impossible, Simulation};
 use semantics::violation::violating_part;
+use std::collections::VecDeque;
 
-/// Returns what a search has found, or `None` if one of its runs is no run of the program.
+/// Starts the search for a task, which must be [about safety](Task::is_about_safety).
+pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<TableSearch<'d>> {
+    let search =
+        TableSearch::new(task.program, &task.budget.search_share(), task.options.reductions);
+    let checkpoint_identity = (task.program, task.options);
+    Driver::new(search, &checkpoint_identity, storage)
+}
+
+/// Returns what a search has found, or `None` if one of its counterexamples is spurious.
 pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Option<Evidence> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
@@ -22,72 +31,88 @@ pub fn evidence(task: &Task<'_>, mut search: TableSearch<'_>, end: End) -> Optio
         search.searches,
         search.savings(),
     );
-    let mut known = Evidence { statistics, ..Evidence::open(program) };
-    known.cut = StopReason::of_end(end);
-    for goal in (0..program.properties.len()).map(Some).chain([None]) {
-        let found = search.run_to(goal, budget).map_err(bound_of).and_then(|run| match run {
-            Some(run) if program.has(Feature::Fifo) => {
-                with_dead_messages(program, run, budget).map(Some)
-            }
-            run => Ok(run),
-        });
-        match (found, goal) {
-            (Err(bound), _) => known.stop_at(bound),
-            (Ok(None), Some(index)) if end == End::Complete => {
-                known.properties[index] = Status::EXPLORED
-            }
-            (Ok(None), _) => {}
-            (Ok(Some(run)), Some(index)) if !program.has(Feature::Fifo) => {
-                known.properties[index] = Status::Fails(run)
-            }
-            (Ok(Some(run)), Some(index)) => {
-                match violating_part(program, &run, &program.properties[index], budget) {
-                    Err(step) => known.stop(StopReason::of_replay(&run, &step)?),
-                    Ok(part) => known.properties[index] = Status::Fails(part?),
+    let mut evidence =
+        Evidence { statistics, cut: StopReason::from_end(end), ..Evidence::open(program) };
+
+    for (index, property) in program.properties.iter().enumerate() {
+        match find_run(&mut search, Some(index), program, budget) {
+            // Only with ordered channels can a run be spurious, so only then is it tested here.
+            Ok(Some(run)) if program.has(Feature::Fifo) => {
+                match violating_part(program, &run, property, budget) {
+                    Ok(Some(prefix)) => evidence.properties[index] = Status::Fails(prefix),
+                    Ok(None) => return None,
+                    Err(step) => evidence.record_stop(StopReason::from_replay(&run, &step)?),
                 }
             }
-            (Ok(Some(run)), None) => known.cut = Some(StopReason::of_failing(program, &run)?),
+            Ok(Some(run)) => evidence.properties[index] = Status::Fails(run),
+            Ok(None) if end == End::Complete => evidence.properties[index] = Status::EXPLORED,
+            Ok(None) => {}
+            Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
         }
     }
-    if known.is_too_large() && !known.has_violation() {
-        known.profile = search.profile().map(Box::new);
+
+    let run_to_error = find_run(&mut search, None, program, budget);
+    match run_to_error {
+        Ok(Some(run)) => evidence.cut = Some(StopReason::from_failing_run(program, &run)?),
+        Ok(None) => {}
+        Err(bound) => evidence.record_stop(StopReason::Bound(bound)),
     }
-    Some(known)
+
+    if evidence.is_too_large() && !evidence.has_violation() {
+        evidence.profile = search.profile().map(Box::new);
+    }
+    Some(evidence)
 }
 
-/// Adds a step for each message that holds up one which the run delivers.
-fn with_dead_messages(
+/// Returns a run that violates the property with this index, if the search has found one. Without a
+/// `property`, returns a run to a runtime error.
+fn find_run(
+    search: &mut TableSearch<'_>,
+    property: Option<usize>,
+    program: &Program,
+    budget: &Budget,
+) -> Result<Option<Schedule>, Bound> {
+    match search.run_to(property, budget) {
+        Ok(Some(run)) if program.has(Feature::Fifo) => {
+            deliver_dead_messages(program, run, budget).map(Some)
+        }
+        Ok(run) => Ok(run),
+        Err(Stop::Bound(bound)) => Err(bound),
+        Err(Stop::RuntimeError { .. }) => {
+            panic!("internal error: a step of the tables fails when it is taken again")
+        }
+    }
+}
+
+/// Adds the deliveries that a run lacks on ordered channels.
+///
+/// The search drops *dead* messages, which can no longer have an effect. A real run must still
+/// deliver such a message before any later one on the same channel.
+fn deliver_dead_messages(
     program: &Program,
     run: Schedule,
     budget: &Budget,
 ) -> Result<Schedule, Bound> {
     let mut simulation = Simulation::new(program, budget);
     let mut stem = Vec::new();
-    let mut open: Vec<ScheduledStep> = run.stem.into_iter().rev().collect();
-    while let Some(step) = open.pop() {
+    let mut remaining = VecDeque::from(run.stem);
+    while let Some(step) = remaining.pop_front() {
         budget.check()?;
         match simulation.deliver(&step) {
-            Err(Impossible::OutOfOrder { earlier, from, .. }) => {
-                let dead = ScheduledStep::of(
-                    step.node,
-                    [Delivered { fact: earlier, from: Some(from), copies: 1 }],
-                );
-                open.extend([step, dead]);
-            }
             Ok(_) => stem.push(step),
-            // The replay reports this.
+            Err(Impossible::OutOfOrder { earlier, from, .. }) => {
+                // Deliver the earlier message first, and then try this step again.
+                let dead_message = Delivered { fact: earlier, from: Some(from), copies: 1 };
+                let delivery = ScheduledStep::of(step.node, [dead_message]);
+                remaining.push_front(step);
+                remaining.push_front(delivery);
+            }
             Err(_) => {
+                // The replay will report why this step fails.
                 stem.push(step);
                 break;
             }
         }
     }
     Ok(Schedule { stem, cycle: Vec::new() })
-}
-
-fn bound_of(stop: Stop) -> Bound {
-    let Stop::Bound(bound) = stop else {
-        panic!("internal error: a step of the tables fails when it is taken again")
-    };
-    bound
 }

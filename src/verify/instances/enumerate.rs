@@ -1,8 +1,14 @@
 //! Enumerates sets of facts, smaller sets first. Of all sets that differ only in names, it returns
 //! one.
 //!
-//! Facts are numbered, and a set is the sorted list of its numbers. A group of permutations maps
-//! each set to its images. The lexicographically least image represents all of them.
+//! This is orderly generation (Read, *Every one a winner*, Annals of Discrete Mathematics, 1978,
+//! <https://doi.org/10.1016/S0167-5060(08)70325-X>). Facts are numbered, and a set is the sorted
+//! list of its numbers. A group of permutations maps each set to its images, and the
+//! lexicographically least image is the *representative* of all of them.
+//!
+//! **Example.** Number `p(#a)`, `q(#a)`, `p(#b)` and `q(#b)` from 0 to 3. Swapping the two nodes
+//! exchanges 0 with 2 and 1 with 3, so the representatives with one fact are {0} and {1}. Extending
+//! them gives {0, 1}, {0, 2}, {0, 3} and {1, 3}, but not {1, 2}, whose image {0, 3} is less.
 //!
 //! **Each representative extends a smaller one.** Remove the greatest number from a representative
 //! S. The rest, R, is also a representative. Otherwise, some permutation maps R to a smaller list.
@@ -12,81 +18,79 @@
 //! So each representative with k + 1 facts consists of a representative with k facts and a greater
 //! number. No other sets are examined.
 
-/// Returns the representatives with one fact more than those in `level`. `images` are permutations
-/// of `0..facts`. They must be closed under composition.
+/// The numbers of some facts, in ascending order.
+pub type FactSet = Vec<u32>;
+
+/// A permutation of the facts, which has the number of the image of each.
+pub type Symmetry = Vec<u32>;
+
+/// Returns the representatives with one fact more than those in `level`. The `symmetries` permute
+/// `0..fact_count`, and must be closed under composition.
 pub fn next_level(
-    level: &[Vec<u32>],
-    facts: u32,
-    images: &[Vec<u32>],
-) -> impl Iterator<Item = Vec<u32>> {
-    level.iter().flat_map(move |set| {
-        let least = set.last().map_or(0, |&last| last + 1);
-        (least..facts).filter_map(move |fact| {
-            let mut larger = set.clone();
-            larger.push(fact);
-            is_least(&larger, images).then_some(larger)
-        })
-    })
+    level: &[FactSet],
+    fact_count: u32,
+    symmetries: &[Symmetry],
+) -> impl Iterator<Item = FactSet> {
+    let candidates = level.iter().flat_map(move |set| extensions(set, fact_count));
+    candidates.filter(|set| is_representative(set, symmetries))
 }
 
-/// Whether no permutation maps the set to a smaller one.
-pub fn is_least(set: &[u32], images: &[Vec<u32>]) -> bool {
+/// Iterates over the sets that result from adding one fact that is greater than all in `set`.
+fn extensions(set: &[u32], fact_count: u32) -> impl Iterator<Item = FactSet> {
+    let first_new = set.last().map_or(0, |&last| last + 1);
+    (first_new..fact_count).map(move |fact| [set, &[fact]].concat())
+}
+
+/// Returns whether no symmetry maps the set to a lexicographically smaller one.
+fn is_representative(set: &[u32], symmetries: &[Symmetry]) -> bool {
     let mut image = Vec::with_capacity(set.len());
-    images.iter().all(|permutation| {
+    for symmetry in symmetries {
         image.clear();
-        image.extend(set.iter().map(|&fact| permutation[fact as usize]));
+        image.extend(set.iter().map(|&fact| symmetry[fact as usize]));
         image.sort_unstable();
-        image.as_slice() >= set
-    })
-}
-
-/// Returns all permutations of `0..n`, as lists of images.
-pub fn permutations(n: usize) -> Vec<Vec<usize>> {
-    let mut all = vec![Vec::new()];
-    for _ in 0..n {
-        all = (all.iter())
-            .flat_map(|start: &Vec<usize>| {
-                let free = (0..n).filter(|i| !start.contains(i));
-                free.map(|i| start.iter().copied().chain([i]).collect::<Vec<_>>())
-                    .collect::<Vec<_>>()
-            })
-            .collect();
+        if image.as_slice() < set {
+            return false;
+        }
     }
-    all
+    true
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use itertools::Itertools;
     use std::collections::BTreeSet;
 
-    /// Compares the representatives to all sets and all their images: each class has exactly one.
+    const VALUES: u32 = 3;
+
+    /// The facts are the pairs of values, and (a, b) has the number `a * VALUES + b`.
+    const FACTS: u32 = VALUES * VALUES;
+
+    /// Returns how a permutation of the values moves the facts.
+    fn symmetry(values: Vec<u32>) -> Symmetry {
+        values.iter().cartesian_product(&values).map(|(a, b)| a * VALUES + b).collect()
+    }
+
+    /// Returns all images of a set.
+    fn orbit(set: &[u32], symmetries: &[Symmetry]) -> BTreeSet<FactSet> {
+        let image = |symmetry: &Symmetry| {
+            set.iter().map(|&fact| symmetry[fact as usize]).sorted().collect()
+        };
+        symmetries.iter().map(image).collect()
+    }
+
     #[test]
-    fn each_class_has_one_representative() {
-        // The facts are pairs (a, b) of three values, and all permutations of the values are
-        // allowed.
-        let images: Vec<Vec<u32>> = (permutations(3).iter())
-            .map(|p| (0..9).map(|pair| (p[pair / 3] * 3 + p[pair % 3]) as u32).collect())
-            .collect();
-        let mut level = vec![Vec::new()];
-        for size in 0..=4_usize {
-            let mut classes: BTreeSet<BTreeSet<Vec<u32>>> = BTreeSet::new();
-            for bits in 0_u32..1 << 9 {
-                if bits.count_ones() as usize == size {
-                    let set: Vec<u32> = (0..9).filter(|i| bits >> i & 1 == 1).collect();
-                    let orbit = images.iter().map(|image| {
-                        let mut moved: Vec<u32> = set.iter().map(|&i| image[i as usize]).collect();
-                        moved.sort_unstable();
-                        moved
-                    });
-                    classes.insert(orbit.collect());
-                }
+    fn each_orbit_has_one_representative() {
+        let symmetries: Vec<_> = (0..VALUES).permutations(VALUES as usize).map(symmetry).collect();
+        let mut level = vec![FactSet::new()];
+        for size in 0..=4 {
+            let sets = (0..FACTS).combinations(size);
+            let orbits: BTreeSet<_> = sets.map(|set| orbit(&set, &symmetries)).collect();
+            assert_eq!(level.len(), orbits.len(), "{size} facts");
+            for orbit in &orbits {
+                assert_eq!(level.iter().filter(|set| orbit.contains(*set)).count(), 1, "{orbit:?}");
             }
-            assert_eq!(level.len(), classes.len(), "{size} facts");
-            for class in &classes {
-                assert_eq!(level.iter().filter(|set| class.contains(*set)).count(), 1, "{class:?}");
-            }
-            level = next_level(&level, 9, &images).collect();
+            level = next_level(&level, FACTS, &symmetries).collect();
         }
     }
 }

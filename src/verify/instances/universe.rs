@@ -1,21 +1,25 @@
-//! Lists the possible facts of small instances, for each number of nodes.
+//! Lists the possible facts of small instances. Those for one network are its *universe*.
 //!
 //! Relations that nothing reads stay empty, because nothing depends on them. If rules use the
 //! values of a column as locations, the column contains nodes. Otherwise, it contains the constants
 //! that rules name there, and as many other values as the bounds allow. These are new symbols, or
 //! 1, 2, … if rules compute with them.
 
-use crate::instances::columns::{Class, Columns};
-use crate::instances::enumerate::permutations;
+use crate::instances::columns::{ColumnSorts, Sort, SortId};
+use crate::instances::enumerate::Symmetry;
 use crate::instances::{Bounds, NotSearched};
 use dedalus::lattice::Lattice;
-use dedalus::program::{Constant, Kind, Premise, Program, Relation, RelationId, Spelling};
+use dedalus::program::{Constant, Kind, Premise, Program, RelationId, Spelling};
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
-/// The maximum number of permutations under which instances are compared. If a class of values
+/// The maximum number of permutations under which instances are compared, which is 7!. If a sort
 /// would exceed it, its values are not exchanged.
 const MAX_PERMUTATIONS: usize = 5040;
+
+/// More values than this have too many permutations all by themselves.
+const MAX_SYMMETRIC_VALUES: usize = 7;
+
 /// The maximum number of possible facts, because sets of them are enumerated.
 const MAX_FACTS: usize = 1 << 16;
 
@@ -24,257 +28,304 @@ pub struct Universe {
     /// The declaration of the network, such as `nodes a, b;`.
     network: String,
     /// The text of each fact.
-    pub facts: Vec<String>,
-    /// The permutations of the facts that renamings cause.
-    pub images: Vec<Vec<u32>>,
-    /// The sets of facts that were enumerated last.
-    pub level: Vec<Vec<u32>>,
+    facts: Vec<String>,
+    /// The permutations of the facts that result from renaming nodes and values.
+    pub symmetries: Vec<Symmetry>,
 }
 
 impl Universe {
+    pub fn fact_count(&self) -> u32 {
+        self.facts.len() as u32
+    }
+
     /// Returns the text of the instance with a set of facts.
-    pub fn text(&self, set: &[u32]) -> String {
-        let mut text = self.network.clone();
-        for &fact in set {
-            text.push(' ');
-            text.push_str(&self.facts[fact as usize]);
-        }
-        text
+    pub fn instance_text(&self, set: &[u32]) -> String {
+        let facts = set.iter().map(|&fact| &self.facts[fact as usize]);
+        std::iter::once(&self.network).chain(facts).join(" ")
     }
 }
 
-/// The values of one class. The values that can be exchanged come last.
-#[derive(Debug, Clone)]
-struct Values {
-    names: Vec<String>,
-    /// The index of the first value that can be exchanged.
-    alike: usize,
-}
-
-/// A fact as numbers: node, relation, values and local step. The step is 0 if the fact is true in
-/// every step.
-type Numbers = (usize, usize, Vec<usize>, usize);
-
-/// A relation that gets facts as input.
-struct Given<'a> {
-    name: &'a str,
-    arity: usize,
-    /// The steps that its facts can have, as in [`Numbers`].
-    steps: RangeInclusive<usize>,
-    id: RelationId,
-}
-
-/// Returns the possible facts for each number of nodes. Every network has the nodes in `named`.
+/// Returns a universe for each number of nodes. Every network has the `required_nodes`.
 ///
 /// # Errors
 /// Returns an error if small instances cannot be searched.
 pub fn universes(
     program: &Program,
-    named: &BTreeSet<String>,
+    required_nodes: &BTreeSet<String>,
     bounds: Bounds,
 ) -> Result<Vec<Universe>, NotSearched> {
     if !program.observers.is_empty() || !program.synchronous.is_empty() {
         return Err(NotSearched::Observers);
     }
-    if named.len() > bounds.nodes {
+    if required_nodes.len() > bounds.nodes {
         return Err(NotSearched::Nodes);
     }
-    let columns = Columns::of(program);
-    let mut given: Vec<Given<'_>> = Vec::new();
-    for (id, relation) in inputs(program) {
-        let steps = match relation.kind {
-            Kind::Event if program.premises.lasting.contains(&id) => 0..=bounds.steps,
-            Kind::Event => 1..=bounds.steps,
-            // Without `@1`, its persistence rule would make it a derived relation.
-            _ if relation.normalised => 1..=1,
-            _ => 0..=0,
-        };
-        given.push(Given { name: &relation.name, arity: relation.arity, steps, id });
+
+    let sorts = ColumnSorts::infer(program);
+    let inputs = input_relations(program, &sorts, bounds)?;
+    let mut taken_names = required_nodes.clone();
+    taken_names.extend(sorts.constants().map(Constant::to_string));
+    taken_names.extend(program.constant_names.iter().cloned());
+
+    let mut domains = BTreeMap::new();
+    for &sort in inputs.iter().flat_map(|input| &input.columns) {
+        domains.insert(sort, Domain::of_values(sorts.get(sort), bounds.values, &taken_names));
     }
-    let is_plain = |relation: &Given<'_>| {
-        let lattice = &program.relation(relation.id).lattice;
-        lattice.as_ref().is_none_or(|lattice| matches!(lattice, Lattice::Max | Lattice::Min))
-            && (0..relation.arity).all(|column| columns.is_plain(relation.id, column))
-    };
-    if !given.iter().all(is_plain) {
-        return Err(NotSearched::Compound);
+
+    let location = sorts.of_locations();
+    let mut builder = UniverseBuilder { spelling: program.spelling, inputs, location, domains };
+    let mut universes = Vec::new();
+    for count in required_nodes.len().max(1)..=bounds.nodes {
+        // The columns that have the sort of locations hold nodes, instead of the values above.
+        let nodes = Domain::of_nodes(sorts.get(location), required_nodes, count, &taken_names);
+        builder.domains.insert(location, nodes);
+        universes.push(builder.build()?);
     }
-    let mark = if program.spelling == Spelling::Hash { "#" } else { "" };
-    (named.len().max(1)..=bounds.nodes)
-        .map(|nodes| {
-            universe(&columns, &given, named, &program.constant_names, bounds, nodes, mark)
-        })
-        .collect()
+    Ok(universes)
+}
+
+/// When an input fact holds.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Timing {
+    Always,
+    AtStep(usize),
+}
+
+/// A relation of which small instances have facts.
+struct InputRelation<'p> {
+    name: &'p str,
+    columns: Vec<SortId>,
+    /// The timings that its facts can have.
+    timings: Vec<Timing>,
+}
+
+/// Returns the input relations that something reads, or an error if one needs compound values.
+fn input_relations<'p>(
+    program: &'p Program,
+    sorts: &ColumnSorts,
+    bounds: Bounds,
+) -> Result<Vec<InputRelation<'p>>, NotSearched> {
+    let mut inputs = Vec::new();
+    for (id, relation) in (0..).map(RelationId).zip(&program.relations) {
+        let is_built_in = relation.builtin || program.is_built_in(id);
+        if !relation.is_edb() || is_built_in || !is_read(program, id) {
+            continue;
+        }
+
+        let columns: Vec<_> =
+            (0..relation.arity).map(|column| sorts.of_column(id, column)).collect();
+        let has_plain_lattice =
+            matches!(relation.lattice, None | Some(Lattice::Max | Lattice::Min));
+        if !has_plain_lattice || columns.iter().any(|&sort| sorts.get(sort).is_compound()) {
+            return Err(NotSearched::Compound);
+        }
+
+        let timings = possible_timings(program, id, bounds);
+        inputs.push(InputRelation { name: &relation.name, columns, timings });
+    }
+    Ok(inputs)
 }
 
 /// Returns whether a rule or a property reads a relation, or an assumption may need facts of it.
-fn reads(program: &Program, id: RelationId) -> bool {
-    let is_assumed = program.premises.assumptions.iter().any(|(premise, _)| match premise {
+fn is_read(program: &Program, id: RelationId) -> bool {
+    let may_be_required = program.premises.assumptions.iter().any(|(premise, _)| match premise {
+        // Only a negated atom can make `assume never` demand a fact.
         Premise::Never(rule) => rule.negative.iter().any(|atom| atom.relation == id),
         Premise::Ring(_) | Premise::Shared(_) | Premise::Once(_) | Premise::Node(_) => false,
     });
-    is_assumed
+    may_be_required
         || program.properties.iter().any(|property| property.relation == id)
         || program.rules.iter().any(|rule| rule.reads().any(|read| read == id))
 }
 
-fn universe(
-    columns: &Columns,
-    given: &[Given<'_>],
-    named: &BTreeSet<String>,
-    reserved: &[String],
-    bounds: Bounds,
-    nodes: usize,
-    mark: &str,
-) -> Result<Universe, NotSearched> {
-    let known: BTreeSet<String> = columns
-        .constants()
-        .map(Constant::to_string)
-        .chain(named.iter().chain(reserved).cloned())
-        .collect();
-    let fresh = |letter: char, count: usize| -> Vec<String> {
-        (1..)
-            .map(|i| format!("{letter}{i}"))
-            .filter(|name| !known.contains(name))
-            .take(count)
-            .collect()
-    };
-    let (location, class) = columns.location();
-    let mut names: Vec<String> = named.iter().cloned().collect();
-    names.extend(fresh('n', nodes - named.len()));
-    let alike = if class.ordered { names.len() } else { named.len() };
-    let mut values: BTreeMap<usize, Values> = BTreeMap::new();
-    values.insert(location, Values { names, alike });
-    let class_of = |relation: usize, column: usize| -> (usize, &Class) {
-        columns.class(given[relation].id, column)
-    };
-    for (index, relation) in given.iter().enumerate() {
-        for column in 0..relation.arity {
-            let (number, class) = class_of(index, column);
-            values.entry(number).or_insert_with(|| {
-                let names = values_of(class, fresh('v', bounds.values));
-                let alike = if class.ordered { names.len() } else { class.constants.len() };
-                Values { names, alike }
-            });
-        }
+fn possible_timings(program: &Program, id: RelationId, bounds: Bounds) -> Vec<Timing> {
+    let relation = program.relation(id);
+    let steps = (1..=bounds.steps).map(Timing::AtStep);
+    let also_has_static_facts = program.premises.lasting.contains(&id);
+    match relation.kind {
+        Kind::Event if also_has_static_facts => steps.chain([Timing::Always]).collect(),
+        Kind::Event => steps.collect(),
+        // It has a persistence rule, and counts as an input only if all its facts have `@1`.
+        _ if relation.normalised => vec![Timing::AtStep(1)],
+        _ => vec![Timing::Always],
     }
-    let size = |relation, column| values[&class_of(relation, column).0].names.len();
-    let facts = possible_facts(given, nodes, size)?;
-    let images = images(&facts, &values, location, |relation, column| class_of(relation, column).0);
-    let network = format!("nodes {};", values[&location].names.join(", "));
-    let shown = facts.iter().map(|(node, relation, tuple, step)| {
-        let mut text =
-            format!("{}({mark}{}", given[*relation].name, values[&location].names[*node]);
-        for (column, &value) in tuple.iter().enumerate() {
-            text.push_str(", ");
-            text.push_str(&values[&class_of(*relation, column).0].names[value]);
+}
+
+/// The values of one sort.
+struct Domain {
+    names: Vec<String>,
+    /// How many of the first values are fixed. The others are interchangeable.
+    fixed_count: usize,
+}
+
+impl Domain {
+    /// Puts `fresh` values after those that the program names.
+    fn new(sort: &Sort, mut names: Vec<String>, fresh: Vec<String>) -> Self {
+        let named_count = names.len();
+        names.extend(fresh);
+        let fixed_count = if sort.is_ordered { names.len() } else { named_count };
+        Domain { names, fixed_count }
+    }
+
+    /// Returns `count` nodes: the required ones, and then `n1`, `n2`, ….
+    fn of_nodes(
+        sort: &Sort,
+        required: &BTreeSet<String>,
+        count: usize,
+        taken_names: &BTreeSet<String>,
+    ) -> Self {
+        let fresh = fresh_symbols('n', count - required.len(), taken_names);
+        Domain::new(sort, required.iter().cloned().collect(), fresh)
+    }
+
+    /// Returns the constants of a sort, and `fresh_count` further values.
+    fn of_values(sort: &Sort, fresh_count: usize, taken_names: &BTreeSet<String>) -> Self {
+        let fresh = if sort.is_integer {
+            let unused = (1..).filter(|&number| !sort.constants.contains(&Constant::Int(number)));
+            unused.take(fresh_count).map(|number| number.to_string()).collect()
+        } else {
+            fresh_symbols('v', fresh_count, taken_names)
+        };
+        Domain::new(sort, sort.constants.iter().map(Constant::to_string).collect(), fresh)
+    }
+
+    /// Returns all permutations of the indices that move only interchangeable values. Returns
+    /// `None` if there is nothing to exchange, or too much.
+    fn permutations(&self) -> Option<Vec<Vec<usize>>> {
+        let interchangeable = self.fixed_count..self.names.len();
+        let count = interchangeable.len();
+        if !(2..=MAX_SYMMETRIC_VALUES).contains(&count) {
+            return None;
         }
-        text + &if *step == 0 { ");".to_string() } else { format!(")@{step};") }
-    });
-    Ok(Universe { network, facts: shown.collect(), images, level: Vec::new() })
+        let after_fixed = |moved| (0..self.fixed_count).chain(moved).collect();
+        Some(interchangeable.permutations(count).map(after_fixed).collect())
+    }
 }
 
-/// Returns the constants of a class, followed by some new symbols, or by as many new integers if
-/// rules compute with it.
-fn values_of(class: &Class, symbols: Vec<String>) -> Vec<String> {
-    let integers = (1..).filter(|&i| !class.constants.contains(&Constant::Int(i)));
-    let new = if class.integer {
-        integers.take(symbols.len()).map(|i| i.to_string()).collect()
-    } else {
-        symbols
-    };
-    class.constants.iter().map(Constant::to_string).chain(new).collect()
+fn fresh_symbols(prefix: char, count: usize, taken_names: &BTreeSet<String>) -> Vec<String> {
+    let candidates = (1..).map(|number| format!("{prefix}{number}"));
+    candidates.filter(|name| !taken_names.contains(name)).take(count).collect()
 }
 
-/// Iterates over the relations of which small instances have facts.
-fn inputs(program: &Program) -> impl Iterator<Item = (RelationId, &Relation)> {
-    let all = (0..).map(RelationId).zip(&program.relations);
-    all.filter(|&(id, relation)| {
-        relation.is_edb() && !relation.builtin && !program.is_built_in(id) && reads(program, id)
-    })
+/// A fact of a universe. Its node and its values are indices into their [`Domain`]s.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PossibleFact {
+    node: usize,
+    /// An index into [`UniverseBuilder::inputs`].
+    relation: usize,
+    values: Vec<usize>,
+    timing: Timing,
 }
 
-/// Returns all facts of the given relations, sorted. `size` gives the number of values for a
-/// relation and a column.
-fn possible_facts(
-    given: &[Given<'_>],
-    nodes: usize,
-    size: impl Fn(usize, usize) -> usize,
-) -> Result<Vec<Numbers>, NotSearched> {
-    let mut facts: Vec<Numbers> = Vec::new();
-    for node in 0..nodes {
-        for (index, relation) in given.iter().enumerate() {
-            let mut tuples = vec![Vec::new()];
-            for column in 0..relation.arity {
-                let count = size(index, column);
-                if tuples.len() * count > MAX_FACTS {
+/// A permutation of the values for some of the sorts. The values of the others stay as they are.
+type Renaming = BTreeMap<SortId, Vec<usize>>;
+
+struct UniverseBuilder<'p> {
+    spelling: Spelling,
+    inputs: Vec<InputRelation<'p>>,
+    /// The sort of locations, whose domain is the network.
+    location: SortId,
+    domains: BTreeMap<SortId, Domain>,
+}
+
+impl UniverseBuilder<'_> {
+    fn build(&self) -> Result<Universe, NotSearched> {
+        let facts = self.possible_facts()?;
+        let renamings = self.renamings();
+        Ok(Universe {
+            network: format!("nodes {};", self.names(self.location).join(", ")),
+            facts: facts.iter().map(|fact| self.fact_text(fact)).collect(),
+            symmetries: renamings.iter().map(|renaming| self.symmetry(&facts, renaming)).collect(),
+        })
+    }
+
+    fn names(&self, sort: SortId) -> &[String] {
+        &self.domains[&sort].names
+    }
+
+    /// Returns all facts of the input relations, sorted.
+    fn possible_facts(&self) -> Result<Vec<PossibleFact>, NotSearched> {
+        let mut facts = Vec::new();
+        for node in 0..self.names(self.location).len() {
+            for (relation, input) in self.inputs.iter().enumerate() {
+                for values in self.possible_rows(input)? {
+                    for &timing in &input.timings {
+                        facts.push(PossibleFact { node, relation, values: values.clone(), timing });
+                    }
+                }
+                if facts.len() > MAX_FACTS {
                     return Err(NotSearched::Facts);
                 }
-                tuples = (tuples.iter())
-                    .flat_map(|tuple: &Vec<usize>| {
-                        (0..count).map(|value| [tuple.as_slice(), &[value]].concat())
-                    })
-                    .collect();
             }
-            let steps = relation.steps.clone();
-            facts.extend(steps.flat_map(|step| {
-                tuples.iter().map(move |tuple| (node, index, tuple.clone(), step))
-            }));
-            if facts.len() > MAX_FACTS {
+        }
+        facts.sort();
+        Ok(facts)
+    }
+
+    /// Returns all combinations of values for the columns of a relation.
+    fn possible_rows(&self, input: &InputRelation<'_>) -> Result<Vec<Vec<usize>>, NotSearched> {
+        let mut rows = vec![Vec::new()];
+        for &sort in &input.columns {
+            let value_count = self.names(sort).len();
+            if rows.len() * value_count > MAX_FACTS {
                 return Err(NotSearched::Facts);
             }
+            let extensions = rows.iter().cartesian_product(0..value_count);
+            rows = extensions.map(|(row, value)| [row.as_slice(), &[value]].concat()).collect();
         }
+        Ok(rows)
     }
-    facts.sort();
-    Ok(facts)
-}
 
-/// Returns the permutations of the facts that result from exchanging values. They are a group,
-/// because each class contributes all its permutations or none.
-fn images(
-    facts: &[Numbers],
-    values: &BTreeMap<usize, Values>,
-    location: usize,
-    class: impl Fn(usize, usize) -> usize,
-) -> Vec<Vec<u32>> {
-    let mut group: Vec<BTreeMap<usize, Vec<usize>>> = vec![BTreeMap::new()];
-    for (&number, Values { names, alike }) in values {
-        let free = names.len() - alike;
-        // More than seven values have more permutations than the maximum.
-        let all = if free > 7 { Vec::new() } else { permutations(free) };
-        if free < 2 || all.is_empty() || group.len() * all.len() > MAX_PERMUTATIONS {
-            continue;
+    fn fact_text(&self, fact: &PossibleFact) -> String {
+        let InputRelation { name, columns, .. } = &self.inputs[fact.relation];
+        let hash = if self.spelling == Spelling::Hash { "#" } else { "" };
+        let node = &self.names(self.location)[fact.node];
+        let values =
+            columns.iter().zip(&fact.values).map(|(&sort, &value)| &self.names(sort)[value]);
+        let arguments = std::iter::once(node).chain(values).join(", ");
+        match fact.timing {
+            Timing::Always => format!("{name}({hash}{arguments});"),
+            Timing::AtStep(step) => format!("{name}({hash}{arguments})@{step};"),
         }
-        let whole = |moved: &[usize]| {
-            (0..*alike).chain(moved.iter().map(|i| alike + i)).collect::<Vec<_>>()
-        };
-        group = (group.iter())
-            .flat_map(|known| {
-                all.iter().map(|moved| {
-                    let mut more = known.clone();
-                    more.insert(number, whole(moved));
-                    more
-                })
-            })
-            .collect();
     }
-    let apply = |permutation: &BTreeMap<usize, Vec<usize>>, number: usize, value: usize| {
-        permutation.get(&number).map_or(value, |moved| moved[value])
-    };
-    (group.iter())
-        .map(|permutation| {
-            let moved = |(node, relation, tuple, step): &Numbers| -> u32 {
-                let tuple = tuple.iter().enumerate();
-                let tuple = tuple
-                    .map(|(column, &value)| apply(permutation, class(*relation, column), value))
-                    .collect();
-                let image = (apply(permutation, location, *node), *relation, tuple, *step);
-                facts
-                    .binary_search(&image)
-                    .expect("internal error: a renaming that leaves the universe")
-                    as u32
-            };
-            facts.iter().map(moved).collect()
-        })
-        .collect()
+
+    /// Returns the renamings under which instances are compared. They form a group, because each
+    /// sort contributes all its permutations or none.
+    fn renamings(&self) -> Vec<Renaming> {
+        let mut group = vec![Renaming::new()];
+        for (&sort, domain) in &self.domains {
+            let Some(permutations) = domain.permutations() else { continue };
+            if group.len() * permutations.len() > MAX_PERMUTATIONS {
+                continue;
+            }
+
+            let mut product = Vec::new();
+            for (mut renaming, permutation) in group.into_iter().cartesian_product(&permutations) {
+                renaming.insert(sort, permutation.clone());
+                product.push(renaming);
+            }
+            group = product;
+        }
+        group
+    }
+
+    /// Returns how a renaming permutes the sorted `facts`.
+    fn symmetry(&self, facts: &[PossibleFact], renaming: &Renaming) -> Symmetry {
+        let rename = |sort: SortId, value: usize| match renaming.get(&sort) {
+            Some(permutation) => permutation[value],
+            None => value,
+        };
+
+        let mut symmetry = Symmetry::with_capacity(facts.len());
+        for fact in facts {
+            let columns = self.inputs[fact.relation].columns.iter().zip(&fact.values);
+            let values = columns.map(|(&sort, &value)| rename(sort, value)).collect();
+            let image = PossibleFact { node: rename(self.location, fact.node), values, ..*fact };
+            let number = facts
+                .binary_search(&image)
+                .expect("internal error: a renaming that leaves the universe");
+            symmetry.push(number as u32);
+        }
+        symmetry
+    }
 }

@@ -1,16 +1,15 @@
 //! Looks for a counterexample in other instances: in tiny and random ones that satisfy the
 //! assumptions ([`Generator`]), and in all small ones.
 //!
-//! The instance is read again from its text, and decided like any other. So the generator cannot
-//! cause a wrong verdict.
+//! An instance that refutes a goal is read again from its text, and decided like any other, so a
+//! bug in the generator cannot cause a wrong verdict.
 
-use super::run_axioms::unproved_goals;
-use crate::answer::Verdict;
-use crate::elsewhere::{Bounds, Counterexample, OtherInstances};
-use crate::family::{Family, OPEN};
+use crate::elsewhere::{Bounds, OtherInstances, RandomCounterexample};
+use crate::family::{Family, SIMULATION_WORK};
 use crate::instances::search_briefly;
-use crate::plan::{Found, Job, Kind, Method, Plan, Report, Request, Resources};
-use crate::problem::{Inputs, Problem};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
+use crate::plan::{JobKind, Method, Plan};
+use crate::problem::{InputDomain, Problem};
 use crate::read::bare::Bare;
 use crate::scheduler::decide;
 use analysis::analyse;
@@ -18,48 +17,60 @@ use prover::instances::{Generator, Instance};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use tracing::info;
 
-/// The maximum number of transitions for an instance. Random runs follow if the search needs more.
+/// The maximum number of transitions in the search of one random instance.
 const MAX_TRANSITIONS: usize = 1 << 12;
 
-/// An instance takes about as long as this many transitions, and as `OPEN` more if it needs random
-/// runs.
-const SETUP: usize = 1 << 10;
+/// The final search of a refuting instance may be this many times as large.
+const CONFIRMATION_FACTOR: usize = 16;
+
+/// Generating an instance takes about as long as this many transitions, and so does preparing its
+/// search.
+const SETUP_WORK: usize = 1 << 10;
 
 /// The maximum work for shrinking an instance, in transitions.
-const SHRINKING: usize = 1 << 21;
+const MAX_SHRINKING_WORK: usize = 1 << 21;
 
 /// The maximum size of a small instance.
-pub const SMALL: Bounds = Bounds { nodes: 2, values: 2, facts: 3, steps: 1 };
+const SMALL_BOUNDS: Bounds = Bounds { nodes: 2, values: 2, facts: 3, steps: 1 };
 
-/// The maximum number of states for each small instance.
-const SMALL_STATES: usize = 20_000;
+/// The maximum number of states in the search of one small instance.
+const MAX_SMALL_STATES: usize = 20_000;
 
-/// Each instance is a problem of its own, so these jobs need no argument about features.
-pub const RANDOM_INSTANCES: Kind = Kind {
+/// Tries random instances. It supports every feature, because each instance is decided as a problem
+/// of its own.
+pub const RANDOM_INSTANCES: JobKind = JobKind {
     name: "random instances",
     method: Method::Testing,
     supports: |_| true,
     create: |_| Box::new(RandomInstances { size: Size::Any, search: None }),
 };
 
-/// Most missing assumptions show with one node of each role, where a search takes a few
-/// milliseconds.
-pub const TINY_INSTANCES: Kind = Kind {
+/// Tries the smallest random instances. Most missing assumptions already show with one node of each
+/// role, where a search takes a few milliseconds.
+pub const TINY_INSTANCES: JobKind = JobKind {
     name: "tiny instances",
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
     ..RANDOM_INSTANCES
 };
 
-pub const SMALL_INSTANCES: Kind =
-    Kind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
+/// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::instances`]).
+pub const SMALL_INSTANCES: JobKind =
+    JobKind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
 
 /// Returns the problem with the goals that another instance could refute, if there are any, and the
 /// program without its instance.
-fn unproved<'d>(request: &Request<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
-    let bare = request.problem.bare.filter(|_| request.budget.check().is_ok())?;
-    let goals = unproved_goals(request);
-    (goals.count() > 0).then(|| (Problem { goals, ..request.problem.clone() }, bare))
+fn refutable_problem<'d>(request: &JobRequest<'_, 'd>) -> Option<(Problem<'d>, &'d Bare)> {
+    let bare = request.problem.bare?;
+    if request.budget.check().is_err() {
+        return None;
+    }
+    let goals = request.unproved_goals();
+    if goals.is_empty() {
+        return None;
+    }
+    Some((Problem { goals, ..request.problem.clone() }, bare))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,59 +83,65 @@ enum Size {
 
 struct RandomInstances<'d> {
     size: Size,
+    /// `None` until the first request.
     search: Option<RandomSearch<'d>>,
 }
 
 impl<'d> Job<'d> for RandomInstances<'d> {
-    fn is_ready(&mut self, request: &Request<'_, 'd>) -> bool {
-        unproved(request).is_some()
+    fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool {
+        refutable_problem(request).is_some()
     }
 
-    fn advance(&mut self, request: &Request<'_, 'd>, _: &mut Resources<'_>) -> Report {
-        let Some((problem, bare)) = unproved(request) else { return Report::default() };
+    fn advance(&mut self, request: &JobRequest<'_, 'd>, _: &mut Resources<'_>) -> JobReport {
+        let Some((problem, bare)) = refutable_problem(request) else { return JobReport::default() };
         let search = self.search.get_or_insert_with(|| {
             RandomSearch::new(&problem, bare, self.size, request.plan, request.budget)
         });
         search.problem.goals = problem.goals;
-        let start = search.work;
+
+        let work_before = search.work;
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
-        let found =
+        let instances =
             OtherInstances { counterexample, random: search.seen.len() - seen_before, small: None };
-        Report { found: Found::Elsewhere(found), work: search.work - start, ..Report::default() }
+        JobReport::new(JobResult::Elsewhere(instances), search.work - work_before)
     }
 }
 
 struct SmallInstances;
 
 impl Job<'_> for SmallInstances {
-    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
         // Small instances have only integers and symbols, and no roles.
         let program = &request.problem.program;
-        unproved(request).is_some()
+        refutable_problem(request).is_some()
             && program.first_compound().is_none()
             && !Generator::new(program).has_roles()
     }
 
-    fn advance(&mut self, request: &Request<'_, '_>, resources: &mut Resources<'_>) -> Report {
-        let Some((problem, bare)) = unproved(request) else { return Report::default() };
+    fn advance(
+        &mut self,
+        request: &JobRequest<'_, '_>,
+        resources: &mut Resources<'_>,
+    ) -> JobReport {
+        let Some((problem, bare)) = refutable_problem(request) else { return JobReport::default() };
         let plan = request.plan.without_theorems();
         let budget = Budget {
-            max_states: request.budget.max_states.min(SMALL_STATES),
+            max_states: request.budget.max_states.min(MAX_SMALL_STATES),
             ..request.budget.clone()
         };
-        let small = search_briefly(
-            &problem,
-            bare,
-            (SMALL, request.work),
-            plan,
-            &budget,
-            &mut resources.watch,
-        )
-        .ok();
-        let work = small.as_ref().map_or(0, |small| small.answer.known.statistics.transitions);
-        let found = OtherInstances { small: small.map(Box::new), ..OtherInstances::default() };
-        Report { found: Found::Elsewhere(found), work, ..Report::default() }
+
+        let limits = (SMALL_BOUNDS, request.work);
+        let mut instances = OtherInstances::default();
+        let mut work = 0;
+        match search_briefly(&problem, bare, limits, plan, &budget, &mut resources.watch) {
+            Ok(small) => {
+                work = small.answer.known.statistics.transitions;
+                instances.small = Some(Box::new(small));
+            }
+            Err(reason) => info!(?reason, "the small instances cannot be searched"),
+        }
+        JobReport::new(JobResult::Elsewhere(instances), work)
     }
 }
 
@@ -134,11 +151,13 @@ struct RandomSearch<'s> {
     bare: &'s Bare,
     size: Size,
     plan: Plan,
+    /// The limits for each instance.
     budget: Budget,
     generator: Generator,
     seed: u64,
     /// The texts of the instances so far.
     seen: BTreeSet<String>,
+    /// The estimated work so far, in transitions.
     work: usize,
 }
 
@@ -150,7 +169,7 @@ impl<'s> RandomSearch<'s> {
             ..budget.clone()
         };
         let generator = Generator::new(&problem.program);
-        let problem = Problem { inputs: Inputs::Given, bare: None, ..problem.clone() };
+        let problem = Problem { inputs: InputDomain::Given, bare: None, ..problem.clone() };
         RandomSearch {
             problem,
             bare,
@@ -167,76 +186,113 @@ impl<'s> RandomSearch<'s> {
         }
     }
 
-    /// Goes on for about as long as a search with this many transitions.
-    fn advance(&mut self, work: usize) -> Option<Counterexample> {
-        let end = self.work + work;
-        while self.work < end && self.budget.check().is_ok() {
-            self.seed += 1;
-            self.work += SETUP;
-            let instance = match self.size {
-                Size::Tiny => self.generator.tiny(self.seed),
-                Size::Any => self.generator.instance(self.seed),
+    /// Tries further instances for about as long as `work` transitions would take.
+    fn advance(&mut self, work: usize) -> Option<RandomCounterexample> {
+        let max_work = self.work + work;
+        while self.may_continue(max_work) {
+            let Some(instance) = self.generate_unseen() else { continue };
+            if !self.try_to_refute(&instance) {
+                continue;
+            }
+
+            info!(seed = self.seed, "shrinking a random instance that refutes a goal");
+            let smallest = self.shrink(instance);
+            if let Some(counterexample) = self.confirm(&smallest) {
+                return Some(counterexample);
+            }
+            info!("discarding the instance, because it refutes nothing when read from its text");
+        }
+        None
+    }
+
+    fn may_continue(&self, max_work: usize) -> bool {
+        self.work < max_work && self.budget.check().is_ok()
+    }
+
+    /// Returns the instance for the next seed, unless there is none or it was tried before.
+    fn generate_unseen(&mut self) -> Option<Instance> {
+        self.seed += 1;
+        self.work += SETUP_WORK;
+        let instance = match self.size {
+            Size::Tiny => self.generator.tiny(self.seed)?,
+            Size::Any => self.generator.instance(self.seed)?,
+        };
+        let is_new = self.seen.insert(self.generator.text(&instance));
+        if is_new { Some(instance) } else { None }
+    }
+
+    /// Decides an instance, counts the work, and returns whether some goal fails in it.
+    fn try_to_refute(&mut self, instance: &Instance) -> bool {
+        let analysis = analyse(&instance.program);
+        let problem = self.problem.instance(&instance.program, &analysis);
+        let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
+
+        self.work += SETUP_WORK;
+        if let Some(answer) = &answer {
+            self.work += answer.known.statistics.transitions;
+        }
+        let search_gave_up = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
+        if search_gave_up && self.size == Size::Any {
+            self.work += SIMULATION_WORK;
+        }
+
+        answer.is_some_and(|answer| answer.verdict.is_negative())
+    }
+
+    /// Removes nodes and facts as long as some goal still fails.
+    fn shrink(&mut self, mut instance: Instance) -> Instance {
+        let max_work = self.work + MAX_SHRINKING_WORK;
+        let mut start = 0;
+        loop {
+            let smaller: Vec<Instance> = self.generator.smaller(&instance).collect();
+            let Some(index) = self.find_refuting(&smaller, start, max_work) else {
+                return instance;
             };
-            let Some(instance) = instance else { continue };
-            if self.seen.insert(self.generator.text(&instance)) && self.refutes(&instance) {
-                let smallest = self.shrink(instance);
-                if let Some(found) = self.confirm(&smallest) {
-                    return Some(found);
-                }
+            instance = smaller[index].clone();
+            // The removals before this one have just failed and probably will again, so they come
+            // last next time.
+            start = index;
+        }
+    }
+
+    /// Returns the index of a candidate that refutes a goal. Begins at `start`, and wraps around.
+    fn find_refuting(
+        &mut self,
+        candidates: &[Instance],
+        start: usize,
+        max_work: usize,
+    ) -> Option<usize> {
+        for offset in 0..candidates.len() {
+            if !self.may_continue(max_work) {
+                break;
+            }
+            let index = (start + offset) % candidates.len();
+            if self.try_to_refute(&candidates[index]) {
+                return Some(index);
             }
         }
         None
     }
 
-    fn refutes(&mut self, Instance { program, .. }: &Instance) -> bool {
-        let analysis = analyse(program);
-        let answer = decide(
-            &self.problem.instance(program, &analysis),
-            self.plan,
-            &self.budget,
-            &mut |_| (),
-        )
-        .ok();
-        let is_cut = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
-        self.work +=
-            SETUP + answer.as_ref().map_or(0, |answer| answer.known.statistics.transitions);
-        if is_cut && self.size == Size::Any {
-            self.work += OPEN;
-        }
-        answer
-            .is_some_and(|answer| matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated))
-    }
-
-    /// Removes nodes and facts as long as a goal fails.
-    fn shrink(&mut self, mut instance: Instance) -> Instance {
-        let end = self.work + SHRINKING;
-        let mut tried = 0;
-        loop {
-            let smaller: Vec<Instance> = self.generator.smaller(&instance).collect();
-            let is_over = |search: &Self| search.work >= end || search.budget.check().is_err();
-            // Those that were needed before are probably still needed, so they come last.
-            let mut order = (0..smaller.len()).map(|at| (at + tried) % smaller.len());
-            let Some(at) = order.find(|&at| !is_over(self) && self.refutes(&smaller[at])) else {
-                return instance;
-            };
-            instance = smaller[at].clone();
-            tried = at;
-        }
-    }
-
-    fn confirm(&self, instance: &Instance) -> Option<Counterexample> {
+    /// Reads an instance from its text, as if the user had written it, and decides it again.
+    fn confirm(&self, instance: &Instance) -> Option<RandomCounterexample> {
         let text = self.generator.text(instance);
         let read = self.bare.with(&text);
+        let (program, _) = read.program.as_ref()?;
+        if is_excluded(program) {
+            return None;
+        }
+
+        let max_transitions = CONFIRMATION_FACTOR * self.budget.max_transitions;
+        let budget = Budget { max_transitions, ..self.budget.clone() };
         let mut family = Family::new(&self.problem, self.plan, &self.budget);
-        read.program.as_ref().filter(|(program, _)| !is_excluded(program))?;
-        let budget =
-            Budget { max_transitions: 16 * self.budget.max_transitions, ..self.budget.clone() };
-        let answer = family.decide(&text, &read, &budget, &mut |_| ()).ok()?;
-        family.add(&text, read, answer, None);
-        let (answer, found) = family.finish(None);
-        Some(Counterexample {
+        let answer = family.decide_case(&text, &read, &budget, &mut |_| ()).ok()?;
+        family.add_case(&text, read, answer, None);
+
+        let (answer, refuting) = family.finish(None);
+        Some(RandomCounterexample {
             answer,
-            found: found?,
+            found: refuting?,
             assumption: self.generator.excluding(instance),
         })
     }

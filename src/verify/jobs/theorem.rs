@@ -1,101 +1,148 @@
-//! Decides the outcome by a theorem about the form of the rules ([`analysis::theorem`]).
+//! Decides confluence by a theorem about the form of the rules.
+//!
+//! [`analysis::theorem`] states the theorems, and has already found out whether one applies. What
+//! remains for this job is to make sure that the given instance has no runtime error, which the
+//! theorems do not cover, and to compute its single ultimate model.
 
 use crate::datalog_model;
-use crate::knowledge::{ErrorFree, Evidence, Reason, Status};
-use crate::plan::{Clock, Job, Kind, Method, Report, Request, Resources};
-use crate::problem::Inputs;
+use crate::knowledge::{ErrorFree, Evidence, Reason, Status, UltimateModel};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
+use crate::plan::{Clock, JobKind, Method};
+use crate::problem::InputDomain;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
 use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
+use tracing::info;
 use witness::run::{End, Policy, run};
 
-pub const THEOREM: Kind = Kind {
+pub const THEOREM: JobKind = JobKind {
     name: "theorem",
     method: Method::Theorem,
     supports: analysis::theorem::supports,
-    create: |_| Box::new(ByForm { is_tried: false }),
+    create: |_| Box::new(TheoremJob { has_tried: false }),
 };
 
-struct ByForm {
-    is_tried: bool,
+struct TheoremJob {
+    has_tried: bool,
 }
 
-impl Job<'_> for ByForm {
-    fn is_ready(&mut self, request: &Request<'_, '_>) -> bool {
+impl Job<'_> for TheoremJob {
+    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
         let problem = request.problem;
-        let open = request.open_goals();
-        // Properties need a search anyway. A small one also finds the outcome, so the theorem waits
-        // until it is needed.
-        let waits = request.clock == Clock::default()
-            && !problem.goals.properties.is_empty()
-            && problem.inputs == Inputs::Given;
-        // If a rule may fail, the theorem applies only after a search has shown that none does.
-        problem.analysis.theorem.is_some()
-            && (open.outcome && !waits && !self.is_tried || request.generalizes())
+        if problem.analysis.theorem.is_none() {
+            return false;
+        }
+        // A first try may have failed because runtime errors were possible. The search has now
+        // ruled them out.
+        if request.should_generalize() {
+            return true;
+        }
+
+        // Properties need a search anyway, and a small one also finds the outcome. In that case,
+        // the theorem waits for the first tick.
+        let is_before_first_tick = request.clock == Clock::default();
+        let needs_search =
+            !problem.goals.properties.is_empty() && problem.inputs == InputDomain::Given;
+        if is_before_first_tick && needs_search {
+            return false;
+        }
+        request.open_goals().outcome && !self.has_tried
     }
 
-    fn advance(&mut self, request: &Request<'_, '_>, _: &mut Resources<'_>) -> Report {
-        self.is_tried = true;
-        let found =
-            request.problem.analysis.theorem.and_then(|theorem| consequences(theorem, request));
-        Report::new(found.unwrap_or_default(), 0)
+    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
+        self.has_tried = true;
+        let evidence = match request.problem.analysis.theorem {
+            Some(theorem) => apply_theorem(theorem, request),
+            None => Evidence::default(),
+        };
+        JobReport::new(JobResult::Evidence(evidence), 0)
     }
 }
 
-/// Returns what follows from a theorem that makes all instances confluent. Returns `None` if a rule
-/// may fail. Then a search finds the run in which it does.
-pub(super) fn consequences(theorem: Theorem, request: &Request<'_, '_>) -> Option<Evidence> {
+/// Some run may raise a runtime error, or compute a value that exceeds a limit.
+struct MayFail;
+
+/// Returns what follows for a problem from a theorem that makes all instances confluent. Nothing
+/// follows if a rule may fail, because then a search has to look for the run in which it does.
+pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> Evidence {
     let program = &*request.problem.program;
-    let budget = request.budget;
-    let holds =
-        Evidence { outcome: Status::Holds(Reason::Theorem(theorem)), ..Evidence::default() };
-    match request.problem.inputs {
-        Inputs::Any => return Some(holds),
-        Inputs::Unknown => return is_faultless(program).then_some(holds),
-        Inputs::Given if request.known.outcome.holds() => return Some(holds),
-        Inputs::Given => {}
-    }
-    // The verdict does not depend on the model. The answer contains the model if it can be computed
-    // within the budget.
-    let model = match datalog_model::ultimate_model(program, budget) {
-        Some(Err(EvalError::RuntimeError { .. })) => return None,
-        // A rule may fail beyond the limit.
-        Some(Err(_)) if !is_faultless(program) => return None,
-        Some(model) => model.ok(),
-        // Outside Dedalus⁺, a rule may fail under some schedules only. The theorem does not cover
-        // that.
-        None if !is_faultless(program) => return None,
-        None => match one_run(program, budget) {
-            // A value exceeds a limit or a rule fails, and the search reports that.
-            Some(End::Stopped(Bound::Integer | Bound::Value) | End::RuntimeError(..)) => {
-                return None;
-            }
-            Some(End::Closed(lasso)) => Some(lasso.ultimate_model(program)),
-            _ => None,
-        },
+    let about_instance = match request.problem.inputs {
+        // This question excludes the instances in which a rule fails.
+        InputDomain::Any => Ok(Evidence::default()),
+        InputDomain::Unknown if is_faultless(program) => Ok(Evidence::default()),
+        InputDomain::Unknown => Err(MayFail),
+        // A search has already evaluated the instance.
+        InputDomain::Given if request.known.outcome.holds() => Ok(Evidence::default()),
+        InputDomain::Given => evaluate_instance(program, request.budget),
     };
-    // The Datalog model leaves out the hidden rules, which nodes evaluate for observers.
-    let may_fail =
-        program.rules.iter().any(|rule| rule.can_err && program.is_hidden(rule.head.relation));
-    let holds =
-        Evidence { error_free: if may_fail { ErrorFree::None } else { ErrorFree::Nodes }, ..holds };
-    let Some(model) = model else { return Some(holds) };
-    let certain = Some(model.iter().cloned().collect());
-    Some(Evidence { certain, models: vec![model], models_found: 1, models_complete: true, ..holds })
+
+    match about_instance {
+        Ok(evidence) => Evidence { outcome: Status::Holds(Reason::Theorem(theorem)), ..evidence },
+        Err(MayFail) => {
+            info!(theorem = theorem.name, "not applying a theorem, because a rule may fail");
+            Evidence::default()
+        }
+    }
 }
 
-/// Simulates one fair run, and returns how it ends. If the program is confluent, all runs have the
-/// ultimate model of this one. Returns `None` for large programs.
-fn one_run(program: &Program, budget: &Budget) -> Option<End> {
-    const MAX_ROUNDS: usize = 200;
-    const MAX_FACTS: usize = 2_000;
-    if program.facts.len() > MAX_FACTS || program.rules.len() > MAX_FACTS {
-        return None;
+/// Returns the ultimate model of a confluent instance, and the rules that cannot fail in it.
+fn evaluate_instance(program: &Program, budget: &Budget) -> Result<Evidence, MayFail> {
+    let mut evidence = Evidence::default();
+    if let Some(model) = compute_model(program, budget)? {
+        evidence.certain = Some(model.iter().cloned().collect());
+        evidence.models = vec![model];
+        evidence.models_found = 1;
+        evidence.models_complete = true;
     }
-    let max_transitions = budget.max_transitions.min(MAX_ROUNDS * program.nodes.len().max(1));
-    let short =
-        Budget { max_transitions, max_facts: budget.max_facts.min(MAX_FACTS), ..budget.clone() };
-    Some(run(program, Policy::Fifo, &short).end)
+
+    // The Datalog model leaves out the hidden rules, which nodes evaluate for observers.
+    let hidden_rule_may_fail =
+        program.rules.iter().any(|rule| rule.can_err && program.is_hidden(rule.head.relation));
+    if !hidden_rule_may_fail {
+        evidence.error_free = ErrorFree::Nodes;
+    }
+    Ok(evidence)
+}
+
+/// Returns the ultimate model of a confluent instance, or `None` if that takes too much work. The
+/// verdict does not depend on it.
+fn compute_model(program: &Program, budget: &Budget) -> Result<Option<UltimateModel>, MayFail> {
+    let Some(datalog_result) = datalog_model::ultimate_model(program, budget) else {
+        // Outside Dedalus⁺, a rule may fail under some schedules only, so one run would not tell.
+        return if is_faultless(program) { simulate_model(program, budget) } else { Err(MayFail) };
+    };
+
+    match datalog_result {
+        Ok(model) => Ok(Some(model)),
+        Err(EvalError::RuntimeError { .. }) => Err(MayFail),
+        Err(_limit) if is_faultless(program) => Ok(None),
+        // A rule may fail beyond the limit.
+        Err(_limit) => Err(MayFail),
+    }
+}
+
+/// Returns the ultimate model of one fair run, which in a confluent instance is that of all runs.
+/// Returns `None` if the program is large, or if the run does not reach a loop soon.
+fn simulate_model(program: &Program, budget: &Budget) -> Result<Option<UltimateModel>, MayFail> {
+    const MAX_STEPS_PER_NODE: usize = 200;
+    const MAX_FACTS: usize = 2_000;
+    const MAX_RULES: usize = 2_000;
+
+    if program.facts.len() > MAX_FACTS || program.rules.len() > MAX_RULES {
+        return Ok(None);
+    }
+    let max_steps = MAX_STEPS_PER_NODE * program.nodes.len().max(1);
+    let budget = Budget {
+        max_transitions: budget.max_transitions.min(max_steps),
+        max_facts: budget.max_facts.min(MAX_FACTS),
+        ..budget.clone()
+    };
+
+    match run(program, Policy::Fifo, &budget).end {
+        End::Closed(lasso) => Ok(Some(lasso.ultimate_model(program))),
+        End::Stopped(Bound::Integer | Bound::Value) | End::RuntimeError(..) => Err(MayFail),
+        _ => Ok(None),
+    }
 }

@@ -1,265 +1,280 @@
 //! Separates a program from its instance, and combines it with other instances.
 //!
-//! An instance is a text, like a file with facts. So it is read and checked like any text of a
-//! user, and its errors are shown in the same way.
+//! An *instance* is a network with the facts of the input (EDB) relations, and a program without
+//! them is *bare*. We represent an instance as source text, such as `nodes a, b; vote(#a, 1)@1;`,
+//! so that it is read and checked like any file, and its errors are shown in the same way.
 
-use crate::read::{Read, initial};
+use crate::read::{LOCATION_MARKER, Read, with_facts};
 use analysis::analyse;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{
-    Destination, Expr, Kind, Premise, Premises, Program, Relation, Spelling, Term, Value, resolve,
+    Destination, Expr, Kind, Premise, Program, Relation, Spelling, Term, Value, resolve,
 };
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Time};
+use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
 use dedalus::syntax::expand::Definitions;
 use dedalus::syntax::load::Loaded;
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
+use itertools::Itertools;
 use prover::lattice_laws;
 use semantics::assumptions;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The file name of an instance in messages.
-pub const NAME: &str = "<instance>";
+const FILE_NAME: &str = "<instance>";
+
+/// The maximum number of input relations that a help text names.
+const MAX_LISTED_INPUTS: usize = 8;
 
 /// A program without its network and without facts of EDB relations. It has rules, declarations and
 /// the facts of derived relations.
 #[derive(Debug, Clone)]
+// RENAME: BareProgram
 pub struct Bare {
     sources: SourceMap,
     trees: Vec<Ast>,
     options: resolve::Options,
-    /// Whether the removed facts were the only ones that wrote locations with `#`. Then a fact that
-    /// nothing reads is added, so that the spelling stays the same.
-    needs_mark: bool,
+    /// Whether the removed facts were the only ones that wrote locations with `#`. Then each
+    /// instance gets a fact of [`LOCATION_MARKER`].
+    needs_location_marker: bool,
     /// Declarations for what only the removed facts said: which relations exist, and which are
     /// event relations.
-    kinds: String,
+    input_declarations: String,
     /// The relations of the program, by name.
     relations: BTreeMap<String, Relation>,
     /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance
     /// needs them.
+    // RENAME: required_nodes
     pub named: BTreeSet<String>,
 }
 
 impl Bare {
     /// Removes the instance from `program`, which was resolved from `loaded` with `options`.
     pub fn new(loaded: &Loaded, program: &Program, options: &resolve::Options) -> Self {
-        let is_edb = |name: &str| {
-            program.relations.iter().any(|relation| relation.is_edb() && relation.name == name)
-        };
         let mut trees = loaded.trees.clone();
-        let mut declared: BTreeSet<String> = BTreeSet::new();
-        let mut serial: Vec<Value> = Vec::new();
         for tree in &mut trees {
-            tree.items.retain(|item| match &item.kind {
-                ItemKind::Fact(fact) => !is_edb(&fact.atom.name.text),
-                ItemKind::Rule(rule) if item.fact_with_body().is_some() => {
-                    !is_edb(&rule.head.name.text)
-                }
-                ItemKind::Declaration(Declaration::Nodes(_)) => false,
-                _ => true,
-            });
-            for item in &tree.items {
-                match &item.kind {
-                    ItemKind::Declaration(Declaration::Event(names)) => {
-                        declared.extend(names.iter().map(|name| name.text.clone()));
-                    }
-                    ItemKind::Declaration(Declaration::Serial(nodes)) => {
-                        serial.extend(nodes.iter().filter_map(|node| program.value(&node.kind)));
-                    }
-                    _ => {}
-                }
+            tree.items.retain(|item| !is_part_of_instance(item, program));
+        }
+
+        let mut declared_events = BTreeSet::new();
+        for item in trees.iter().flat_map(|tree| &tree.items) {
+            if let ItemKind::Declaration(Declaration::Event(names)) = &item.kind {
+                declared_events.extend(names.iter().map(|name| name.text.as_str()));
             }
         }
-        let kinds = declarations(program, |name| !declared.contains(name));
-        let Premises { facts, assumptions, .. } = &program.premises;
-        let assumed = assumptions
-            .iter()
-            .filter_map(|(one, _)| if let Premise::Node(node) = one { Some(*node) } else { None });
-        let given = facts.iter().filter_map(|written| written.node);
-        let faulty = program.faults.nodes.iter().flatten().map(|&node| program.node_value(node));
-        let named = rule_nodes(program)
-            .into_iter()
-            .chain(given)
-            .chain(serial)
-            .chain(assumed)
-            .chain(faulty)
-            .map(|value| program.show_value(value))
-            .collect();
-        let lasting =
-            program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect();
-        let options = resolve::Options { nodes: None, lasting, ..options.clone() };
-        let needs_mark =
+        let input_declarations =
+            input_declarations(program, |name| !declared_events.contains(name));
+
+        let needs_location_marker =
             program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
-        let relations = program
-            .relations
-            .iter()
-            .map(|relation| (relation.name.clone(), relation.clone()))
-            .collect();
+        let named = named_nodes(program, &trees);
+        let lasting = lasting_names(program);
+        let relations =
+            program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
         Bare {
             sources: loaded.sources.clone(),
             trees,
-            options,
-            needs_mark,
-            kinds,
-            relations,
+            options: resolve::Options { nodes: None, lasting, ..options.clone() },
+            needs_location_marker,
+            input_declarations,
+            relations: relations.collect(),
             named,
         }
     }
 
-    /// Returns the program with an instance that a user wrote. The text may only contain a network
-    /// and facts of EDB relations, each of its kind.
-    pub(super) fn with_given(&self, text: &str) -> Read {
-        let mut sources = self.sources.clone();
-        let file = sources.add(NAME, text);
-        let (mut tree, syntax_errors) = parser::parse(&sources, file);
-        if any_error(&syntax_errors) {
-            return Read { sources, program: None, diagnostics: syntax_errors, open: None };
-        }
-
-        let definitions = Definitions::of(&self.trees);
-        definitions.apply(&mut tree);
-        let misplaced: Vec<Diagnostic> =
-            tree.items.iter().filter_map(|item| self.misplaced(item)).collect();
-        if any_error(&misplaced) {
-            return Read { sources, program: None, diagnostics: misplaced, open: None };
-        }
-        let mut read = self.read(text, &definitions);
-        if let Some(excluded) =
-            read.program.as_ref().and_then(|(program, _)| assumptions::broken(program))
-        {
-            read.diagnostics.push(excluded);
-            read.program = None;
-        }
-        if let Some((program, _)) = &read.program {
-            read.diagnostics.extend(empty_roles(program));
-        }
-        Read { diagnostics: misplaced.into_iter().chain(read.diagnostics).collect(), ..read }
-    }
-
     /// Returns the program with a generated instance: its network and the facts of EDB relations.
+    /// This does not test whether the instance satisfies the program's assumptions.
+    // RENAME: with_instance
     pub fn with(&self, text: &str) -> Read {
         self.read(text, &Definitions::default())
     }
 
+    /// Returns the program with an instance that a user wrote. Unlike a generated one, it may use
+    /// the program's constants, and it is checked for everything that an instance must not have.
+    pub(super) fn with_user_instance(&self, text: &str) -> Read {
+        let mut sources = self.sources.clone();
+        let file = sources.add(FILE_NAME, text);
+        let (mut tree, syntax_errors) = parser::parse(&sources, file);
+        if any_error(&syntax_errors) {
+            return Read::failed(sources, syntax_errors);
+        }
+
+        let definitions = Definitions::of(&self.trees);
+        definitions.apply(&mut tree);
+        let mut diagnostics: Vec<Diagnostic> =
+            tree.items.iter().filter_map(|item| self.check_item(item)).collect();
+        if any_error(&diagnostics) {
+            return Read::failed(sources, diagnostics);
+        }
+
+        let read = self.read(text, &definitions);
+        diagnostics.extend(read.diagnostics);
+        if let Some((program, _)) = &read.program {
+            if let Some(broken_assumption) = assumptions::broken(program) {
+                diagnostics.push(broken_assumption);
+                return Read::failed(read.sources, diagnostics);
+            }
+            diagnostics.extend(empty_role_warnings(program));
+        }
+        Read { diagnostics, ..read }
+    }
+
     /// Returns a diagnostic if an item cannot be part of an instance.
-    fn misplaced(&self, item: &Item) -> Option<Diagnostic> {
-        let refuse = |message: String| {
-            Diagnostic::at(codes::NOT_AN_INSTANCE, item.span, message, "not part of an instance")
-        };
-        let atom = match &item.kind {
-            ItemKind::Declaration(Declaration::Nodes(_)) => return None,
+    fn check_item(&self, item: &Item) -> Option<Diagnostic> {
+        match &item.kind {
+            ItemKind::Declaration(Declaration::Nodes(_)) => None,
+            ItemKind::Fact(fact) => self.check_fact(&fact.atom, item.span),
             ItemKind::Declaration(Declaration::Roles(_)) => {
-                let help = "list its nodes and its facts, or change its size in the program with `--const`";
-                return Some(refuse("an instance cannot declare a role".into()).help(help));
+                let help = "list its nodes and its facts, \
+                            or change its size in the program with `--const`";
+                Some(not_an_instance(item.span, "an instance cannot declare a role").help(help))
             }
-            ItemKind::Fact(fact) => &fact.atom,
             _ => {
-                return Some(
-                    refuse("an instance can only have a network and facts".into())
-                        .help(self.inputs()),
-                );
+                let message = "an instance can only have a network and facts";
+                Some(not_an_instance(item.span, message).help(self.inputs_help()))
             }
-        };
+        }
+    }
+
+    /// Returns a diagnostic unless a fact belongs to an input relation, and is static or an event
+    /// as in the program.
+    fn check_fact(&self, atom: &Atom, span: Span) -> Option<Diagnostic> {
         let name = &atom.name.text;
         let Some(relation) = self.relations.get(name) else {
             let message =
                 format!("the instance has facts of `{name}`, but the program has no such relation");
-            return Some(
-                Diagnostic::at(codes::UNREAD_FACTS, item.span, message, "no effect")
-                    .help(self.inputs()),
-            );
+            let diagnostic = Diagnostic::at(codes::UNREAD_FACTS, span, message, "no effect");
+            return Some(diagnostic.help(self.inputs_help()));
         };
+
         match (relation.kind, &atom.time) {
             (Kind::Idb, _) => {
                 let message =
                     format!("the program derives `{name}`, so an instance cannot have facts of it");
-                Some(refuse(message).help(self.inputs()))
+                Some(not_an_instance(span, &message).help(self.inputs_help()))
             }
-            (Kind::Static, Some((Time::At(step), _)))
-                if *step > u64::from(relation.normalised) && !relation.builtin =>
-            {
-                let message =
-                    format!("`{name}` is a static input of the program, but this fact is an event");
-                let help = if relation.normalised {
-                    format!(
-                        "write `@1`; or let the program derive `{name}` from another relation that is an `event`"
-                    )
-                } else {
-                    format!("remove `@{step}`, or write `event {name};` in the program")
-                };
-                Some(
-                    refuse(message)
-                        .with(relation.span, "its facts are true in every step")
-                        .help(help),
-                )
+            (Kind::Static, Some((Time::At(step), _))) => {
+                check_step_of_static_fact(relation, *step, span)
             }
             (Kind::Event, None) if !self.options.lasting.contains(name) => {
                 let message = format!(
-                    "`{name}` is an event relation of the program, but this fact holds in every step"
+                    "`{name}` is an event relation of the program, \
+                     but this fact holds in every step"
                 );
-                let finding =
-                    refuse(message).with(relation.span, "its facts are true in single steps");
-                Some(finding.help("give the fact a step, such as `@1`"))
+                let error = not_an_instance(span, &message)
+                    .with(relation.span, "its facts are true in single steps")
+                    .help("give the fact a step, such as `@1`");
+                Some(error)
             }
             (Kind::Static | Kind::Event, _) => None,
         }
     }
 
-    /// Returns a help text that names the relations of which an instance can have facts.
-    fn inputs(&self) -> String {
+    fn inputs_help(&self) -> String {
         let inputs = self.relations.values().filter(|relation| relation.is_edb());
-        let names: Vec<&str> = inputs.take(8).map(|relation| relation.name.as_str()).collect();
-        format!("an instance can have facts of {}", names.join(", "))
+        let names = inputs.take(MAX_LISTED_INPUTS).map(|relation| &relation.name).join(", ");
+        format!("an instance can have facts of {names}")
     }
 
     /// Reads the program with an instance, in which the names of `definitions` stand for their
     /// values.
     fn read(&self, text: &str, definitions: &Definitions) -> Read {
-        let mut sources = self.sources.clone();
-        let file = sources.add(NAME, format!("{text}\n{}", self.kinds));
-        let (mut tree, mut diagnostics) = parser::parse(&sources, file);
-        definitions.apply(&mut tree);
-        let mut trees = self.trees.clone();
-        trees.push(tree);
-        if self.needs_mark
-            && let Some(node) = trees.last().and_then(first_node)
-        {
-            let file = sources
-                .add("<location>", format!("{}(#{});", super::LOCATION_MARKER, sources.text(node)));
-            trees.push(parser::parse(&sources, file).0);
-        }
-        initial::write_out(&sources, &mut trees, &self.options, &mut diagnostics);
-        resolve::forall::write_out(&sources, &mut trees, &self.options, &mut diagnostics);
-        let (unknowns, misplaced) = Unknowns::collect(&trees);
-        let (program, resolving) =
-            resolve::resolve(&sources, &unknowns.stand_ins(&trees).apply(&trees), &self.options);
-        diagnostics.extend(misplaced);
-        diagnostics.extend(resolving);
+        let Loaded { sources, trees, mut diagnostics } =
+            with_facts(self.load(text, definitions), &self.options);
+
+        // An instance must not have unknown inputs, but stand-ins let us find its other errors too.
+        let (unknowns, misplaced_unknowns) = Unknowns::collect(&trees);
+        let trees = unknowns.stand_ins(&trees).apply(&trees);
+        let (program, resolver_diagnostics) = resolve::resolve(&sources, &trees, &self.options);
+        diagnostics.extend(misplaced_unknowns);
+        diagnostics.extend(resolver_diagnostics);
         if !unknowns.is_empty() {
-            diagnostics.push(not_covered());
+            diagnostics.push(unknown_inputs_error());
         }
-        let broken = any_error(&diagnostics);
+
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
-        let program = program.filter(|_| !broken).map(|program| {
-            lattice_laws::prove(&program, &mut diagnostics);
-            let analysis = analyse(&program);
-            (program, analysis)
-        });
-        Read { sources, program, diagnostics, open: None }
+        match program {
+            Some(program) if !any_error(&diagnostics) => {
+                lattice_laws::prove(&program, &mut diagnostics);
+                let analysis = analyse(&program);
+                Read { sources, program: Some((program, analysis)), diagnostics, open: None }
+            }
+            _ => Read::failed(sources, diagnostics),
+        }
+    }
+
+    /// Parses an instance, and adds it to the files of the program.
+    fn load(&self, text: &str, definitions: &Definitions) -> Loaded {
+        let mut sources = self.sources.clone();
+        let mut trees = self.trees.clone();
+
+        let file = sources.add(FILE_NAME, format!("{text}\n{}", self.input_declarations));
+        let (mut instance, diagnostics) = parser::parse(&sources, file);
+        definitions.apply(&mut instance);
+        let first_node = first_node(&instance);
+        trees.push(instance);
+
+        if self.needs_location_marker
+            && let Some(node) = first_node
+        {
+            let marker = format!("{LOCATION_MARKER}(#{});", sources.text(node));
+            let file = sources.add("<location>", marker);
+            let (tree, _) = parser::parse(&sources, file);
+            trees.push(tree);
+        }
+        Loaded { sources, trees, diagnostics }
     }
 }
 
+/// Returns whether an item declares the network, or gives facts of an input relation.
+fn is_part_of_instance(item: &Item, program: &Program) -> bool {
+    let is_input = |name: &str| {
+        program.relations.iter().any(|relation| relation.is_edb() && relation.name == name)
+    };
+    match &item.kind {
+        ItemKind::Declaration(Declaration::Nodes(_)) => true,
+        ItemKind::Fact(fact) => is_input(&fact.atom.name.text),
+        _ => item.fact_with_body().is_some_and(|rule| is_input(&rule.head.name.text)),
+    }
+}
+
+/// Returns an error if a fact of a static relation must not have `@step`.
+fn check_step_of_static_fact(relation: &Relation, step: u64, span: Span) -> Option<Diagnostic> {
+    // A normalized relation counts as static because its facts all have `@1` and persist.
+    let max_step = if relation.normalised { 1 } else { 0 };
+    if step <= max_step || relation.builtin {
+        return None;
+    }
+
+    let name = &relation.name;
+    let message = format!("`{name}` is a static input of the program, but this fact is an event");
+    let help = if relation.normalised {
+        format!(
+            "write `@1`; or let the program derive `{name}` from another relation that is an \
+             `event`"
+        )
+    } else {
+        format!("remove `@{step}`, or write `event {name};` in the program")
+    };
+    let error = not_an_instance(span, &message);
+    Some(error.with(relation.span, "its facts are true in every step").help(help))
+}
+
+fn not_an_instance(span: Span, message: &str) -> Diagnostic {
+    Diagnostic::at(codes::NOT_AN_INSTANCE, span, message, "not part of an instance")
+}
+
 /// Warns about each role that rules read, but to which the instance gives no node.
-fn empty_roles(program: &Program) -> Vec<Diagnostic> {
+fn empty_role_warnings(program: &Program) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for &role in &program.premises.roles {
         let mut rules =
             program.rules.iter().chain(&program.observers).chain(&program.premises.initial);
         let is_read = rules.any(|rule| rule.reads().any(|read| read == role));
-        if is_read && program.facts.iter().all(|given| given.fact.relation != role) {
+        let is_empty = program.facts.iter().all(|given| given.fact.relation != role);
+        if is_read && is_empty {
             let name = &program.relation(role).name;
             let message = format!("no node of the instance has the role `{name}`");
             let help =
@@ -271,7 +286,7 @@ fn empty_roles(program: &Program) -> Vec<Diagnostic> {
 }
 
 /// Returns the error for unknown inputs in an instance that replaces another one.
-fn not_covered() -> Diagnostic {
+fn unknown_inputs_error() -> Diagnostic {
     Diagnostic::new(
         codes::NOT_SYMBOLIC,
         "the instance in `--instance` has unknown constants, which is not supported",
@@ -279,26 +294,37 @@ fn not_covered() -> Diagnostic {
     .help("write the instance into a file of the program")
 }
 
-/// Returns declarations for what only facts may say about EDB relations. They declare all these
-/// relations, and say which of them are event relations, if `lacks` returns true for the name.
-pub(super) fn declarations(program: &Program, lacks: impl Fn(&str) -> bool) -> String {
+/// Returns source text that keeps the input relations of a program known after their facts are
+/// removed. It has an `input` declaration for each, and an `event` declaration for each event
+/// relation whose name `needs_event` accepts.
+pub(super) fn input_declarations(program: &Program, needs_event: impl Fn(&str) -> bool) -> String {
     let mut text = String::new();
-    // A normalized relation has a rule, which names it.
-    let is_given = |relation: &&Relation| {
+    for relation in &program.relations {
+        let name = &relation.name;
         let is_built_in = relation.builtin
-            || program.relation_named(&relation.name).is_some_and(|id| program.is_built_in(id));
-        relation.is_edb() && !is_built_in && !relation.normalised
-    };
-    for relation in program.relations.iter().filter(is_given) {
-        let location = usize::from(program.spelling == Spelling::FirstColumn);
-        let columns: Vec<String> =
-            (0..relation.arity + location).map(|column| format!("c{column}")).collect();
-        text.push_str(&format!(" input {}({});", relation.name, columns.join(", ")));
-        if relation.kind == Kind::Event && lacks(&relation.name) {
-            text.push_str(&format!(" event {};", relation.name));
+            || program.relation_named(name).is_some_and(|id| program.is_built_in(id));
+        // A normalized relation stays known through its persistence rule.
+        if !relation.is_edb() || is_built_in || relation.normalised {
+            continue;
+        }
+
+        let written_arity = match program.spelling {
+            Spelling::FirstColumn => relation.arity + 1,
+            Spelling::Hash => relation.arity,
+        };
+        let columns = (0..written_arity).map(|column| format!("c{column}")).join(", ");
+        text.push_str(&format!(" input {name}({columns});"));
+        if relation.kind == Kind::Event && needs_event(name) {
+            text.push_str(&format!(" event {name};"));
         }
     }
     text
+}
+
+/// Returns the names of the event relations that also have static facts. The resolver must be told
+/// of these, so that it reads them in the same way in every instance.
+pub(super) fn lasting_names(program: &Program) -> Vec<String> {
+    program.premises.lasting.iter().map(|&id| program.relation(id).name.clone()).collect()
 }
 
 fn first_node(tree: &Ast) -> Option<Span> {
@@ -308,9 +334,9 @@ fn first_node(tree: &Ast) -> Option<Span> {
     })
 }
 
-/// Returns the nodes that rules name.
-fn rule_nodes(program: &Program) -> Vec<Value> {
-    let mut nodes = Vec::new();
+/// Returns the nodes that a program still names without its instance. `trees` is what remains.
+fn named_nodes(program: &Program, trees: &[Ast]) -> BTreeSet<String> {
+    let mut nodes: Vec<Value> = Vec::new();
     for rule in &program.rules {
         if let Some(Term::Constant(value)) = rule.location {
             nodes.push(value);
@@ -319,5 +345,19 @@ fn rule_nodes(program: &Program) -> Vec<Value> {
             nodes.push(value);
         }
     }
-    nodes
+
+    for item in trees.iter().flat_map(|tree| &tree.items) {
+        if let ItemKind::Declaration(Declaration::Serial(serial)) = &item.kind {
+            nodes.extend(serial.iter().filter_map(|node| program.value(&node.kind)));
+        }
+    }
+    for (premise, _) in &program.premises.assumptions {
+        if let Premise::Node(node) = premise {
+            nodes.push(*node);
+        }
+    }
+    nodes.extend(program.premises.facts.iter().filter_map(|fact| fact.node));
+    nodes.extend(program.faults.nodes.iter().flatten().map(|&node| program.node_value(node)));
+
+    nodes.into_iter().map(|node| program.show_value(node)).collect()
 }

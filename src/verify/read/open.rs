@@ -1,13 +1,17 @@
 //! A program with unknown inputs, and the programs that result from values for them.
+//!
+//! A program is *open* if it has an unknown constant, as in `price(#a, ?v);`, or a fact that may be
+//! absent, as in `maybe sold(#a);`. A *valuation* chooses a value for each such constant and says
+//! which of these facts are given (semantics §1, *Symbolic inputs*).
 
-use crate::read::Read;
-use crate::read::bare::declarations;
+use crate::read::bare::{input_declarations, lasting_names};
+use crate::read::{LOCATION_MARKER, Read};
 use analysis::{Analysis, analyse};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::premises::AppliedValuation;
 use dedalus::program::{Program, Spelling, resolve};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{ItemKind, TermKind};
+use dedalus::syntax::ast::{Item, ItemKind, TermKind};
 use dedalus::syntax::expand::Definitions;
 use dedalus::syntax::load::Loaded;
 use dedalus::syntax::parser;
@@ -17,9 +21,11 @@ use dedalus::syntax::visit::read;
 
 /// A program with unknown inputs.
 #[derive(Debug, Clone)]
+// RENAME: OpenProgram
 pub struct Open {
-    loaded: Loaded,
-    options: resolve::Options,
+    /// The syntax trees, which still have the unknown inputs.
+    pub(super) loaded: Loaded,
+    pub(super) options: resolve::Options,
     /// The unknown inputs.
     pub unknowns: Unknowns,
     /// A valuation with a new symbol for each unknown constant, in which all facts are given.
@@ -31,115 +37,112 @@ pub struct Open {
 }
 
 impl Open {
-    /// Creates a program with unknown inputs from the loaded texts and the program that was
-    /// resolved from them.
-    pub fn new(
-        loaded: Loaded,
-        options: resolve::Options,
-        (unknowns, stand_ins): (Unknowns, Valuation),
-        program: Program,
-        analysis: Analysis,
-    ) -> Self {
-        Open { loaded, options, unknowns, stand_ins, program, analysis }
-    }
-
     /// Returns the program with the values of a valuation. Its network and the kinds of its
     /// relations are the same as if all facts were given.
+    // RENAME: with_valuation
     pub fn with(&self, valuation: &Valuation) -> Read {
         let mut sources = self.loaded.sources.clone();
         let mut trees = valuation.apply(&self.loaded.trees);
-        let kept = self.kept();
-        if !kept.is_empty() {
-            let file = sources.add("<valuation>", kept);
-            trees.push(parser::parse(&sources, file).0);
+        let declarations = self.declarations_for_absent_facts();
+        if !declarations.is_empty() {
+            let file = sources.add("<valuation>", declarations);
+            let (tree, _) = parser::parse(&sources, file);
+            trees.push(tree);
         }
+
         let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
-        let lasting = self
-            .program
-            .premises
-            .lasting
-            .iter()
-            .map(|&id| self.program.relation(id).name.clone())
-            .collect();
+        let lasting = lasting_names(&self.program);
         let options = resolve::Options { nodes: Some(nodes), lasting, ..self.options.clone() };
         let (program, mut diagnostics) = resolve::resolve(&sources, &trees, &options);
         // Warnings about the program were reported when it was read.
         diagnostics.retain(Diagnostic::is_error);
-        let program = program.map(|mut program| {
-            program.premises.valuation = Some(AppliedValuation {
-                text: self.unknowns.show(valuation),
-                fixes_derived_facts: self.unknown_derived().is_some(),
-            });
-            let analysis = analyse(&program);
-            (program, analysis)
+        let Some(mut program) = program else { return Read::failed(sources, diagnostics) };
+
+        program.premises.valuation = Some(AppliedValuation {
+            text: self.unknowns.show(valuation),
+            fixes_derived_facts: self.unknown_derived().is_some(),
         });
-        Read { sources, program, diagnostics, open: None }
+        let analysis = analyse(&program);
+        Read { sources, program: Some((program, analysis)), diagnostics, open: None }
     }
 
     /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown
     /// constant.
+    // RENAME: derived_relation_with_unknowns
     pub fn unknown_derived(&self) -> Option<&str> {
-        let facts = self.loaded.trees.iter().flat_map(|tree| &tree.items).filter(|item| {
-            let mut is_unknown = matches!(&item.kind, ItemKind::Fact(fact) if fact.maybe);
-            read::parts([*item], |part| {
-                is_unknown |= matches!(part, read::Part::Term(TermKind::Unknown(_), _))
-            });
-            is_unknown
-        });
-        let mut names = facts.filter_map(|item| {
-            if let ItemKind::Fact(fact) = &item.kind { Some(&*fact.atom.name.text) } else { None }
-        });
-        names.find(|name| {
-            self.program.relation_named(name).is_none_or(|id| !self.program.relation(id).is_edb())
-        })
+        for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
+            let ItemKind::Fact(fact) = &item.kind else { continue };
+            if !fact.maybe && !has_unknown_constant(item) {
+                continue;
+            }
+
+            let name = fact.atom.name.text.as_str();
+            let relation = self.program.relation_named(name);
+            let is_input = relation.is_some_and(|id| self.program.relation(id).is_edb());
+            if !is_input {
+                return Some(name);
+            }
+        }
+        None
     }
 
-    /// Returns declarations for what only absent facts may say: which relations exist, which are
-    /// event relations, and how locations are written.
-    fn kept(&self) -> String {
-        let possible = |name: &str| self.unknowns.facts.iter().any(|fact| fact.name.text == name);
-        let mut kept = if self.unknowns.facts.is_empty() {
-            String::new()
-        } else {
-            declarations(&self.program, possible)
-        };
-        let some_mark = self.unknowns.facts.iter().any(|fact| fact.location.is_some());
-        if let (Spelling::Hash, true, Some(&node)) =
-            (self.program.spelling, some_mark, self.program.nodes.first())
-        {
-            kept.push_str(&format!(
-                "{}(#{});",
-                super::LOCATION_MARKER,
-                self.program.show_value(node)
-            ));
+    /// Returns source text for what would be lost with the `maybe` facts that a valuation leaves
+    /// out: that their relations exist, which of them are events, and that locations have a `#`.
+    fn declarations_for_absent_facts(&self) -> String {
+        let maybe_facts = &self.unknowns.facts;
+        if maybe_facts.is_empty() {
+            return String::new();
         }
-        kept
+
+        let has_maybe_fact = |name: &str| maybe_facts.iter().any(|fact| fact.name.text == name);
+        let mut text = input_declarations(&self.program, has_maybe_fact);
+        if self.program.spelling == Spelling::Hash
+            && maybe_facts.iter().any(|fact| fact.location.is_some())
+            && let Some(&node) = self.program.nodes.first()
+        {
+            let node = self.program.show_value(node);
+            text.push_str(&format!("{LOCATION_MARKER}(#{node});"));
+        }
+        text
     }
 
     /// Reads the text of a valuation. It can use the `const` declarations of the program.
     ///
     /// # Errors
     /// Returns a diagnostic that says what is wrong with the text.
+    // RENAME: parse_valuation
     pub fn valuation(&self, text: &str) -> Result<Valuation, Vec<Diagnostic>> {
         let mut sources = SourceMap::new();
         let file = sources.add("<valuation>", text.to_string());
         let (mut literals, diagnostics) = parser::parse_body(&sources, file);
-        let wrong = |why: String| {
-            vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {why}"))]
-        };
         if let Some(first) = diagnostics.first() {
-            return Err(wrong(first.message.clone()));
+            return Err(bad_valuation(&first.message));
         }
+
         let definitions = Definitions::of(&self.loaded.trees);
         for literal in &mut literals {
             Visitor(|part| definitions.replace(part)).literal(literal);
         }
-        let valuation = self.unknowns.read(&literals).map_err(wrong)?;
-        match self.unknowns.broken(&valuation) {
-            Some(assumption) => {
-                Err(wrong(format!("these values do not satisfy the assumption `{assumption}`")))
-            }
-            None => Ok(valuation),
+
+        let valuation = self.unknowns.read(&literals).map_err(|reason| bad_valuation(&reason))?;
+        if let Some(assumption) = self.unknowns.broken(&valuation) {
+            let reason = format!("these values do not satisfy the assumption `{assumption}`");
+            return Err(bad_valuation(&reason));
         }
+        Ok(valuation)
     }
+}
+
+fn bad_valuation(reason: &str) -> Vec<Diagnostic> {
+    vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {reason}"))]
+}
+
+fn has_unknown_constant(item: &Item) -> bool {
+    let mut has_unknown = false;
+    read::parts([item], |part| {
+        if let read::Part::Term(TermKind::Unknown(_), _) = part {
+            has_unknown = true;
+        }
+    });
+    has_unknown
 }

@@ -1,9 +1,22 @@
 //! Decides the `never` properties by a search of their own, before the goals that are about fair
 //! runs.
 //!
-//! A `never` property across nodes can notice the order of steps, which costs reductions. The
-//! search for the other goals is smaller without it, and the search for `never`
-//! ([`explorer::safety`]) is smaller than both.
+//! The split is our own, and follows the usual division of properties into safety and liveness
+//! (Alpern and Schneider, IPL 1985, <https://doi.org/10.1016/0020-0190(85)90056-0>). A `never`
+//! property across nodes is about every *snapshot* (the state of all nodes at one time). It can
+//! therefore notice the order of steps, which switches off reductions of the liveness search. That
+//! search is smaller without it, and [`explorer::safety`] is smaller still.
+//!
+//! **Example.** Node `a` passes a token to `b`, which then becomes `done`.
+//!
+//! ```text
+//! both() :- token(#a), token(#b);
+//! never both;
+//! finally done;
+//! ```
+//!
+//! The first search tests `both` on all snapshots, and ignores fairness. The second one drops the
+//! rule for `both`, and tests `done` only on the snapshots that recur in the loop of a fair run.
 //!
 //! **Why the answer is the same.** Each goal has its own answer, and `timely` does not affect
 //! `never`. The first search also evaluates the observer rules that may fail on all snapshots. If
@@ -28,61 +41,63 @@ pub(super) fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Returns whether the search for fair runs then has to test only the snapshots that recur.
-pub fn helps(program: &Program) -> bool {
+/// Returns whether a first search for the invariants would save the liveness search from testing
+/// every snapshot.
+pub fn split_helps(program: &Program) -> bool {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     is_about_fair_runs
         && program.is_within(supports)
         && needs_every_snapshot(program)
-        && !may_fail_unseen(program)
+        && !may_fail_after_crash(program)
 }
 
 /// Returns whether an observer rule may fail although the first search is complete: `finally` does
-/// not see crashed nodes, so it has other snapshots.
-pub fn may_fail_unseen(program: &Program) -> bool {
+/// not see crashed nodes, so it evaluates the rule on snapshots that the first search never had.
+pub fn may_fail_after_crash(program: &Program) -> bool {
     program.observers.iter().any(|rule| rule.can_err)
         && program.has(Feature::Finally)
         && program.faults.crashes > 0
 }
 
-/// Returns the goals of the first search.
-pub fn among(goals: &Goals, program: &Program) -> Goals {
-    let nevers = goals.properties.iter().filter(|&&at| !program.properties[at].kind.is_eventual());
-    Goals { outcome: false, properties: nevers.copied().collect() }
+/// Returns the goals of the first search: the `never` and `reachable` properties among `goals`.
+pub fn safety_goals(goals: &Goals, program: &Program) -> Goals {
+    let mut properties = goals.properties.clone();
+    properties.retain(|&index| !program.properties[index].kind.is_eventual());
+    Goals { outcome: false, properties }
 }
 
 /// Returns the program for the first search, which has these goals.
-pub fn for_snapshots(nevers: &Goals, program: &Program) -> Program {
-    let mut first = nevers.program(program).into_owned();
-    first.environment.timely = false;
-    first.observers = evaluated_observers(program).cloned().collect();
-    if !first.has(Feature::GlobalNever)
-        && let Some(&Rule { span, .. }) = first.observers.first()
+pub fn safety_program(goals: &Goals, program: &Program) -> Program {
+    let mut safety = goals.narrow(program).into_owned();
+    safety.environment.timely = false;
+    safety.observers = evaluated_observers(program).cloned().collect();
+
+    // The search must evaluate the observer rules to find their errors, but does so only for a
+    // property across nodes. If there is none, we add one that holds because nothing derives it.
+    if !safety.has(Feature::GlobalNever)
+        && let Some(&Rule { span, .. }) = safety.observers.first()
     {
-        // A relation without rules makes the search evaluate the observers.
-        let relation = first.add_relation(Relation {
-            observer: true,
-            ..Relation::derived("observed".to_string(), 0, span)
-        });
-        first.properties.push(Property {
-            kind: PropertyKind::Never,
-            relation,
-            span,
-            promise: None,
-        });
+        let empty = Relation::derived("observed".to_string(), 0, span);
+        let relation = safety.add_relation(Relation { observer: true, ..empty });
+        let property = Property { kind: PropertyKind::Never, relation, span, promise: None };
+        safety.properties.push(property);
     }
-    first
+    safety
 }
 
-/// Returns a program without the observer rules that its goals do not need. `can_fail` is false if
-/// none of them fails in any run.
-pub fn for_fair_runs(mut program: Program, can_fail: bool) -> Program {
-    for rule in &mut program.observers {
-        rule.can_err &= can_fail;
+/// Returns the program for the second search, without the observer rules that its goals do not
+/// need. If `observers_can_fail`, the rules that may raise a runtime error stay too.
+pub fn liveness_program(mut program: Program, observers_can_fail: bool) -> Program {
+    if !observers_can_fail {
+        for rule in &mut program.observers {
+            rule.can_err = false;
+        }
     }
-    // A loop must not add to the history, so its rules stay even if no goal reads it.
-    let read = program.properties.iter().map(|property| property.relation);
-    program.observers =
-        needed_for(&program, read.chain(program.environment.history.iter().copied())).observers;
+
+    // The loop of a counterexample must not add to the history, so the history rules stay even if
+    // no goal depends on them.
+    let properties = program.properties.iter().map(|property| property.relation);
+    let history = program.environment.history.iter().copied();
+    program.observers = needed_for(&program, properties.chain(history)).observers;
     program
 }

@@ -1,5 +1,13 @@
 //! Leaves out omissions and crashes, which make no difference to `never` properties.
 //!
+//! This rests on the classic observation that in an asynchronous system, no finite run can tell a
+//! crashed node from a slow one (Fischer, Lynch and Paterson, JACM 1985,
+//! <https://doi.org/10.1145/3149.214121>). The same goes for a lost message and a late one.
+//!
+//! **Example.** Node `a` sends `prepare` and then `commit` to `b`, and a property forbids `b` to
+//! commit unprepared. Losing `prepare` violates it, but so does delivering `commit` while `prepare`
+//! is still in flight. The search need not try both.
+//!
 //! **Why the answer is the same.** Take a run with omissions and crashes that violates a property
 //! in its last step. Let each lost message stay in flight, and let each crashed node wait after its
 //! last step. This is a run without these faults, all nodes have taken the same steps, and so the
@@ -22,15 +30,17 @@ pub(super) fn supports(feature: Feature) -> bool {
         Fifo | Drift => false,
         // A timer may stay set in a finite run, and history rules see the same steps.
         Timers | Timely | Inputs | Must | History | Reachable => true,
-        // A node that waits has not crashed.
+        // A rule that reads `crashed` can tell a crashed node from one that waits.
         SeenCrashes => false,
     }
 }
 
 /// Returns the program without omissions and crashes, if it has some and they make no difference.
 pub fn without_needless_faults(program: &Program) -> Option<Program> {
+    let has_such_faults = program.faults.omissions + program.faults.crashes > 0;
+    if !has_such_faults || !program.is_within(supports) {
+        return None;
+    }
     let faults = FaultLimits { omissions: 0, crashes: 0, ..program.faults.clone() };
-    let has_needless =
-        program.faults.omissions + program.faults.crashes > 0 && program.is_within(supports);
-    has_needless.then(|| Program { faults, ..program.clone() })
+    Some(Program { faults, ..program.clone() })
 }

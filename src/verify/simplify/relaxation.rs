@@ -1,25 +1,31 @@
-//! A second way to an answer: without the restrictions of the network, and without rules that no
-//! goal depends on.
+//! Relaxes a program, by dropping restrictions of its network and rules that no goal depends on.
 //!
-//! Ordered channels, `serial` and `drift` only remove runs, and some fair run always remains: in
-//! rounds, each node in turn receives what is in flight to it. So what is certain without the
-//! restrictions is certain with them, and a property that holds without them holds with them. If
-//! the program has a single ultimate model without them, this is the model of all runs. The reverse
-//! is not true: runs that differ without the restrictions may be impossible with them. All this is
-//! also true if only the order of channels is removed.
+//! This is over-approximation (Clarke, Grumberg and Long, TOPLAS 1994,
+//! <https://doi.org/10.1145/186025.186051>): what holds in the relaxed program holds in the
+//! original, but its counterexamples may be spurious. Although it has more runs, its search can be
+//! far smaller, because restrictions switch reductions off, and the order of a channel multiplies
+//! the states. So this search races the lead search, and is made in full if the reference search
+//! leaves the outcome undecided.
 //!
-//! Restrictions switch reductions off, and the order of a channel multiplies the states. So the
-//! search without them can be far smaller. It is attempted beside the search with them, and made in
-//! full if that search leaves something open.
+//! **Example.** Under `fifo`, node `a` sends `put(1)` and then `put(2)` to a `serial` node `b`. If
+//! `b` keeps all values, it ends with both in whichever order they arrive, so it also does under
+//! `fifo`. If it keeps only the latest, the relaxed program can end with 1 or with 2. That tells us
+//! nothing, and indeed only 2 is possible under `fifo`.
 //!
-//! The same goes for the part of a program that its outputs and properties depend on
-//! ([`super::relevant`]). A fair run of the program, without the other messages, is a fair run of
-//! the part with no more faults, the same outcome and the same snapshots. So what holds in the part
-//! holds in the program. A run of the part is no witness, because it does not deliver the other
-//! messages.
+//! **Why restrictions can be dropped.** Ordered channels, `serial` and `drift` only remove runs,
+//! and some fair run always remains: in rounds, each node in turn receives what is in flight to it.
+//! So what is certain without the restrictions is certain with them, and a property that holds
+//! without them holds with them. If the program has a single ultimate model without them, this is
+//! the model of all runs. All this is also true if only the order of channels is removed.
+//!
+//! **Why rules can be dropped.** Take the slice of a program that its outputs and properties depend
+//! on ([`super::relevant`]). A fair run of the program, without the other messages, is a fair run
+//! of the slice with no more faults, the same outcome and the same snapshots. So what holds in the
+//! slice holds in the program. A run of the slice is not a counterexample, though, because it does
+//! not deliver the other messages.
 
 use super::relevant::needed_for;
-use dedalus::program::{Delivery, Feature, Order, Program, Rule, RuleKind};
+use dedalus::program::{Delivery, Feature, Order, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
 
@@ -48,42 +54,58 @@ pub fn unordered(program: &Program) -> Program {
     Program { order: Order::Any, delivery, ..program.clone() }
 }
 
-/// Returns the part of the program that its goals depend on, if that leaves out a rule that keeps
-/// or sends something.
-fn pruned(program: &Program) -> Option<Program> {
+/// Returns the slice of the program that its goals depend on. Returns `None` if that drops no rule
+/// that keeps or sends facts, since only such rules add states.
+fn slice_with_less_state(program: &Program) -> Option<Program> {
     let properties = program.properties.iter().map(|property| property.relation);
-    let part = needed_for(program, program.outputs.iter().copied().chain(properties));
-    let stateful =
-        |rules: &[Rule]| rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count();
-    (stateful(&part.rules) < stateful(&program.rules)).then_some(part)
+    let slice = needed_for(program, program.outputs.iter().copied().chain(properties));
+    if count_stateful_rules(&slice) < count_stateful_rules(program) { Some(slice) } else { None }
 }
 
-/// Returns the programs to attempt: with fewer and fewer restrictions, and then with all
-/// restrictions but fewer rules.
-pub fn relaxed(program: &Program) -> Vec<Program> {
+fn count_stateful_rules(program: &Program) -> usize {
+    program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).count()
+}
+
+/// Returns the relaxed programs in the order in which to try them: with only `serial` left, with no
+/// restriction left, and with all restrictions but fewer rules.
+pub fn candidates(program: &Program) -> Vec<Program> {
     if !program.is_within(supports) {
         return Vec::new();
     }
-    let pruned = pruned(program);
-    let part = pruned.as_ref().unwrap_or(program);
-    let unordered = (part.has(Feature::Fifo) && part.has(Feature::Serial)).then(|| unordered(part));
-    let unrestricted = part.is_restricted().then(|| part.unrestricted());
-    [unordered, unrestricted, pruned].into_iter().flatten().collect()
+    let slice = slice_with_less_state(program);
+    let base = slice.as_ref().unwrap_or(program);
+
+    let mut candidates = Vec::new();
+    if base.has(Feature::Fifo) && base.has(Feature::Serial) {
+        candidates.push(unordered(base));
+    }
+    if base.is_restricted() {
+        candidates.push(base.unrestricted());
+    }
+    candidates.extend(slice);
+    candidates
 }
 
-/// Returns those relaxed programs that are worth attempting beside a search for fair runs.
-pub fn promising(program: &Program, reductions: Reductions) -> Vec<Program> {
+/// Returns those [`candidates`] that have a chance in a race against a liveness search.
+pub fn promising_candidates(program: &Program, reductions: Reductions) -> Vec<Program> {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     if !is_about_fair_runs || reductions == Reductions::NONE {
         return Vec::new();
     }
-    let mut relaxed = relaxed(program);
-    // Giving up `serial` adds batches and revives dead messages, which only early facts can make up
-    // for.
-    let has_early =
-        |other: &Program| treatments(other, reductions, false).iter().any(|one| one.is_early);
-    relaxed.retain(|other| {
-        other.has(Feature::Serial) == program.has(Feature::Serial) || has_early(other)
+
+    // Without `serial`, a node can receive any batch of messages, and fewer messages can be ignored
+    // for having no effect. Only the reduction for early facts can make up for that.
+    let mut promising = candidates(program);
+    promising.retain(|relaxed| {
+        let keeps_serial = relaxed.has(Feature::Serial) == program.has(Feature::Serial);
+        keeps_serial || has_early_facts(relaxed, reductions)
     });
-    relaxed
+    promising
+}
+
+/// Returns whether the liveness search may deliver some facts early instead of trying every time of
+/// arrival ([`explorer::liveness::monotonicity`]).
+fn has_early_facts(program: &Program, reductions: Reductions) -> bool {
+    let can_fail = false;
+    treatments(program, reductions, can_fail).iter().any(|treatment| treatment.is_early)
 }

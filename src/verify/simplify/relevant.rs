@@ -1,23 +1,37 @@
-//! The part of a program on which its `never` properties depend.
+//! Cone-of-influence reduction: keeps only the *slice* of a program, the rules and facts on which
+//! its `never` properties depend (Clarke, Grumberg and Peled, *Model Checking*, MIT Press, 1999).
 //!
-//! The outcome of a program may depend on all its rules, but `never two_leaders` does not depend on
-//! the log. So the search for violations leaves out all other rules and facts.
+//! **Example.**
+//!
+//! ```text
+//! nodes a, b;  start(#a)@1;
+//! ping(#b)@async :- start(#a);
+//! log(#b)@async :- start(#a);
+//! keep log;
+//! never ping;
+//! ```
+//!
+//! The property depends on `ping` and `start`, so the slice has no rules for `log`, and the search
+//! need not distinguish whether `log` arrives before `ping`, with it or after it.
 //!
 //! **Why the answer is the same.** The relations that remain contain everything that their rules
 //! read. So they evolve by themselves: in each step, the stratified fixpoint of their rules depends
-//! only on their own facts, and so does what they carry and send. A run of the program, without the
-//! messages that are left out, is a run of the part, and shows the same facts of `never` relations.
-//! Conversely, a finite run of the part is a run of the program in which the other messages are
-//! still in flight. For this, a message in flight must not hold up others, as it would on an
-//! ordered channel. A fault of the part is a fault of the program. An omission that loses only
-//! messages of other relations is no fault of the part, and no step of it changes. Properties about
-//! what holds from some point on need fair runs, which deliver all messages, so a program with such
-//! a property is not reduced.
+//! only on their own facts, and so does what they carry and send.
+//!
+//! - A run of the program, without the messages that are left out, is a run of the slice, and shows
+//!   the same facts of `never` relations. An omission that loses only such messages disappears, and
+//!   changes no step of the slice.
+//! - Conversely, a finite run of the slice is a run of the program with the same faults, in which
+//!   the other messages are still in flight. For this, a message in flight must not hold up others,
+//!   as it would on an ordered channel.
+//!
+//! Confluence and `finally` are about fair runs, which deliver all messages, so a program with such
+//! a goal is not reduced.
 //!
 //! Rules that can fail remain, because a program with an error has no answer.
 
 use analysis::faultless::is_faultless;
-use dedalus::program::{Feature, Program, RelationId, Rule};
+use dedalus::program::{Feature, Program, RelationId};
 
 pub(crate) const NAME: &str = "relevant rules";
 
@@ -36,38 +50,31 @@ pub(super) fn supports(feature: Feature) -> bool {
     }
 }
 
-/// Returns the part of `program` on which its `never` properties depend. Returns `None` if it has
+/// Returns the slice of `program` on which its `never` properties depend. Returns `None` if it has
 /// no such property, or a feature that the argument does not cover.
-pub fn relevant(program: &Program) -> Option<Program> {
+pub fn slice_for_invariants(program: &Program) -> Option<Program> {
     if program.properties.is_empty() || !program.is_within(supports) {
         return None;
     }
     Some(needed_for(program, program.nevers()))
 }
 
-/// Returns the part of `program` on which some relations depend, with all rules that can fail. Each
-/// run of the program, without the other messages, is a run of this part with the same facts of
-/// these relations.
+/// Returns the slice of `program` on which some relations depend, with all rules that can fail.
+/// Each run of the program, without the other messages, is a run of this slice with the same facts
+/// of these relations.
+// RENAME: slice_for
 pub fn needed_for(program: &Program, wanted: impl Iterator<Item = RelationId>) -> Program {
-    let rules = || program.rules.iter().chain(&program.observers);
-
-    let can_fail = !is_faultless(program);
-    let failing = rules().filter(|rule| can_fail && rule.can_err);
-    let failing = failing.map(|rule| rule.head.relation);
-    let remains = program.cone_of_influence(wanted.chain(failing));
-    let keep = |rules: &[Rule]| {
-        rules
-            .iter()
-            .filter(|rule| remains[rule.head.relation.0 as usize])
-            .cloned()
-            .collect::<Vec<Rule>>()
-    };
-    let mut facts = program.facts.clone();
-    facts.retain(|given| remains[given.fact.relation.0 as usize]);
-    Program {
-        rules: keep(&program.rules),
-        observers: keep(&program.observers),
-        facts,
-        ..program.clone()
+    let mut roots: Vec<RelationId> = wanted.collect();
+    if !is_faultless(program) {
+        let rules = program.rules.iter().chain(&program.observers);
+        roots.extend(rules.filter(|rule| rule.can_err).map(|rule| rule.head.relation));
     }
+    let cone = program.cone_of_influence(roots.into_iter());
+    let is_needed = |relation: RelationId| cone[relation.0 as usize];
+
+    let mut slice = program.clone();
+    slice.rules.retain(|rule| is_needed(rule.head.relation));
+    slice.observers.retain(|rule| is_needed(rule.head.relation));
+    slice.facts.retain(|given| is_needed(given.fact.relation));
+    slice
 }

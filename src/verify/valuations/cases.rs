@@ -1,9 +1,12 @@
 //! Enumerates the cases of unknown inputs. The runs of a program cannot distinguish the values of a
 //! case.
 //!
-//! For each choice of the `maybe` facts, the values of the constants are first split by the
-//! questions that the assumptions ask. Only the parts that the assumptions allow are then split by
-//! the questions that runs ask.
+//! Rules are evaluated symbolically, and each comparison of unknown values is a *question* for the
+//! [`Oracle`]. If the conditions of the current case do not answer it, the case is split in two. A
+//! case is *settled* once no question remains.
+//!
+//! For each choice of the `maybe` facts, we first split by the questions that the assumptions ask.
+//! Only the parts that the assumptions allow are then split by the questions that runs ask.
 //!
 //! A limit can leave it open which values of a part are allowed, for example if an assumption uses
 //! a set. Then the whole part is searched, since what holds for all of its values holds for the
@@ -17,6 +20,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::program::environment::Word;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
+use itertools::Itertools;
 use prover::path_conditions::condition::{Line, show};
 use prover::path_conditions::oracle::{Counts, Halt, Oracle};
 use prover::path_conditions::possible::relevant;
@@ -25,13 +29,15 @@ use prover::path_conditions::{assumptions, oracle, possible, reach};
 use semantics::assumptions::{Breach, first_breach};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
+use std::ops::ControlFlow::{self, Continue};
+use tracing::info;
 
 /// The maximum number of unsettled cases to search. In such a case, one valuation may not show what
 /// others do.
 const MAX_UNSETTLED: usize = 8;
 
-/// The maximum number of choices of `maybe` facts that [`Cases::are_none`] tries, since it delays
-/// the answer of a theorem.
+/// The maximum number of choices of `maybe` facts that [`Cases::probe_for_contradiction`] tries,
+/// since it delays the answer of a theorem.
 const MAX_PROBED: usize = 1 << 10;
 
 /// If it is open which valuations of a case are allowed, this many further ones are tried to find
@@ -40,28 +46,18 @@ const MAX_RESAMPLED: usize = 8;
 
 /// A case, and one valuation that decides it.
 #[derive(Debug, Clone)]
-pub struct Case {
+pub(super) struct Case {
     /// The conditions that define the case, in addition to the assumptions. Conditions about which
     /// facts are given come first.
     pub conditions: Vec<String>,
     /// A valuation that belongs to the case.
     pub valuation: Valuation,
-    /// The limit that was reached before the case was settled. Then runs may distinguish the values
-    /// of the case. If nothing is found for this valuation, this says nothing about the others.
-    /// `None` if the case is settled.
+    /// `None` if the case is settled, and otherwise the limit that prevented it. Runs may then
+    /// distinguish the values of the case, so only a counterexample for the valuation counts.
     pub unsettled: Option<Bound>,
-    /// If the assumptions may allow other valuations of the case, but not this one: the limit that
-    /// left this open. Then only a positive answer for the valuation counts.
+    /// `None` if the assumptions allow the valuation. Otherwise, the limit that left it open
+    /// whether they allow others of the case. Then only a positive answer for the valuation counts.
     pub excluded: Option<Bound>,
-}
-
-/// Whether to continue after a case.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Next {
-    /// Decide the next case.
-    Go,
-    /// No other cases are needed.
-    Stop,
 }
 
 /// Which valuations of the oracle's current case satisfy the assumptions.
@@ -73,12 +69,50 @@ enum Allowed {
     Unknown(Bound),
 }
 
-/// The cases of a program.
+/// Whose questions split a case.
+#[derive(Clone, Copy)]
+enum Questions {
+    OfAssumptions,
+    OfRuns,
+}
+
+/// One valuation of the oracle's current case.
+struct Sample {
+    valuation: Valuation,
+    /// The limit that was reached before all questions about the case were answered, if any.
+    unsettled: Option<Bound>,
+}
+
+/// The symbolic evaluation for one choice of the `maybe` facts.
+struct Evaluation<'e> {
+    /// For each `maybe` fact, whether it is given.
+    given: &'e [bool],
+    /// The program with these facts, and with stand-ins for the unknown constants.
+    program: &'e Program,
+    oracle: Oracle<'e>,
+}
+
+impl Evaluation<'_> {
+    /// Decodes a solution of the solver, which represents each value by its place on a [`Line`] of
+    /// integers.
+    fn valuation_at(&self, places: &[i128]) -> Valuation {
+        let line = self.oracle.line();
+        let values = values(self.program, line, places);
+        let constants = line.names.iter().cloned().zip(values).collect();
+        Valuation { constants, given: self.given.to_vec() }
+    }
+}
+
+/// Gets one case after another, and ends the enumeration by breaking with a result.
+type Visit<'v, 'a, T> = dyn FnMut(&Cases<'a>, &Case) -> ControlFlow<T> + 'v;
+
+/// The enumeration of the cases of a program, with what it has run into so far.
 #[derive(Debug)]
-pub struct Cases<'a> {
+pub(super) struct Cases<'a> {
     open: &'a Open,
     /// The unknown inputs. Each fact occurs once.
     pub unknowns: Unknowns,
+    /// A fresh symbol for each unknown constant, with all facts given.
     stand_ins: Valuation,
     budget: &'a Budget,
     /// Statistics about the questions that were asked about unknown values.
@@ -94,12 +128,15 @@ pub struct Cases<'a> {
     /// Whether cases are split by the questions that runs ask. Without that, they only serve to
     /// find allowed values.
     pub follows_runs: bool,
-    unsettled: usize,
+    /// Whether some case so far had a valuation that the assumptions allow.
+    pub has_allowed_valuation: bool,
+    /// The first [`Case::excluded`] so far.
+    first_exclusion: Option<Bound>,
+    unsettled_count: usize,
 }
 
 impl<'a> Cases<'a> {
-    /// Creates the cases of a program.
-    pub fn of(open: &'a Open, budget: &'a Budget) -> Self {
+    pub fn new(open: &'a Open, budget: &'a Budget) -> Self {
         let unknowns = open.unknowns.distinct();
         let stand_ins =
             Valuation { given: vec![true; unknowns.facts.len()], ..open.stand_ins.clone() };
@@ -113,178 +150,198 @@ impl<'a> Cases<'a> {
             failure: None,
             contradiction: None,
             follows_runs: true,
-            unsettled: 0,
+            has_allowed_valuation: false,
+            first_exclusion: None,
+            unsettled_count: 0,
         }
     }
 
     /// Returns whether a short search shows that no valuation satisfies the assumptions.
-    pub fn are_none(&mut self) -> bool {
-        let open = self.open;
+    pub fn probe_for_contradiction(&mut self) -> bool {
+        let program = &self.open.program;
+
+        // First the comparisons, such as `assume ?v > 0`.
         if !self.unknowns.assumptions.is_empty() {
-            let line = Line::new(&open.program, &self.unknowns, &self.stand_ins);
+            let line = Line::new(program, &self.unknowns, &self.stand_ins);
             if Oracle::new(&line, self.budget).is_possible(&[]) == Ok(false) {
                 return true;
             }
         }
-        if open.program.premises.assumptions.is_empty() {
+
+        // Then the assumptions about facts, such as `assume never`.
+        if program.premises.assumptions.is_empty() {
             return false;
         }
-
-        let mut choices = Given::of(&open.program, &self.unknowns, &assumed(&open.program));
+        let mut choices = FactChoices::new(program, &self.unknowns, &read_by_assumptions(program));
         for given in choices.by_ref().take(MAX_PROBED) {
-            let facts = Valuation { given, ..self.stand_ins.clone() };
-            let read = self.with(&facts);
-            let (program, _) = readable(&read, &self.unknowns.show(&facts));
-            let line = Line::new(program, &self.unknowns, &facts);
-            let mut oracle = Oracle::new(&line, self.budget);
-            let mut pending = self.first_case(&mut oracle);
-            let is_allowed =
-                self.next_allowed(&mut pending, &facts.given, program, &mut oracle).is_some();
-            if is_allowed || self.bound.is_some() || self.failure.is_some() {
+            let allowed = self.with_evaluation(&given, |cases, evaluation| {
+                let mut pending = cases.initial_stack(evaluation);
+                cases.next_allowed(&mut pending, evaluation)
+            });
+            if allowed.is_some() || self.bound.is_some() || self.failure.is_some() {
                 return false;
             }
         }
+
+        // It is a contradiction only if we have tried all choices.
         choices.next().is_none()
     }
 
-    /// Calls `decide` for one case after another. Returns whether the assumptions allow any of
-    /// their valuations.
-    ///
-    /// # Errors
-    /// Returns the first error of `decide`.
-    pub fn each<E>(
-        &mut self,
-        decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>,
-    ) -> Result<bool, E> {
-        let program = &self.open.program;
+    /// Calls `visit` for one case after another. Returns the value with which it breaks, if any.
+    pub fn visit_all<T>(&mut self, visit: &mut Visit<'_, 'a, T>) -> Option<T> {
         // A fact that no run notices can still be needed to satisfy an assumption.
-        let mut matters = relevant(program);
-        for (matters, is_assumed) in matters.iter_mut().zip(assumed(program)) {
-            *matters |= is_assumed;
-        }
+        let program = &self.open.program;
+        let readers = relevant(program).into_iter().zip(read_by_assumptions(program));
+        let matters: Vec<bool> = readers.map(|(runs, assumptions)| runs || assumptions).collect();
 
-        let mut any = false;
-        let mut excluded = None;
-        for given in Given::of(program, &self.unknowns, &matters) {
-            let next = self.with_facts(&given, &mut |cases, case| {
-                any |= case.excluded.is_none();
-                excluded = excluded.or(case.excluded);
-                decide(cases, case)
-            })?;
-            if next == Next::Stop || self.is_over() {
+        let mut result = None;
+        for given in FactChoices::new(program, &self.unknowns, &matters) {
+            result = self.with_evaluation(&given, |cases, evaluation| {
+                let flow = cases.visit_constants(evaluation, visit);
+                cases.counts.add(evaluation.oracle.counts);
+                flow.break_value()
+            });
+            if result.is_some() || self.must_stop() {
                 break;
             }
         }
+
         // Without a single allowed valuation, a positive answer could be vacuous.
-        if !any {
-            self.stopped(excluded);
+        if !self.has_allowed_valuation {
+            self.record_limit(self.first_exclusion);
         }
-        Ok(any)
+        result
     }
 
-    fn is_over(&self) -> bool {
-        self.failure.is_some()
-            || self.unsettled >= MAX_UNSETTLED
-            || self.bound.is_some() && self.budget.check().is_err()
-    }
-
-    /// Records that a limit was reached.
-    fn stopped(&mut self, bound: Option<Bound>) {
-        self.bound = self.bound.or(bound);
-    }
-
-    /// Returns the program with the values of a valuation.
-    pub fn with(&self, valuation: &Valuation) -> Read {
+    /// Returns the program with the values of a valuation of [`Self::unknowns`].
+    pub fn instantiate(&self, valuation: &Valuation) -> Read {
         self.open.with(&self.open.unknowns.repeated(&self.unknowns, valuation))
     }
 
-    /// Decides the cases in which exactly these facts are given. Returns whether to continue.
-    fn with_facts<E>(
+    fn must_stop(&self) -> bool {
+        if self.failure.is_some() || self.unsettled_count >= MAX_UNSETTLED {
+            return true;
+        }
+        // Never stop without a recorded limit, or the list of cases would seem complete.
+        self.bound.is_some() && self.budget.check().is_err()
+    }
+
+    fn record_limit(&mut self, bound: Option<Bound>) {
+        self.bound = self.bound.or(bound);
+    }
+
+    /// Calls `action` with a new evaluation in which exactly these `maybe` facts are given.
+    fn with_evaluation<T>(
         &mut self,
         given: &[bool],
-        decide: &mut dyn FnMut(&Self, &Case) -> Result<Next, E>,
-    ) -> Result<Next, E> {
-        let facts = Valuation { given: given.to_vec(), ..self.stand_ins.clone() };
-        let read = self.with(&facts);
-        let (program, _) = readable(&read, &self.unknowns.show(&facts));
-        let line = Line::new(program, &self.unknowns, &facts);
-        let mut oracle = Oracle::new(&line, self.budget);
+        action: impl FnOnce(&mut Self, &mut Evaluation<'_>) -> T,
+    ) -> T {
+        let stand_ins = Valuation { given: given.to_vec(), ..self.stand_ins.clone() };
+        let read = self.instantiate(&stand_ins);
+        let (program, _) = readable(&read, &self.unknowns.show(&stand_ins));
+        let line = Line::new(program, &self.unknowns, &stand_ins);
+        let oracle = Oracle::new(&line, self.budget);
+        action(self, &mut Evaluation { given, program, oracle })
+    }
 
-        let mut pending = self.first_case(&mut oracle);
-        let mut parts = Vec::new();
-        let mut allowed = Allowed::All;
-        let ask = |cases: &Self, oracle: &mut Oracle<'_>| cases.decide_conditions(program, oracle);
-        let mut next = Next::Go;
-        while next == Next::Go && !self.is_over() {
-            let Some((mut valuation, unsettled)) =
-                self.next_sample(&mut parts, given, program, &mut oracle, ask)
-            else {
-                let Some(which) = self.next_allowed(&mut pending, given, program, &mut oracle)
-                else {
-                    break;
-                };
-                allowed = which;
-                parts.push(oracle.case.clone());
-                continue;
-            };
-
-            let mut excluded = None;
-            if let Allowed::Unknown(bound) = allowed
-                && self.check_assumptions(&valuation) != Ok(true)
+    /// Visits the cases of the unknown constants, for one choice of the `maybe` facts.
+    fn visit_constants<T>(
+        &mut self,
+        evaluation: &mut Evaluation<'_>,
+        visit: &mut Visit<'_, 'a, T>,
+    ) -> ControlFlow<T> {
+        let mut pending = self.initial_stack(evaluation);
+        while !self.must_stop()
+            && let Some(allowed) = self.next_allowed(&mut pending, evaluation)
+        {
+            let mut parts = vec![evaluation.oracle.case.clone()];
+            while !self.must_stop()
+                && let Some(sample) = self.next_sample(&mut parts, evaluation, Questions::OfRuns)
             {
-                let places = oracle.other_places(MAX_RESAMPLED);
-                let mut others =
-                    places.iter().map(|places| valuation_at(program, &line, places, given));
-                match others.find(|other| self.check_assumptions(other) == Ok(true)) {
-                    Some(other) => valuation = other,
-                    None => excluded = Some(bound),
-                }
+                let case = self.describe_case(sample, allowed, evaluation);
+                self.record_case(&case);
+                visit(self, &case)?;
             }
-
-            // If the case is not settled, its valuation still decides this one instance. A
-            // divergence proves the program diffluent. If there is none, other valuations may have
-            // one.
-            self.unsettled += usize::from(unsettled.is_some());
-            if self.unsettled >= MAX_UNSETTLED {
-                self.stopped(unsettled);
-            }
-            let conditions = self.conditions(given, &oracle, program);
-            next = decide(self, &Case { conditions, valuation, unsettled, excluded })?;
         }
-        self.counts.add(oracle.counts);
-        Ok(next)
+        Continue(())
+    }
+
+    /// Describes the oracle's current case, if possible with a valuation that is allowed.
+    fn describe_case(
+        &mut self,
+        sample: Sample,
+        allowed: Allowed,
+        evaluation: &mut Evaluation<'_>,
+    ) -> Case {
+        let Sample { mut valuation, unsettled } = sample;
+        let mut excluded = None;
+        if let Allowed::Unknown(limit) = allowed
+            && self.check_assumptions(&valuation) != Ok(true)
+        {
+            match self.find_allowed_valuation(evaluation) {
+                Some(replacement) => valuation = replacement,
+                None => excluded = Some(limit),
+            }
+        }
+        Case { conditions: self.condition_texts(evaluation), valuation, unsettled, excluded }
+    }
+
+    /// Tries a few further valuations of the oracle's current case.
+    fn find_allowed_valuation(&mut self, evaluation: &mut Evaluation<'_>) -> Option<Valuation> {
+        for places in evaluation.oracle.other_places(MAX_RESAMPLED) {
+            let valuation = evaluation.valuation_at(&places);
+            if self.check_assumptions(&valuation) == Ok(true) {
+                return Some(valuation);
+            }
+        }
+        None
+    }
+
+    fn record_case(&mut self, case: &Case) {
+        if case.excluded.is_none() {
+            self.has_allowed_valuation = true;
+        }
+        self.first_exclusion = self.first_exclusion.or(case.excluded);
+
+        // An unsettled case is still worth a search, because its valuation may refute a goal.
+        if case.unsettled.is_some() {
+            self.unsettled_count += 1;
+        }
+        if self.unsettled_count >= MAX_UNSETTLED {
+            self.record_limit(case.unsettled);
+        }
     }
 
     /// Returns a stack with the case of all values, which is empty if the comparisons after
-    /// `assume` allow none.
-    fn first_case(&mut self, oracle: &mut Oracle<'_>) -> Vec<oracle::Case> {
-        match oracle.is_possible(&[]) {
-            Ok(true) => return vec![oracle::Case::default()],
-            Ok(false) => {}
-            Err(halt) => self.stopped(bound_of(halt)),
+    /// `assume` allow none, or if a limit leaves that open.
+    fn initial_stack(&mut self, evaluation: &mut Evaluation<'_>) -> Vec<oracle::Case> {
+        match evaluation.oracle.is_possible(&[]) {
+            Ok(true) => vec![oracle::Case::default()],
+            Ok(false) => Vec::new(),
+            Err(halt) => {
+                self.record_limit(bound_of(halt));
+                Vec::new()
+            }
         }
-        Vec::new()
     }
 
-    /// Splits the cases on a stack until `ask` has no open question about one, which becomes the
-    /// oracle's case. Returns a valuation of it, and the limit that stopped `ask`, if any. Returns
-    /// `None` if the stack or the budget is used up.
+    /// Splits the cases on a stack until one of them leaves no question open, or reaches a limit.
+    /// That one becomes the oracle's case. Returns `None` if the stack or the budget is used up.
     fn next_sample(
         &mut self,
         stack: &mut Vec<oracle::Case>,
-        given: &[bool],
-        program: &Program,
-        oracle: &mut Oracle<'_>,
-        ask: impl Fn(&Self, &mut Oracle<'_>) -> Result<(), Halt>,
-    ) -> Option<(Valuation, Option<Bound>)> {
+        evaluation: &mut Evaluation<'_>,
+        questions: Questions,
+    ) -> Option<Sample> {
         while let Some(case) = stack.pop() {
             if let Err(bound) = self.budget.check() {
-                self.stopped(Some(bound));
+                self.record_limit(Some(bound));
                 break;
             }
 
+            let oracle = &mut evaluation.oracle;
             oracle.case = case;
-            let unsettled = match ask(self, oracle) {
+            let unsettled = match self.ask(questions, evaluation.program, oracle) {
                 Ok(()) => None,
                 Err(Halt::Stopped(bound)) => Some(bound),
                 Err(Halt::Open(question)) => {
@@ -296,9 +353,9 @@ impl<'a> Cases<'a> {
 
             match oracle.places() {
                 Ok(places) => {
-                    return Some((valuation_at(program, oracle.line(), &places, given), unsettled));
+                    return Some(Sample { valuation: evaluation.valuation_at(&places), unsettled });
                 }
-                Err(halt) => self.stopped(unsettled.or(bound_of(halt))),
+                Err(halt) => self.record_limit(unsettled.or(bound_of(halt))),
             }
         }
         None
@@ -309,20 +366,17 @@ impl<'a> Cases<'a> {
     fn next_allowed(
         &mut self,
         pending: &mut Vec<oracle::Case>,
-        given: &[bool],
-        program: &Program,
-        oracle: &mut Oracle<'_>,
+        evaluation: &mut Evaluation<'_>,
     ) -> Option<Allowed> {
-        if program.premises.assumptions.is_empty() {
-            oracle.case = pending.pop()?;
+        if evaluation.program.premises.assumptions.is_empty() {
+            evaluation.oracle.case = pending.pop()?;
             return Some(Allowed::All);
         }
 
-        let ask =
-            |_: &Self, oracle: &mut Oracle<'_>| assumptions::decide_conditions(program, oracle);
         while self.failure.is_none() {
-            let (valuation, unsettled) = self.next_sample(pending, given, program, oracle, ask)?;
-            match (self.check_assumptions(&valuation), unsettled) {
+            // In a settled part, the assumptions say the same about all valuations as about one.
+            let sample = self.next_sample(pending, evaluation, Questions::OfAssumptions)?;
+            match (self.check_assumptions(&sample.valuation), sample.unsettled) {
                 (Ok(true), None) => return Some(Allowed::All),
                 (Ok(false), None) => {}
                 (_, Some(bound)) | (Err(bound), None) => return Some(Allowed::Unknown(bound)),
@@ -335,135 +389,148 @@ impl<'a> Cases<'a> {
     /// not. An error is the limit that their evaluation reached.
     fn check_assumptions(&mut self, valuation: &Valuation) -> Result<bool, Bound> {
         let text = self.unknowns.show(valuation);
-        let read = self.with(valuation);
-        let Some((span, breach)) = first_breach(&readable(&read, &text).0) else { return Ok(true) };
+        let read = self.instantiate(valuation);
+        let (program, _) = readable(&read, &text);
+        let Some((span, breach)) = first_breach(program) else { return Ok(true) };
 
         match breach {
-            Breach::False(why) => {
+            Breach::False(reason) => {
                 let message = "no values of the unknown inputs satisfy all assumptions";
-                let finding =
+                let example = format!(
+                    "for example, it excludes the instance with `{text}`, because {reason}"
+                );
+                let diagnostic =
                     Diagnostic::at(codes::CONTRADICTORY, span, message, "one of the assumptions")
-                        .help(format!(
-                            "for example, it excludes the instance with `{text}`, because {why}"
-                        ))
+                        .help(example)
                         .help("change the facts, or the assumptions");
-                self.contradiction.get_or_insert(finding);
+                self.contradiction.get_or_insert(diagnostic);
             }
             Breach::Undefined(failure @ EvalError::RuntimeError { error, .. })
                 if failure.bound().is_none() =>
             {
                 let message = format!("an assumption, or a rule that it reads, {error}");
-                let finding =
+                let help = format!("it fails for `{text}`; exclude such values with `assume`");
+                let diagnostic =
                     Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "cannot be evaluated");
-                self.failure = Some(
-                    finding
-                        .help(format!("it fails for `{text}`; exclude such values with `assume`")),
-                );
+                self.failure = Some(diagnostic.help(help));
             }
             Breach::Undefined(limit) => return Err(limit.bound().unwrap_or(Bound::Solver)),
         }
         Ok(false)
     }
 
-    /// Settles the oracle's case.
-    fn decide_conditions(&self, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-        // Without unknown constants, a case has a single valuation.
-        if self.unknowns.constants.is_empty() {
-            return Ok(());
+    /// Puts questions to the oracle, and halts at the first one that its case does not answer.
+    fn ask(
+        &self,
+        questions: Questions,
+        program: &Program,
+        oracle: &mut Oracle<'_>,
+    ) -> Result<(), Halt> {
+        match questions {
+            Questions::OfAssumptions => assumptions::decide_conditions(program, oracle),
+            // Without unknown constants, a case has a single valuation.
+            Questions::OfRuns if self.unknowns.constants.is_empty() => Ok(()),
+            Questions::OfRuns if !self.follows_runs => Err(Halt::Stopped(Bound::Solver)),
+            Questions::OfRuns => ask_questions_of_runs(&self.open.analysis, program, oracle),
         }
-        if !self.follows_runs {
-            return Err(Halt::Stopped(Bound::Solver));
-        }
-        settle(&self.open.analysis, program, oracle)
     }
 
-    /// Returns the text of the conditions of the oracle's case.
-    fn conditions(&self, given: &[bool], oracle: &Oracle<'_>, program: &Program) -> Vec<String> {
-        let facts = self.unknowns.facts.iter().zip(given);
-        let facts =
-            facts.map(|(fact, given)| format!("{}{fact}", if *given { "" } else { "notin " }));
-        let conditions = oracle.case.path.iter();
-        let names = &oracle.line().names;
-        facts.chain(conditions.map(|&one| show(one, &oracle.terms, program, names))).collect()
+    /// Returns the conditions of the oracle's case, as in [`Case::conditions`].
+    fn condition_texts(
+        &self,
+        Evaluation { given, program, oracle }: &Evaluation<'_>,
+    ) -> Vec<String> {
+        let mut texts = Vec::new();
+        for (fact, &is_given) in self.unknowns.facts.iter().zip(*given) {
+            texts.push(if is_given { fact.to_string() } else { format!("notin {fact}") });
+        }
+        for &condition in &oracle.case.path {
+            texts.push(show(condition, &oracle.terms, program, &oracle.line().names));
+        }
+        texts
     }
 }
 
-/// Returns the valuation that has the constants at these places of the line, and these `maybe`
-/// facts.
-fn valuation_at(program: &Program, line: &Line, places: &[i128], given: &[bool]) -> Valuation {
-    let constants = line.names.iter().cloned().zip(values(program, line, places)).collect();
-    Valuation { constants, given: given.to_vec() }
-}
+type SymbolicMethod = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
 
-type Way = fn(&Program, &mut Oracle<'_>) -> Result<(), Halt>;
-
-/// Settles the oracle's case with one of two methods, and tries the other if the first reaches a
-/// limit. If a program has counters, the method that takes steps comes first, because the other one
-/// would not end.
-fn settle(analysis: &Analysis, program: &Program, oracle: &mut Oracle<'_>) -> Result<(), Halt> {
-    // `check` refuses these programs, but `prove` only needs some values for them.
-    let has_other_words =
+/// Evaluates the rules symbolically with one of two methods, and tries the other if the first grows
+/// too large. [`possible`] applies all rules to all facts at once, whereas [`reach`] takes steps.
+fn ask_questions_of_runs(
+    analysis: &Analysis,
+    program: &Program,
+    oracle: &mut Oracle<'_>,
+) -> Result<(), Halt> {
+    // Neither method covers timers, `may` rules and the like, or compound values. `check` refuses
+    // such programs with unknown constants, but `prove` only needs some values for them.
+    let has_environment =
         program.environment.words.iter().any(|(word, _)| *word != Word::Reachable);
-    if has_other_words || program.first_compound().is_some() {
+    if has_environment || program.first_compound().is_some() {
         return Err(Halt::Stopped(Bound::Solver));
     }
-    // The method that takes steps takes no restarts, and doubles no message. Its runs cover those
-    // with losses and crashes.
+
+    // The runs of `reach` cover losses and crashes, but neither restarts nor duplicated messages.
     if program.faults.restarts > 0 || program.faults.duplications > 0 {
         return possible::decide_conditions(program, oracle);
     }
-    let [first, second]: [Way; 2] = if analysis.counters.is_empty() {
+
+    // If a rule counts up, `possible` would not terminate.
+    let [preferred, fallback]: [SymbolicMethod; 2] = if analysis.counters.is_empty() {
         [possible::decide_conditions, reach::decide_conditions]
     } else {
         [reach::decide_conditions, possible::decide_conditions]
     };
-    match first(program, oracle) {
-        Err(Halt::Stopped(Bound::Facts | Bound::States | Bound::Transitions)) => {
-            second(program, oracle)
+    match preferred(program, oracle) {
+        Err(Halt::Stopped(limit @ (Bound::Facts | Bound::States | Bound::Transitions))) => {
+            info!(%limit, "falling back on the other symbolic evaluation: the first hit a limit");
+            fallback(program, oracle)
         }
-        settled => settled,
+        result => result,
     }
 }
 
 /// Returns for each relation whether an assumption depends on it.
-fn assumed(program: &Program) -> Vec<bool> {
-    program.cone_of_influence(
-        program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads()),
-    )
+fn read_by_assumptions(program: &Program) -> Vec<bool> {
+    let assumptions = program.premises.assumptions.iter();
+    program.cone_of_influence(assumptions.flat_map(|(premise, _)| premise.reads()))
 }
 
 /// Enumerates which of the `maybe` facts are given. Facts that cannot matter are never given. The
 /// others are counted up like a binary number.
-struct Given {
-    matters: Vec<usize>,
+struct FactChoices {
+    /// The indices of the facts that can matter.
+    varying: Vec<usize>,
     next: Option<Vec<bool>>,
 }
 
-impl Given {
-    /// Starts with no fact given. `relevant` marks the relations whose facts can matter.
-    fn of(program: &Program, unknowns: &Unknowns, relevant: &[bool]) -> Self {
-        let named = |name: &str| {
-            program.relation_named(name).is_none_or(|relation| relevant[relation.0 as usize])
+impl FactChoices {
+    /// Starts with no fact given. `matters` marks the relations whose facts can matter.
+    fn new(program: &Program, unknowns: &Unknowns, matters: &[bool]) -> Self {
+        let can_matter = |name: &str| {
+            program.relation_named(name).is_none_or(|relation| matters[relation.0 as usize])
         };
-        let facts = unknowns.facts.iter().enumerate();
-        let matters = facts.filter(|(_, fact)| named(&fact.name.text)).map(|(i, _)| i).collect();
-        Given { matters, next: Some(vec![false; unknowns.facts.len()]) }
+        let varying = unknowns.facts.iter().positions(|fact| can_matter(&fact.name.text)).collect();
+        FactChoices { varying, next: Some(vec![false; unknowns.facts.len()]) }
+    }
+
+    /// Adds one to the binary number. Returns `None` if it overflows.
+    fn increment(&self, mut given: Vec<bool>) -> Option<Vec<bool>> {
+        for &fact in &self.varying {
+            if !given[fact] {
+                given[fact] = true;
+                return Some(given);
+            }
+            given[fact] = false;
+        }
+        None
     }
 }
 
-impl Iterator for Given {
+impl Iterator for FactChoices {
     type Item = Vec<bool>;
 
     fn next(&mut self) -> Option<Vec<bool>> {
         let given = self.next.take()?;
-        let mut after = given.clone();
-        for &fact in &self.matters {
-            after[fact] = !after[fact];
-            if after[fact] {
-                self.next = Some(after);
-                break;
-            }
-        }
+        self.next = self.increment(given.clone());
         Some(given)
     }
 }

@@ -1,4 +1,4 @@
-//! Starts the search for fair runs ([`explorer::liveness`]), and turns its findings into evidence.
+//! Starts the liveness search ([`explorer::liveness`]), and turns its findings into evidence.
 
 use crate::knowledge::{Divergence, Evidence, Status, StopReason};
 use crate::statistics::SearchStatistics;
@@ -12,21 +12,26 @@ use semantics::budget::Bound;
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the
 /// program.
 pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
+    if !task.options.reductions.tables {
+        return None;
+    }
+
     let program = task.program;
     let options = Options {
-        reductions: Some(task.options.reductions).filter(|reductions| reductions.tables)?,
+        reductions: task.options.reductions,
         can_fail: !is_faultless(program),
         detail: task.options.detail,
         max_models: task.options.max_models,
         choices: task.choices.map(<[RelationId]>::to_vec),
-        wanted: task.wanted.clone(),
+        wanted: task.wanted_run.clone().map(|run| (run.ending, run.is_exact)),
         is_large: task.options.is_large,
     };
     let search = FairSearch::new(program, &task.budget.search_share(), options.clone())?;
-    Some(Driver::new(search, &(program, options), storage))
+    let checkpoint_identity = (program, options);
+    Some(Driver::new(search, &checkpoint_identity, storage))
 }
 
-/// Returns what a search has found. The limit `copies` means that the reference search has to
+/// Returns what a search has found. [`Bound::Copies`] means that the reference search has to
 /// decide the rest.
 pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence {
     let mut statistics = SearchStatistics::of_tables(
@@ -39,53 +44,63 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: End) -> Evidence
         search.findings;
     statistics.components = components;
     statistics.loop_states = loop_states;
-    let mut known = Evidence {
-        statistics,
-        profile: search.profile.map(Box::new),
-        ..outcomes(program, comparison, is_final)
-    };
-    known.cut = StopReason::of_end(end);
+
+    let mut evidence = outcome_evidence(program, comparison);
+    if !is_final {
+        // These lists are claims about all runs.
+        evidence.certain = None;
+        evidence.undecided = Vec::new();
+    }
+    evidence.statistics = statistics;
+    evidence.profile = search.profile.map(Box::new);
+    evidence.cut = StopReason::from_end(end);
+
     for goal in proved {
         assert!(!violations.contains_key(&goal), "internal error: a run contradicts a search");
-        known.properties[goal as usize] = Status::EXPLORED;
+        evidence.properties[goal as usize] = Status::EXPLORED;
     }
     for (goal, run) in violations {
-        match goal {
-            FAILURE => {
-                known.cut =
-                    StopReason::of_failing(program, &run).or(Some(StopReason::Bound(Bound::Copies)))
-            }
-            _ => known.properties[goal as usize] = Status::Fails(run),
+        if goal == FAILURE {
+            // The run should end with a runtime error. If it does not, it was spurious.
+            let error = StopReason::from_failing_run(program, &run);
+            evidence.cut = Some(error.unwrap_or(StopReason::Bound(Bound::Copies)));
+        } else {
+            evidence.properties[goal as usize] = Status::Fails(run);
         }
     }
-    known
+    evidence
 }
 
-fn outcomes(program: &Program, comparison: Comparison, is_final: bool) -> Evidence {
-    let Comparison { certain, contested, undecided, chosen, endings, real, has_all, .. } =
-        comparison;
+/// Translates the search's comparison of outcomes, and leaves the properties open.
+fn outcome_evidence(program: &Program, comparison: Comparison) -> Evidence {
     let outcome = match comparison.divergence {
         Some((fact, [holds, lacks])) => Status::Fails(Divergence { fact, holds, lacks }),
         None if comparison.agrees => Status::EXPLORED,
         None => Status::Open,
     };
+
     // Endings that differ only in their inputs, or in which nodes have crashed, have the same
     // model.
+    let endings = comparison.endings;
     let mut models: Vec<_> = endings.iter().map(|ending| ending.model.clone()).collect();
     models.sort();
     models.dedup();
-    let has_endings = program.faults.crashes > 0 || program.compares_inputs();
-    Evidence {
+
+    let mut evidence = Evidence {
         outcome,
-        certain: is_final.then_some(certain),
-        contested,
-        undecided: if is_final { undecided } else { Vec::new() },
-        chosen,
-        models_found: if has_endings { models.len() } else { real },
-        models_complete: has_all && endings.len() == real,
+        certain: Some(comparison.certain),
+        contested: comparison.contested,
+        undecided: comparison.undecided,
+        chosen: comparison.chosen,
         models,
-        endings: endings.into_iter().filter(|_| has_endings).collect(),
+        models_found: comparison.real,
+        models_complete: comparison.has_all && endings.len() == comparison.real,
         run: comparison.run,
         ..Evidence::open(program)
+    };
+    if program.faults.crashes > 0 || program.compares_inputs() {
+        evidence.models_found = evidence.models.len();
+        evidence.endings = endings.into_iter().collect();
     }
+    evidence
 }

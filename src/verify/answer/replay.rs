@@ -1,0 +1,237 @@
+//! Shortens counterexamples, and replays them on the user's program with the reference evaluator.
+//!
+//! A replay checks both that the run exists and that it shows what a job claims, so a bug in a
+//! reduction cannot lead to a false counterexample. An infinite run is given as a *lasso*: a finite
+//! stem, followed by a loop that repeats forever.
+
+use crate::knowledge::{Divergence, StopReason};
+use dedalus::program::{Feature, LocatedFact, Program, Property};
+use dedalus::schedule::Schedule;
+use semantics::budget::{Bound, Budget};
+use semantics::divergence::{check_divergence, check_faults};
+use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
+use semantics::violation::{Violation, check_violation};
+use witness::reorder::{are_close, neighbors};
+use witness::shrink::{Claim, shrink_loop};
+
+/// Two replayed fair runs with different outcomes, which refute confluence.
+#[derive(Debug, Clone)]
+// RENAME: ReplayedDivergence
+pub struct Witness {
+    /// The fact that becomes permanently true in the first run, but not in the second.
+    pub fact: LocatedFact,
+    /// The shortened schedules of the runs.
+    pub schedules: [Schedule; 2],
+    /// The runs, as the reference evaluator replayed them.
+    pub runs: [LassoRun; 2],
+}
+
+/// A replayed run that violates a property, or that is the example for a `reachable` property.
+#[derive(Debug, Clone)]
+pub struct ReplayedViolation {
+    /// The violated property.
+    pub property: Property,
+    /// The schedule of the run.
+    pub schedule: Schedule,
+    /// The violation in the replayed run.
+    pub violation: Violation,
+}
+
+/// Shortens and replays a run that violates the property with this index, or shows it if it is
+/// `reachable`.
+///
+/// # Errors
+/// Returns the limit or the runtime error that ended the replay.
+pub(crate) fn replay_violation(
+    program: &Program,
+    index: usize,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<ReplayedViolation, StopReason> {
+    let property = program.properties[index].as_searched();
+    let schedule = shrink_loop(program, schedule, &Claim::Violation(property), &budget.half());
+
+    let explain = |error| explain_failed_replay(program, &schedule, &error);
+    check_faults(program, &schedule).map_err(explain)?;
+    let budget = budget.with_grace_period();
+    let violation = check_violation(program, &schedule, &property, &budget).map_err(explain)?;
+    Ok(ReplayedViolation { property: program.properties[index], schedule, violation })
+}
+
+/// Shortens and replays two runs with different outcomes, and tries to make them similar.
+///
+/// # Errors
+/// Returns the limit or the runtime error that ended the replay.
+pub(super) fn replay_divergence(
+    program: &Program,
+    divergence: &Divergence,
+    budget: &Budget,
+) -> Result<Witness, StopReason> {
+    let Divergence { fact, holds, lacks } = divergence;
+    let holds = settle_history(program, holds, budget)?;
+    let lacks = settle_history(program, lacks, budget)?;
+
+    let replayer = DivergenceReplayer { program, fact, budget };
+    let (holds, holding_run) = replayer.shorten(&holds, Side::Holds)?;
+    let (lacks, lacking_run) = replayer.shorten(&lacks, Side::Lacks)?;
+    check_divergence(program, fact, [&holding_run, &lacking_run])
+        .map_err(|error| explain_failed_replay(program, &holds, &error))?;
+
+    let witness =
+        Witness { fact: fact.clone(), schedules: [holds, lacks], runs: [holding_run, lacking_run] };
+    Ok(replayer.find_closer_runs(&witness).unwrap_or(witness))
+}
+
+/// One of the two runs of a divergence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    /// The run in which the contested fact becomes permanently true.
+    Holds,
+    /// The run in which it does not.
+    Lacks,
+}
+
+impl Side {
+    /// Returns the position of this run in the arrays of a [`Witness`].
+    fn index(self) -> usize {
+        match self {
+            Side::Holds => 0,
+            Side::Lacks => 1,
+        }
+    }
+}
+
+/// Replays runs that are claimed to differ in `fact`.
+struct DivergenceReplayer<'a> {
+    program: &'a Program,
+    fact: &'a LocatedFact,
+    budget: &'a Budget,
+}
+
+impl DivergenceReplayer<'_> {
+    fn replay(&self, schedule: &Schedule, side: Side) -> Result<LassoRun, StopReason> {
+        let Self { program, fact, budget } = *self;
+        let explain = |error| explain_failed_replay(program, schedule, &error);
+        check_faults(program, schedule).map_err(explain)?;
+        let budget = budget.with_grace_period();
+        check_claim(program, schedule, fact, side == Side::Holds, &budget).map_err(explain)
+    }
+
+    /// Returns a shortened schedule for the same side, and its replay.
+    fn shorten(&self, schedule: &Schedule, side: Side) -> Result<(Schedule, LassoRun), StopReason> {
+        let Self { program, fact, budget } = *self;
+        let preserved = if program.choices.is_empty() {
+            Claim::Lasso { fact: fact.clone(), holds: side == Side::Holds }
+        } else {
+            // A shorter run with the same fact might make another choice, which would excuse the
+            // difference. So it has to keep its whole outcome.
+            let relations = [&program.outputs[..], &program.choices].concat();
+            let facts = self.replay(schedule, side)?.ultimate_of(&relations);
+            Claim::Model { facts, relations }
+        };
+
+        let shortened = shrink_loop(program, schedule, &preserved, &budget.half());
+        let run = self.replay(&shortened, side)?;
+        Ok((shortened, run))
+    }
+
+    /// Tries to replace one run by a small variation of the other, because two runs that differ in
+    /// a single delivery show the race and nothing else.
+    fn find_closer_runs(&self, witness: &Witness) -> Option<Witness> {
+        if self.are_easy_to_compare(witness) {
+            return None;
+        }
+
+        for (kept, replaced) in [(Side::Holds, Side::Lacks), (Side::Lacks, Side::Holds)] {
+            let kept_run = &witness.runs[kept.index()];
+            for variation in neighbors(self.program, kept_run, &self.budget.half()) {
+                if let Some(closer) = self.replace_run(witness, replaced, &variation) {
+                    return Some(closer);
+                }
+            }
+        }
+        None
+    }
+
+    fn are_easy_to_compare(&self, witness: &Witness) -> bool {
+        let [holds, lacks] = &witness.schedules;
+        let has_faults = |schedule: &Schedule| schedule.steps().any(|step| !step.faults.is_empty());
+        match (has_faults(holds), has_faults(lacks)) {
+            (false, false) => are_close(self.program, [holds, lacks]),
+            // The faults are the difference to show.
+            (true, false) | (false, true) => true,
+            (true, true) => false,
+        }
+    }
+
+    /// Returns `witness` with another schedule for one side, if that is still a divergence.
+    fn replace_run(&self, witness: &Witness, side: Side, schedule: &Schedule) -> Option<Witness> {
+        let Self { program, fact, budget } = *self;
+        let run = check_claim(program, schedule, fact, side == Side::Holds, budget).ok()?;
+
+        // `check_divergence` does not compare inputs and choices if only one run has faults.
+        let old_inputs = witness.schedules[side.index()].inputs(program);
+        let old_choices = witness.runs[side.index()].ultimate_of(&program.choices);
+        if schedule.inputs(program) != old_inputs
+            || run.ultimate_of(&program.choices) != old_choices
+        {
+            return None;
+        }
+
+        let (shortened, run) = self.shorten(schedule, side).ok()?;
+        let mut closer = witness.clone();
+        closer.schedules[side.index()] = shortened;
+        closer.runs[side.index()] = run;
+        check_divergence(program, fact, closer.runs.each_ref()).ok()?;
+        Some(closer)
+    }
+}
+
+/// Unrolls the loop of a lasso into its stem until the loop adds nothing to the history relations.
+/// The infinite run stays the same.
+///
+/// A replay requires a loop to leave the history as it is, whereas a search for outcomes ignores
+/// the history, because no output depends on it.
+fn settle_history(
+    program: &Program,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<Schedule, StopReason> {
+    const MAX_ITERATIONS: usize = 100;
+
+    let mut schedule = schedule.clone();
+    if !program.has(Feature::History) {
+        return Ok(schedule);
+    }
+
+    for _ in 0..MAX_ITERATIONS {
+        let replayed = check_lasso(program, &schedule, &budget.with_grace_period());
+        if !matches!(replayed, Err(LassoError::Changes(HISTORY))) {
+            return Ok(schedule);
+        }
+        for step in &schedule.cycle {
+            // Only the steps of a loop need waiting loops (semantics §2, `timely`).
+            schedule.stem.push(step.clone().with_waiting_loops(Vec::new()));
+        }
+    }
+    Err(StopReason::Bound(Bound::Facts))
+}
+
+/// Returns the limit or the runtime error that stopped the replay of a run.
+///
+/// # Panics
+/// Panics if there is no such reason. Then a job has found a run that does not exist, or that
+/// refutes nothing.
+fn explain_failed_replay(program: &Program, run: &Schedule, error: &ClaimError) -> StopReason {
+    // If a declared join breaks its laws, a run depends on the order of evaluation, so it need not
+    // replay.
+    if program.broken_law().is_some() {
+        return StopReason::Bound(Bound::Law);
+    }
+    if let Some(step) = error.impossible()
+        && let Some(reason) = StopReason::from_replay(run, step)
+    {
+        return reason;
+    }
+    panic!("internal error: evidence does not replay: {}", error.describe(program))
+}

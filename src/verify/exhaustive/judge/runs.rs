@@ -1,0 +1,174 @@
+//! Extracts runs from the graph of a reference search, as schedules that can be replayed.
+//!
+//! A fair run is a *lasso*: a stem from the initial state, followed by a loop in a *fair
+//! component*, which is a strongly connected part of the graph in which a fair run can stay
+//! forever. The functions that look for one use only the states in [`exact`](super). They return
+//! `Ok(None)` if they find none, and an error if a limit is reached or a step fails.
+
+use super::Judge;
+use bitvec::vec::BitVec;
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use search::system::{Choice, Outcomes as _, Output, Stop};
+use search::ultimate::fairness::{Component, Region};
+use search::ultimate::lasso::{Claim, Path};
+use search::ultimate::timely::waiting_loops;
+use search::ultimate::{Models, common, keeping, lasso, with_model};
+
+struct LassoPath {
+    stem: Path,
+    cycle: Path,
+}
+
+impl Judge<'_> {
+    /// Returns a fair run that visits `target` infinitely often.
+    pub(super) fn run_revisiting(
+        &mut self,
+        target: u32,
+        exact: Option<&BitVec>,
+    ) -> Result<Option<Schedule>, Stop> {
+        let mut region = self.region(exact);
+        let components = fair_components_near(&mut region, target)?;
+        let Some(component) = components.iter().find(|part| contains(part, target)) else {
+            return Ok(None);
+        };
+
+        let cycle = lasso::cycle(&mut region, component, target, Claim::Holds);
+        let is_target = |state| state == target;
+        let Some((stem, _)) = lasso::stem(region.graph, region.system, exact, is_target) else {
+            return Ok(None);
+        };
+        Ok(self.lasso_schedule(&LassoPath { stem, cycle }))
+    }
+
+    /// Returns a fair run with exactly the ultimate model that has this index.
+    pub(super) fn run_with_model(
+        &mut self,
+        models: &Models,
+        model: usize,
+        exact: Option<&BitVec>,
+    ) -> Result<Option<Schedule>, Stop> {
+        let facts = models.facts(&mut self.system, model);
+        let mut region = self.region(exact);
+        for component in fair_components_near(&mut region, models.first_state(model))? {
+            if let Some(component) = with_model(&mut region, component, &facts)? {
+                let path = lasso_into(&mut region, exact, &component, Claim::Exactly);
+                return Ok(path.and_then(|path| self.lasso_schedule(&path)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a fair run in which `fact` becomes permanently true. Its loop is strongly connected
+    /// with the state `anchor`.
+    pub(super) fn run_with_fact(
+        &mut self,
+        fact: Output,
+        anchor: u32,
+        exact: Option<&BitVec>,
+    ) -> Result<Option<Schedule>, Stop> {
+        let mut region = self.region(exact);
+        let components = fair_components_near(&mut region, anchor)?;
+        let Some(mut component) = choose_component(components, anchor) else { return Ok(None) };
+
+        // The loop must avoid the steps in which the fact is false.
+        let always_holds = common(&mut region, &component).keeps(region.system, fact);
+        if !always_holds {
+            let parts = keeping(&mut region, &component, fact)?;
+            let Some(part) = choose_component(parts, anchor) else { return Ok(None) };
+            component = part;
+        }
+
+        let path = lasso_into(&mut region, exact, &component, Claim::Holds);
+        Ok(path.and_then(|path| self.lasso_schedule(&path)))
+    }
+
+    /// Returns a fair run in which `fact` is false infinitely often. Its loop is strongly connected
+    /// with the state `anchor`.
+    pub(super) fn run_without_fact(
+        &mut self,
+        fact: Output,
+        anchor: u32,
+        exact: Option<&BitVec>,
+    ) -> Result<Option<Schedule>, Stop> {
+        let mut region = self.region(exact);
+        let components = fair_components_near(&mut region, anchor)?;
+        let Some(component) = choose_component(components, anchor) else { return Ok(None) };
+
+        let path = lasso_into(&mut region, exact, &component, Claim::Lacks(fact));
+        Ok(path.and_then(|path| self.lasso_schedule(&path)))
+    }
+
+    pub(super) fn finite_schedule(&mut self, path: &[(u32, Choice)]) -> Schedule {
+        Schedule { stem: self.scheduled_steps(path), cycle: Vec::new() }
+    }
+
+    /// Converts a lasso to a schedule.
+    ///
+    /// Under `timely`, a timer may fire in a busy system only if the system could have waited for
+    /// it forever. Each such step of the loop therefore gets *waiting loops* that prove this
+    /// (semantics §2). Returns `None` if they cannot be computed.
+    fn lasso_schedule(&mut self, LassoPath { stem, cycle }: &LassoPath) -> Option<Schedule> {
+        let mut schedule =
+            Schedule { stem: self.scheduled_steps(stem), cycle: self.scheduled_steps(cycle) };
+
+        let states = &self.exploration.graph.states;
+        let may_fire_while_busy = cycle
+            .iter()
+            .any(|&(state, choice)| self.system.is_early(states.get(state), choice) != Ok(false));
+        if !may_fire_while_busy {
+            return Some(schedule);
+        }
+
+        let exact = self.exact_part();
+        let loops = waiting_loops(&mut self.region(exact.as_ref()), cycle).ok()?;
+        for (position, path) in loops {
+            let loops_of_step = &mut schedule.cycle[position].waiting_loops;
+            loops_of_step.push(self.scheduled_steps(&path));
+            loops_of_step.sort();
+            loops_of_step.dedup();
+        }
+        Some(schedule)
+    }
+
+    fn scheduled_steps(&mut self, path: &[(u32, Choice)]) -> Vec<ScheduledStep> {
+        path.iter().map(|&(state, choice)| self.scheduled_step(state, choice)).collect()
+    }
+
+    fn scheduled_step(&mut self, state: u32, choice: Choice) -> ScheduledStep {
+        let words = self.exploration.graph.states.get(state);
+        let (input, faults) = self.system.injections(words, choice);
+        let messages = self.system.delivered_copies(words, choice).into_iter();
+        let deliveries = messages.map(|(fact, from, copies)| Delivered { fact, from, copies });
+        ScheduledStep::of(choice.node, deliveries).with_input(input).with_faults(faults)
+    }
+}
+
+/// Returns the maximal fair components within the strongly connected component of `state`.
+fn fair_components_near(region: &mut Region<'_>, state: u32) -> Result<Vec<Component>, Stop> {
+    let states = region.strongly_connected_with(state);
+    let connected = region.component(states)?;
+    region.fair_parts(connected)
+}
+
+/// Returns the component that contains `anchor`, or else the first one.
+fn choose_component(components: Vec<Component>, anchor: u32) -> Option<Component> {
+    let index = components.iter().position(|component| contains(component, anchor));
+    components.into_iter().nth(index.unwrap_or(0))
+}
+
+fn contains(component: &Component, state: u32) -> bool {
+    component.states.binary_search(&state).is_ok()
+}
+
+/// Returns a stem that leads into a fair component, and a fair loop in it that shows `claim`.
+fn lasso_into(
+    region: &mut Region<'_>,
+    exact: Option<&BitVec>,
+    component: &Component,
+    claim: Claim,
+) -> Option<LassoPath> {
+    let is_inside = |state| contains(component, state);
+    let (stem, entry) = lasso::stem(region.graph, region.system, exact, is_inside)?;
+    let cycle = lasso::cycle(region, component, entry, claim);
+    Some(LassoPath { stem, cycle })
+}

@@ -1,0 +1,201 @@
+//! The jobs that call the [`prover`], which derives properties and confluence from axioms about
+//! whole runs.
+//!
+//! A proof covers the instances that satisfy its assumptions. The prover takes some of these from
+//! the program's own instance, such as its roles, so they never exclude that instance. A proof can
+//! therefore also answer for one instance whose search is too large.
+
+use super::theorem::apply_theorem;
+use crate::knowledge::{Evidence, Reason, Status};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
+use crate::plan::{JobKind, Method};
+use crate::problem::{Goal, Goals, InputDomain, Problem};
+use crate::task::LARGE_SEARCH;
+use analysis::faultless::is_faultless;
+use prover::audit::{Audit, cross_examine};
+use prover::{Limits, THEOREM};
+use semantics::assumptions::is_excluded;
+use tracing::info;
+
+/// A short attempt with the lemmas that the user wrote.
+pub const SHORT_PROOF: JobKind = JobKind {
+    name: "run axioms",
+    method: Method::Proof,
+    supports: prover::supports,
+    create: |_| Box::new(ProofJob { full_limits: Limits::FIRST }),
+};
+
+/// A longer attempt that also guesses lemmas.
+pub const PROOF_WITH_GUESSES: JobKind = JobKind {
+    name: "guessed lemmas",
+    create: |_| Box::new(ProofJob { full_limits: Limits::LAST }),
+    ..SHORT_PROOF
+};
+
+/// A short attempt to prove confluence during the search of one instance, or to extend the search's
+/// answer to all instances.
+pub const CONFLUENCE_PROOF: JobKind = JobKind {
+    name: "proof",
+    supports: analysis::theorem::supports,
+    create: |_| Box::new(ConfluenceProofJob),
+    ..SHORT_PROOF
+};
+
+/// The least work for [`CONFLUENCE_PROOF`], however small the search is.
+const MIN_CONFLUENCE_WORK: u64 = 100_000;
+
+/// The least work that this job gives to the proof rule of commuting updates. It can be generous,
+/// because the rule notices quickly if updates do not commute, and so rarely wastes its work.
+const MIN_COMMUTING_WORK: u64 = 4_000_000;
+
+struct ConfluenceProofJob;
+
+impl Job<'_> for ConfluenceProofJob {
+    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
+        let JobRequest { problem, known, .. } = request;
+        let may_be_confluent = request.open_goals().outcome && known.contested.is_empty();
+        let is_wanted = may_be_confluent || request.should_generalize();
+        is_wanted
+            && problem.program.choices.is_empty()
+            && problem.analysis.theorem.is_none()
+            && (problem.inputs == InputDomain::Any || proofs_cover_instance(problem))
+    }
+
+    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
+        // If the search has already answered, a more general answer is worth as much work again.
+        let known = request.known;
+        let work = if known.outcome.holds() { known.statistics.transitions } else { request.work };
+        let work = (work as u64).clamp(MIN_CONFLUENCE_WORK, Limits::FIRST.work);
+        let limits = Limits {
+            work,
+            query: 2 * work,
+            commuting: work.max(MIN_COMMUTING_WORK),
+            simulates: false,
+            ..Limits::FIRST
+        };
+        let confluence = Goals { outcome: true, properties: Vec::new() };
+        let mut evidence = call_prover(request, &confluence, limits);
+
+        // The answer would claim all instances, and has no place to list assumptions.
+        if !evidence.findings[0].is_unconditional() {
+            if evidence.outcome.holds() {
+                info!("discarding a proof of confluence, because it needs assumptions");
+            }
+            evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
+        }
+        JobReport::new(JobResult::Evidence(evidence), 0)
+    }
+}
+
+/// Returns whether a proof for all instances says something about the given one. It covers neither
+/// runs in which a rule fails, nor an instance that breaks a declared assumption.
+fn proofs_cover_instance(problem: &Problem<'_>) -> bool {
+    problem.inputs == InputDomain::Given
+        && is_faultless(&problem.program)
+        && !is_excluded(&problem.program)
+}
+
+/// Tries to prove all goals that still need it.
+struct ProofJob {
+    /// The limits for a problem about all instances.
+    full_limits: Limits,
+}
+
+impl ProofJob {
+    fn limits(&self, request: &JobRequest<'_, '_>) -> Limits {
+        if request.problem.inputs == InputDomain::Any {
+            return self.full_limits;
+        }
+
+        // For one instance, the job keeps to its share, and nobody asks for a certificate.
+        let work = self.full_limits.work.min(request.work as u64);
+        Limits {
+            work,
+            query: self.full_limits.query.min(16 * work),
+            commuting: work,
+            guesses: self.full_limits.guesses,
+            certifies: false,
+            ..Limits::FIRST
+        }
+    }
+}
+
+impl Job<'_> for ProofJob {
+    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
+        let JobRequest { problem, known, budget, .. } = request;
+        if problem.inputs == InputDomain::Any {
+            return !provable_goals(request).is_empty() && budget.check().is_ok();
+        }
+
+        // For one instance, a proof is the last resort after a sizable search has hit a limit.
+        let search_gave_up =
+            known.statistics.transitions >= LARGE_SEARCH / 4 && known.bound().is_some();
+        search_gave_up && !provable_goals(request).is_empty() && proofs_cover_instance(problem)
+    }
+
+    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
+        let goals = provable_goals(request);
+        let audit = audit_in_advance(request, &goals);
+        let mut evidence = call_prover(request, &goals, self.limits(request));
+
+        let Some(audit) = audit else { return JobReport::new(JobResult::Evidence(evidence), 0) };
+        if goals.iter().any(|goal| evidence.status(goal).holds()) {
+            evidence.unexamined = audit.unexamined;
+        }
+        JobReport::new(JobResult::Audited(evidence), 0)
+    }
+}
+
+/// Audits the proofs of several goals before they exist, which is possible because an audit does
+/// not read their queries. Otherwise, a timeout or an interrupt after the first few goals would
+/// leave no time for an audit, and their proofs would be lost.
+///
+/// Returns `None` unless the audit passes. A contradiction means nothing yet, because a goal may
+/// simply be false, so the scheduler then audits whatever is proved as usual.
+fn audit_in_advance(request: &JobRequest<'_, '_>, goals: &Goals) -> Option<Audit> {
+    if goals.count() < 2 || request.problem.inputs != InputDomain::Any {
+        return None;
+    }
+    let task = request.problem.proof_task(goals);
+    let uses_prover = true;
+    let audit = cross_examine(task, uses_prover, request.budget).ok()?;
+    let is_complete = request.budget.check().is_ok();
+    if is_complete { Some(audit) } else { None }
+}
+
+/// Returns the unproved goals that the prover can handle.
+fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
+    let mut goals = request.unproved_goals();
+    goals.retain(|goal| request.problem.obstacle(goal).is_none());
+    goals
+}
+
+/// Makes one attempt, whose result is the only entry of [`Evidence::findings`].
+fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: Limits) -> Evidence {
+    let program = &*request.problem.program;
+    let findings = prover::prove(request.problem.proof_task(goals), limits, request.budget);
+    let is_proved =
+        |goal: Goal| findings.of(goal.property()).is_some_and(|finding| finding.proof().is_some());
+
+    let mut evidence = Evidence::default();
+    if is_proved(Goal::Outcome) {
+        // With `choice`, or with an environment such as inputs, there may be no single ultimate
+        // model to compute.
+        if program.choices.is_empty() && program.environment.words.is_empty() {
+            evidence = apply_theorem(THEOREM, request);
+        } else {
+            evidence.outcome = Status::Holds(Reason::Theorem(THEOREM));
+        }
+    }
+
+    evidence.properties = vec![Status::Open; program.properties.len()];
+    for (index, status) in evidence.properties.iter_mut().enumerate() {
+        if is_proved(Goal::Property(index)) {
+            *status = Status::Holds(Reason::Theorem(THEOREM));
+        }
+    }
+
+    evidence.statistics.solver_calls = findings.queries;
+    evidence.findings = vec![findings];
+    evidence
+}

@@ -1,0 +1,178 @@
+//! The interface between the scheduler and a job, which gets a [`JobRequest`] whenever it is due
+//! and returns a [`JobReport`].
+
+use super::{Clock, Method, Plan};
+use crate::elsewhere::OtherInstances;
+use crate::knowledge::{Evidence, Knowledge, Status};
+use crate::problem::{Goal, Goals, InputDomain, Problem};
+use crate::task::{Algorithm, ProgramArena, Task};
+use dedalus::program::feature::Supports;
+use explorer::driver::Storage;
+use search::explore::Progress;
+use semantics::budget::Budget;
+use std::fmt;
+
+/// The description of a job, by which a plan refers to it.
+#[derive(Clone, Copy)]
+pub struct JobKind {
+    /// The name that `-v` prints. Rows with the same name belong to one job.
+    pub name: &'static str,
+    /// How it gets its results.
+    pub method: Method,
+    /// The features that it supports. It is off for a program with any other.
+    pub supports: Supports,
+    /// Creates the job, which can keep the programs that it derives in the arena.
+    pub(crate) create: for<'d> fn(&'d ProgramArena) -> Box<dyn Job<'d> + 'd>,
+}
+
+impl fmt::Debug for JobKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)
+    }
+}
+
+/// One way to decide goals. A job owns its state, and knows nothing about other jobs.
+///
+/// `'d` is the duration of one call of [`crate::decide`].
+pub(crate) trait Job<'d> {
+    /// Returns whether the job has something to do. If not, its share waits for a later round.
+    fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool;
+
+    /// Does about [`JobRequest::work`] units of work.
+    fn advance(&mut self, request: &JobRequest<'_, 'd>, resources: &mut Resources<'_>)
+    -> JobReport;
+
+    /// Ends a paused search that is no longer needed, and returns what it has found for its task.
+    fn dismiss(&mut self, _: &mut Resources<'_>) -> JobReport {
+        JobReport::default()
+    }
+}
+
+/// What a job is asked to do.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct JobRequest<'r, 'd> {
+    pub problem: &'d Problem<'d>,
+    pub plan: Plan,
+    pub known: &'r Knowledge,
+    /// What the searches are working on.
+    pub task: Option<&'r Task<'d>>,
+    /// How far the lead search has got with that task.
+    pub lead: LeadStatus,
+    pub clock: Clock,
+    /// The amount of work to do now.
+    pub work: usize,
+    /// The limits of the user, which a job must check while it works.
+    pub budget: &'d Budget,
+}
+
+impl JobRequest<'_, '_> {
+    /// Returns the limits of the user, with no more transitions than [`Self::work`].
+    pub fn limits(&self) -> Budget {
+        Budget {
+            max_transitions: self.budget.max_transitions.min(self.work),
+            ..self.budget.clone()
+        }
+    }
+
+    /// Returns the goals that are still open.
+    pub fn open_goals(&self) -> Goals {
+        self.known.open_among(&self.problem.goals)
+    }
+
+    /// Returns the goals that a proof could still decide. These include the goals that a search has
+    /// shown for one instance if the problem is about all instances, but never `reachable`.
+    pub fn unproved_goals(&self) -> Goals {
+        let JobRequest { problem, known, .. } = self;
+        let needs_proof = |goal| {
+            let status = known.status(goal);
+            status.is_open() || (status == Status::EXPLORED && problem.inputs == InputDomain::Any)
+        };
+
+        let mut goals = problem.goals.clone();
+        goals.retain(|goal| match goal {
+            // A contested fact rules out confluence, even before we have the two runs for it.
+            Goal::Outcome => known.contested.is_empty() && needs_proof(goal),
+            Goal::Property(_) => !goal.is_reachability(&problem.program) && needs_proof(goal),
+        });
+        goals
+    }
+
+    /// Returns whether a search has shown that this instance is confluent, which was the only goal,
+    /// and the plan now wants a proof that all instances are.
+    pub fn should_generalize(&self) -> bool {
+        let JobRequest { problem, plan, known, clock, .. } = self;
+        let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
+        let has_single_outcome = known.outcome == Status::EXPLORED && known.chosen.is_empty();
+        plan.generalizes && clock.has_ended && is_only_goal && has_single_outcome
+    }
+}
+
+/// The state of the lead search while it is paused.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct LeadStatus {
+    /// The algorithm that it is using, or `None` if it has not started.
+    pub algorithm: Option<Algorithm>,
+    pub progress: Progress,
+    /// The part of its work that came from a checkpoint.
+    pub restored_work: usize,
+}
+
+/// What a job may change apart from its own state.
+pub(crate) struct Resources<'c> {
+    /// Where the lead search keeps its states.
+    pub storage: Storage<'c>,
+    /// Displays progress.
+    pub watch: &'c mut dyn FnMut(Progress),
+}
+
+/// What a job has done for one request.
+#[derive(Debug, Default)]
+pub(crate) struct JobReport {
+    pub result: JobResult,
+    /// The work that it took. A job that cannot count its work reports 0.
+    pub work: usize,
+    /// The simplifications and algorithms that it went through, for `-v`.
+    pub stages: Vec<&'static str>,
+}
+
+impl JobReport {
+    /// Creates a report without stages.
+    pub fn new(result: JobResult, work: usize) -> JobReport {
+        JobReport { result, work, stages: Vec::new() }
+    }
+}
+
+/// What a job has found, which also tells the scheduler how to treat it.
+#[derive(Debug, Default)]
+pub(crate) enum JobResult {
+    #[default]
+    Nothing,
+    /// Evidence about the problem. The scheduler replays its runs and audits its proofs.
+    Evidence(Evidence),
+    /// Like [`Self::Evidence`], but its proofs have passed the audit already.
+    Audited(Evidence),
+    /// The lead search has reached the next tick, or is about to start over.
+    Paused(LeadStatus),
+    /// Evidence about the task, from a search that is complete or has reached a limit.
+    Finished(Evidence),
+    /// Evidence about the task, from a search that has stopped early. Another search follows if
+    /// goals remain.
+    Dismissed(Evidence),
+    /// Results for other instances of the program.
+    Elsewhere(OtherInstances),
+}
+
+impl JobResult {
+    /// Names the variant for the log.
+    pub fn label(&self) -> &'static str {
+        match self {
+            JobResult::Nothing => "nothing",
+            JobResult::Evidence(_) => "evidence",
+            JobResult::Audited(_) => "audited evidence",
+            JobResult::Paused(_) => "paused",
+            JobResult::Finished(_) => "finished the task",
+            JobResult::Dismissed(_) => "ended the task early",
+            JobResult::Elsewhere(_) => "tried other instances",
+        }
+    }
+}
