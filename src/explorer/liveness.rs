@@ -1,54 +1,97 @@
 //! The search for fair runs, which decides confluence and `finally` on tables of local steps.
 //!
-//! A fair run consists of a finite *stem* and a *loop*. Whether the start of a loop can be reached
-//! is a safety question, so [`search::cover`] finds the stems, without storing transitions.
-//! Fairness is judged afterwards, on a graph that is usually small.
+//! We look for fair runs in the shape of a lasso: a finite *stem*, followed by a *loop* that
+//! repeats forever. TLC stores the whole state graph in order to find the loops. We use two phases
+//! instead:
 //!
-//! | Files | What they do |
+//! 1. The *search for stems* finds the states from which a loop may start. That is a safety
+//!    question, so [`search::cover`] answers it without storing transitions.
+//! 2. The *graph of loops* connects these states by the steps that can repeat forever. It is
+//!    usually small, and only there do we check fairness, `finally` and outcomes.
+//!
+//! # Where to look
+//!
+//! | Files, in reading order | Subject |
 //! |---|---|
-//! | `steps`, `tables` | remember local steps, and what follows from them |
-//! | `configurations`, `states`, `stems` | represent any number of copies of a resent message, and cover and join states |
-//! | `moves`, `partial_order` | leave out orders of steps |
-//! | `dead`, `monotonicity` | leave out messages and batches |
-//! | `symmetry` | leaves out states that differ only in names |
-//! | `cycles`, `loops`, `fairness` | find the loops |
-//! | `judge`, `outcomes`, `comparison` | say what the loops show |
-//! | `plan`, `execution`, `witness` | turn that into runs of the program |
+//! | [`messages`], [`counters`], [`steps`] | the steps of one node, each evaluated once |
+//! | [`configurations`], [`transitions`] | one node with the messages in flight to it |
+//! | [`states`], [`faults`], [`observers`] | the whole system |
+//! | [`ids`], [`tables`] | interning and memoization |
+//! | [`stems`], [`expansion`] | the search for stems |
+//! | [`restart`], [`warm_up`] | why it starts over |
+//! | [`components`], [`cycles`], [`rest`], [`loops`], [`fairness`] | the graph of loops |
+//! | [`judge`], [`contradictions`], [`outcomes`], [`comparison`] | what the loops show |
+//! | [`witness`], [`walks`], [`plan`], [`execution`] | counterexamples as runs of the program |
 //!
-//! **Why no fair run is missed.** Let an expanded state stand for the real state in which the rest
-//! of a stem begins. If that rest is not silent, the files above rearrange it, without changing its
-//! loop, so that it begins with a move that the search takes. The result is covered by an expanded
-//! state again. Either it has more early facts, or the rest now sends, spends or records less, or
-//! it is shorter. So we end at a state from which silent paths lead to the loop.
+//! | Reduction | What it leaves out |
+//! |---|---|
+//! | [`moves`] | interleavings of *silent* steps, which no other node notices |
+//! | [`partial_order`] | interleavings of independent steps |
+//! | [`free_steps`], [`pumping`] | the number of copies of a *lasting* message, such as a retry |
+//! | [`stems`] | states that another one *covers*, because it can do all that they can |
+//! | [`dead`] | *dead* messages, which their addressee will always ignore |
+//! | [`monotonicity`] | batches of messages that a node stores, and delays of *early* facts |
+//! | [`symmetry`] | states that differ only in names |
 //!
-//! Several reductions guess from the steps that are known so far. A search counts only after it has
-//! confirmed all guesses without finding another step, and then the known steps include those of
-//! all runs (`partial_order`). The graph of loops must not find another step either, because it
-//! needs dead messages and cyclic steps to follow from the same table.
+//! # Why no fair run is missed
 //!
-//! **Levels.** Lasting messages add runs, so a counterexample counts only if it replays. If it does
-//! not, the search is repeated with more [`Precision`], and after that the caller falls back on the
-//! reference search, which counts copies.
+//! Take any fair run, and follow its stem through the search. The invariant is that some expanded
+//! state represents the real state in which the remaining stem begins. If the remaining stem has a
+//! step that is not silent, then the reductions rearrange it, without changing the loop, so that it
+//! begins with a move that the search takes. The result of that move is covered by an expanded
+//! state, which restores the invariant.
+//!
+//! Each such round makes progress: the new state has more early facts, or the remaining stem sends
+//! fewer messages, spends fewer faults and inputs or records less history, or it is shorter. So we
+//! end at an expanded state from which silent steps lead to the loop, and [`loops`] starts there.
+//!
+//! # Guesses
+//!
+//! Several reductions need to know what a node can do in the future, and guess it from the local
+//! steps that are known so far. A search counts only after it has confirmed all guesses without
+//! finding another step. The known steps then include those of all runs, as [`partial_order`]
+//! shows. The graph of loops must not find another step either, because it needs dead messages and
+//! cyclic steps to follow from the same table.
+//!
+//! # Spurious counterexamples
+//!
+//! Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the
+//! search is repeated with more [`Precision`](configurations::Precision). If that does not help
+//! either, or if the program exceeds a built-in limit, the search ends with [`Bound::Copies`]. The
+//! caller then falls back on the reference search, which counts copies.
 
 mod comparison;
+mod components;
 mod configurations;
+mod contradictions;
+mod counters;
 mod cycles;
 mod dead;
 mod execution;
+mod expansion;
 mod fairness;
+mod faults;
+mod free_steps;
 mod ids;
 mod judge;
 mod loops;
+mod messages;
 pub mod monotonicity;
 mod moves;
+mod observers;
 mod outcomes;
 pub mod partial_order;
 mod plan;
+mod pumping;
+mod rest;
+mod restart;
 mod states;
 mod stems;
 mod steps;
 pub(crate) mod symmetry;
 mod tables;
+mod transitions;
+mod walks;
 mod warm_up;
 mod witness;
 
@@ -58,22 +101,23 @@ pub use outcomes::Ending;
 pub use steps::FAILURE;
 
 use crate::driver::{End, Search};
-use crate::reduction::renaming::Renaming;
 use crate::reduction::{Reductions, Savings};
-use crate::system::asynchronous::profile::{self, Occurrence, Sample, StateProfile};
-use cycles::{Cycles, may_talk_forever};
+use crate::system::asynchronous::profile::{self, Sample, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
-use ids::List;
-use plan::Paths;
+use expansion::ExpansionNote;
+use ids::{List, StemStateId, relation_index};
+use judge::{JudgingResult, StemCoverage};
+use restart::FIRST_REVIEW_STATES;
 use search::checkpoint::{Reader, Writer};
 use search::cover::{Cover, Store};
 use search::explore::Progress;
-use search::system::{OMEGA, Stop, Stored as _};
+use search::system::{Stop, Stored as _};
+use search::words::number;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 use std::io;
-use stems::{COPIES, EAGER, Move, Stems, unpack};
-use tables::{Access, Tables};
+use stems::{FETCHED_AT_ONCE, StemSystem, StoredStems, UncoveredState, unpack_state};
+use tables::{FairTables, TableAccess};
 
 /// Returns whether the search covers programs with a feature.
 pub fn supports(feature: Feature) -> bool {
@@ -83,58 +127,49 @@ pub fn supports(feature: Feature) -> bool {
         | SeenCrashes => true,
         Serial | Fifo | Timers | Timely | Inputs | Must | Omissions | Duplications | Restarts
         | Crashes => true,
-        // Every step can block another node, so none is silent.
+        // Whether a node may step depends on the step counts of the others, so no step is silent.
         Drift => false,
     }
 }
 
 /// Returns whether this search suits a program with only `never` properties better than
-/// [`crate::safety`] does: its nodes receive batches, and some messages can be staged.
+/// [`crate::safety`] does: its nodes receive batches, and some messages can be staged (see
+/// [`monotonicity`]).
 pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
-    let treatments = monotonicity::treatments(program, reductions, true);
-    let mut sent = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-    let stages = sent.any(|rule| treatments[rule.head.relation.0 as usize].staged_as.is_some());
-    let is_plain = [Feature::Serial, Feature::Fifo, Feature::Crashes]
-        .into_iter()
-        .all(|feature| !program.has(feature));
-    is_plain && program.is_within(partial_order::supports) && stages
+    let can_fail = true;
+    let treatments = monotonicity::treatments(program, reductions, can_fail);
+    let stages_messages = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Async)
+        .any(|rule| treatments[relation_index(rule.head.relation)].staged_as.is_some());
+
+    stages_messages
+        && !program.has(Feature::Serial)
+        && !program.has(Feature::Fifo)
+        && !program.has(Feature::Crashes)
+        && program.is_within(partial_order::supports)
 }
 
-/// The guesses are first tested at this many states, and then whenever the states have grown by
-/// [`GROWTH`].
-const FIRST_REVIEW: usize = 1 << 6;
-const GROWTH: usize = 4;
-
-/// From this many states on, each of these reviews also looks for loops, because a counterexample
-/// needs no complete search.
-const FIRST_LOOPS: usize = 1 << 10;
-
-/// A long computation reports its progress after this much work at the earliest.
-const MIN_PAUSE: usize = 1 << 15;
-
-/// The search turns to orbits ([`symmetry`]) if it knows this many steps, and has this many
-/// symmetric values.
-const MANY_STEPS: usize = 1 << 14;
-const MANY_VALUES: usize = 8;
-
-/// The number of states that are read from the store at a time.
-const FETCHED_AT_ONCE: usize = 1 << 10;
-
-/// The number of these that a thread tests at a time.
-const SHARE: usize = 1 << 6;
-
-/// How much the search remembers about lasting messages.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Precision {
-    /// Level 1 joins states, and forgets that a lasting message is also due.
-    #[default]
-    Joined,
-    /// Level 2 does neither.
-    Separate,
+/// Logs why the search cannot handle a program, and returns the limit that asks the caller to fall
+/// back on the reference search.
+fn needs_reference_search(reason: &str) -> Bound {
+    tracing::info!("the search for fair runs needs a fallback: {reason}");
+    Bound::Copies
 }
+
+/// A long computation does at least this many units of work before it pauses for other jobs.
+const MIN_WORK_BEFORE_PAUSE: usize = 1 << 15;
+
+/// Judging the loops of a complete search pauses once the total work has grown by this factor.
+const JUDGING_WORK_FACTOR: usize = 8;
+
+/// The number of reduced states that a thread confirms at a time.
+const STATES_PER_SHARE: usize = 1 << 6;
 
 /// How much a caller wants to know about outcomes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: OutcomeDetail
 pub enum Detail {
     /// Whether they differ.
     Verdict,
@@ -144,84 +179,128 @@ pub enum Detail {
     Models,
 }
 
-/// What a search is for.
+/// What a [`FairSearch`] should find out, and what it may assume.
 #[derive(Debug, Clone)]
+// RENAME: FairSearchOptions
 pub struct Options {
-    /// The reductions that it may use.
+    /// The reductions that the search may use.
     pub reductions: Reductions,
-    /// False if it is known that no rule of a node fails in any run.
+    /// Whether a rule of a node may have a runtime error. `true` is always safe.
     pub can_fail: bool,
-    /// How much it should find out about outcomes.
+    /// How much the search should find out about outcomes.
     pub detail: Detail,
     /// The maximum number of outcomes to list.
     pub max_models: usize,
-    /// If this is given, outcomes are compared only if they have the same inputs, and the same
-    /// facts of these outputs. It must be empty if faults are allowed.
+    /// The `choice` relations. With `Some`, two outcomes are compared only if they have the same
+    /// inputs and the same facts of these relations. The list must be empty if faults are allowed.
     pub choices: Option<Vec<RelationId>>,
-    /// An outcome for which a run is wanted instead of a comparison, and whether its crashes and
-    /// inputs count.
+    /// Asks for a run with this ending, instead of a comparison of outcomes. If the flag is set,
+    /// the crashes and inputs of the run must match too, and otherwise only its ultimate model.
     pub wanted: Option<(Ending, bool)>,
-    /// Whether to start with the random runs and the symmetry that only pay off for larger
-    /// searches. Tests use this.
+    /// Whether to use the warm-up, symmetry and orbits from the start. They only pay off in large
+    /// searches, so tests set this to exercise them on small programs.
     pub is_large: bool,
+}
+
+/// A state in which partial-order reduction has left out some moves.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct ReducedState {
+    state: StemStateId,
+    /// The encoded [`ExpansionNote`], which says which moves were taken.
+    note: List<u32>,
 }
 
 /// Where a search stands, apart from its tables and states.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Control {
-    /// Whether the states belong to the current tables. Otherwise, the search starts over.
+    /// False before the first start, and from [`FairSearch::request_restart`] to the next start.
     is_started: bool,
-    /// Whether judging the loops has taken so long that it was interrupted.
-    is_judging: bool,
-    is_warm: bool,
+    /// The number of starts so far.
+    starts: usize,
+    /// Whether the next start should run the [`warm_up`], unless an earlier one has.
     needs_warm_up: bool,
-    is_symmetric: bool,
+    is_warmed_up: bool,
+    uses_symmetry: bool,
     has_considered_orbits: bool,
-    /// The number of known steps whose images are known.
-    renamed_steps: usize,
+    /// Whether judging the loops has paused, so that there is work left although no state waits.
+    has_paused_judging: bool,
+    /// The number of states at which [`FairSearch::review`] is next called.
     next_review: usize,
-    /// The states with a partial expansion, each with its note.
-    reduced: Vec<(u32, List)>,
-    /// The number of expanded states in which a message is due twice, since one was last found to
-    /// be pumped.
-    with_duplicates: usize,
-    searches: usize,
+    reduced_states: Vec<ReducedState>,
+    /// The number of expanded states with two due copies of a message, counted since [`pumping`]
+    /// last marked a message.
+    states_with_duplicates: usize,
 }
 
 /// A search of all fair runs of a program.
+///
+/// ```
+/// use dedalus::program::resolve;
+/// use dedalus::syntax::load::{Input, load};
+/// use explorer::driver::Search as _;
+/// use explorer::liveness::{Detail, FairSearch, Options};
+/// use explorer::reduction::Reductions;
+/// use search::cover::Shards;
+/// use semantics::budget::Budget;
+///
+/// let text = "nodes a, b; start(#a)@1; hello(#b)@async :- start(#a); keep hello; output hello;";
+/// let loaded = load(&[Input::Text { name: "hello.ded".into(), text: text.into() }]);
+/// let (program, _) = resolve::resolve(&loaded.sources, &loaded.trees, &Default::default());
+/// let program = program.unwrap();
+///
+/// let options = Options {
+///     reductions: Reductions::ALL,
+///     can_fail: true,
+///     detail: Detail::Verdict,
+///     max_models: 1,
+///     choices: None,
+///     wanted: None,
+///     is_large: false,
+/// };
+/// let mut search = FairSearch::new(&program, &Budget::default(), options).unwrap();
+/// let mut store = Shards::default();
+/// while search.advance(&mut store).unwrap().is_none() {}
+///
+/// // Every fair run ends with `hello` at `b`.
+/// assert!(search.findings.comparison.agrees);
+/// assert_eq!(search.findings.comparison.certain.len(), 1);
+/// ```
 #[derive(Debug)]
 pub struct FairSearch<'p> {
-    stems: Stems<'p>,
+    stems: StemSystem<'p>,
     cover: Cover,
     options: Options,
     control: Control,
-    /// What it has found so far.
+    /// What the search has found so far.
     pub findings: Findings,
     /// What varies most in its states, if it has reached a limit.
     pub profile: Option<StateProfile>,
 }
 
 impl<'p> FairSearch<'p> {
-    /// Prepares a search, or returns `None` if the program needs another one.
+    /// Prepares a search, or returns `None` if it does not support the program.
     pub fn new(program: &'p Program, budget: &Budget, options: Options) -> Option<Self> {
         if program.nodes.is_empty() || !program.is_within(supports) {
+            tracing::info!("no search for fair runs: an unsupported feature, or no nodes");
             return None;
         }
-        let stems =
-            Stems { tables: Tables::new(program, budget, &options), observed: Default::default() };
+
+        let tables = FairTables::new(program, budget, &options);
         // We forget the last snapshot of a node that crashes, but `never` can still see it.
-        if stems.tables.tests_snapshots && program.has(Feature::Crashes) {
+        if tables.tests_every_snapshot && program.has(Feature::Crashes) {
+            tracing::info!("no search for fair runs: a property may observe a crashed node");
             return None;
         }
+
         let control = Control {
             needs_warm_up: options.is_large,
-            is_symmetric: options.is_large && options.reductions.symmetry,
-            next_review: FIRST_REVIEW,
+            uses_symmetry: options.is_large && options.reductions.symmetry,
+            next_review: FIRST_REVIEW_STATES,
             ..Control::default()
         };
         Some(FairSearch {
+            stems: StemSystem::new(tables),
             cover: Cover::default(),
-            stems,
             options,
             control,
             findings: Findings::default(),
@@ -229,12 +308,12 @@ impl<'p> FairSearch<'p> {
         })
     }
 
-    /// The number of times that the search has started.
+    /// The number of times that the search has started, including the first.
     pub fn searches(&self) -> usize {
-        self.control.searches
+        self.control.starts
     }
 
-    /// The number of moves since its last start.
+    /// The number of moves that the search has taken since its last start.
     pub fn moves(&self) -> usize {
         self.cover.transitions
     }
@@ -242,235 +321,162 @@ impl<'p> FairSearch<'p> {
     /// Returns what the reductions have left out.
     pub fn savings(&self) -> Savings {
         let tables = &self.stems.tables;
-        let eager = self
-            .control
-            .reduced
+        let reduced_states = &self.control.reduced_states;
+        let eager_states = reduced_states
             .iter()
-            .filter(|&&(_, note)| tables.steps.list(note)[0] == EAGER)
+            .map(|reduced| ExpansionNote::decode(tables.steps.list(reduced.note)))
+            .filter(|note| matches!(note, ExpansionNote::Eager(_)))
             .count();
+        let dequeued_states = self.cover.states() - self.cover.frontier();
+
         Savings {
-            covered: (self.cover.states() - self.cover.frontier())
-                .saturating_sub(self.cover.expanded),
-            dead: tables.learned.dead.count(),
+            covered: dequeued_states.saturating_sub(self.cover.expanded),
+            dead: tables.learned.dead.dropped_count(),
             symmetric: tables.symmetric_values().len(),
             early: tables.steps.table.messages.iter().filter(|message| message.is_early).count(),
-            lasting: tables.learned.has_lasted.iter().filter(|&&has_lasted| has_lasted).count(),
-            eager,
-            persistent: self.control.reduced.len() - eager,
-            level: if tables.learned.precision == Precision::Joined { 1 } else { 2 },
+            lasting: tables.learned.lasting_relations.len(),
+            eager: eager_states,
+            persistent: reduced_states.len() - eager_states,
+            level: tables.learned.precision.level(),
         }
     }
 
-    fn symmetries(&self) -> Option<Renaming> {
-        let tables = &self.stems.tables;
-        Renaming::new(
-            tables,
-            &crate::reduction::symmetry::classes(tables.steps.program, tables.reductions.mutation),
-        )
+    fn program(&self) -> &'p Program {
+        self.stems.tables.steps.program
     }
 
-    fn start(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        store.clear();
-        self.stems.tables.renaming = self.control.is_symmetric.then(|| self.symmetries()).flatten();
+    /// Expands one round of states. A single state can take very long, so this also returns, with
+    /// the round unfinished, once the work on the tables has grown by half.
+    fn expand(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
-        tables.learned.work += std::mem::take(&mut self.cover).transitions;
-        if self.control.needs_warm_up && !self.control.is_warm {
-            tables.warm_up()?;
-            self.control.is_warm = true;
+        tables.learn_images()?;
+
+        let budget = tables.steps.budget.clone();
+        let pause_at = tables.learned.work + MIN_WORK_BEFORE_PAUSE.max(tables.learned.work / 2);
+        tables.max_work = tables.max_work.min(pause_at);
+
+        let result = self.cover.advance(&mut self.stems, store, &budget);
+        let is_pause = self.stems.tables.learned.work > pause_at;
+        match result {
+            Ok(()) => Ok(()),
+            Err(Stop::Bound(Bound::Transitions)) if is_pause => Ok(()),
+            Err(Stop::Bound(bound)) => Err(bound),
+            Err(Stop::RuntimeError { .. }) => {
+                unreachable!("internal error: a runtime error without its step")
+            }
         }
-        self.analyze()?;
-        let tables = &mut self.stems.tables;
-        tables.cache = Default::default();
-        tables.learned.dead.clear();
-        let mut initial = tables.initial_state()?;
-        let mut words = Vec::new();
-        Access::Write(tables).saturate(&mut initial, &mut Vec::new(), None)?;
-        Access::Write(tables).pack(&initial, Move::default(), &mut words)?;
-        self.cover = Cover::new(&self.stems, words);
-        self.control.reduced.clear();
-        self.control.with_duplicates = 0;
-        self.control.searches += 1;
-        self.control.is_started = true;
+    }
+
+    /// Handles the notes that the latest round has left about its states.
+    fn process_notes(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+        for (state, words) in std::mem::take(&mut self.cover.notes) {
+            match ExpansionNote::decode(&words) {
+                ExpansionNote::Eager(_) | ExpansionNote::Persistent(_) => {
+                    let note = self.stems.tables.steps.intern(&words);
+                    self.control.reduced_states.push(ReducedState { state, note });
+                }
+                ExpansionNote::Duplicates => self.look_for_pumping(store, state)?,
+            }
+        }
         Ok(())
     }
 
-    /// Brings all that is derived from the known steps up to date.
-    fn analyze(&mut self) -> Result<(), Bound> {
-        let tables = &mut self.stems.tables;
-        tables.learn_images(&mut self.control.renamed_steps)?;
-        if tables.has_new_steps() {
-            tables.learned.cycles = Cycles::of(&mut tables.steps);
+    /// Looks for [`pumping`] on the path to a state with two due copies of a message. Reading a
+    /// whole path is costly, so we back off, and only look at the 1st, 4th, 9th, … such state.
+    fn look_for_pumping(&mut self, store: &mut dyn Store, state: StemStateId) -> Result<(), Bound> {
+        self.control.states_with_duplicates += 1;
+        let count = self.control.states_with_duplicates;
+        let is_square = count.isqrt().pow(2) == count;
+        if !is_square {
+            return Ok(());
         }
-        tables.learned.cycles.is_unique.clear();
-        tables.cache.guesses.clear();
+
+        let path = StoredStems::new(&self.cover, store).path_to(state)?;
+        let has_new_marks = self.stems.tables.mark_pumped_messages(&path);
+        if has_new_marks {
+            self.control.states_with_duplicates = 0;
+        }
         Ok(())
     }
 
-    /// Handles the notes of the latest expansions. Looking for a pumping loop takes a whole path,
-    /// so we do it less and less often.
-    fn read_notes(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        for (state, note) in std::mem::take(&mut self.cover.notes) {
-            if note != [COPIES] {
-                self.control.reduced.push((state, self.stems.tables.steps.intern(&note)));
+    /// Builds a run of the program for each goal that a state has violated. Returns `false` as soon
+    /// as one of them does not replay.
+    fn replay_violations(&mut self, store: &mut dyn Store) -> Result<bool, Bound> {
+        let mut stems = StoredStems::new(&self.cover, store);
+        for (&goal, &state) in &self.cover.violations {
+            if self.findings.violations.contains_key(&goal) {
                 continue;
             }
-            self.control.with_duplicates += 1;
-            if self.control.with_duplicates.isqrt().pow(2) == self.control.with_duplicates {
-                let path: Vec<_> = Paths { cover: &self.cover, store }
-                    .to(state)?
-                    .into_iter()
-                    .map(|step| step.0)
-                    .collect();
-                if self.stems.tables.find_pumped(&path) {
-                    self.control.with_duplicates = 0;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Finds runs for the goals that states have violated. Returns whether all of them have one.
-    fn replay_violations(&mut self, store: &mut dyn Store) -> Result<bool, Bound> {
-        for (&goal, &state) in &self.cover.violations {
-            if let std::collections::btree_map::Entry::Vacant(entry) =
-                self.findings.violations.entry(goal)
-            {
-                let paths = &mut Paths { cover: &self.cover, store };
-                let Some(run) = witness::finite_run(&mut self.stems.tables, paths, state, goal)?
-                else {
-                    return Ok(false);
-                };
-                entry.insert(run);
-            }
+            let run = witness::finite_run(&mut self.stems.tables, &mut stems, state, goal)?;
+            let Some(run) = run else {
+                tracing::debug!(goal, state, "a violation does not replay");
+                return Ok(false);
+            };
+            self.findings.violations.insert(goal, run);
         }
         Ok(true)
     }
 
-    /// Goes on to level 2, or ends the search if that cannot help.
-    fn refine(&mut self) -> Option<End> {
-        let learned = &mut self.stems.tables.learned;
-        if learned.precision == Precision::Separate || !learned.has_lasted.contains(&true) {
-            return Some(End::Bound(Bound::Copies));
-        }
-        learned.precision = Precision::Separate;
-        self.control.next_review = FIRST_LOOPS;
-        self.control.is_started = false;
-        None
+    /// Returns whether the runs that were found already answer everything that the caller asks.
+    fn has_all_wanted_runs(&self) -> bool {
+        let program = self.program();
+        let violations = self.findings.violations.len();
+        let are_all_violated = violations > 0 && violations == program.properties.len();
+        let has_wanted_ending = self.findings.comparison.run.is_some();
+        (are_all_violated && program.outputs.is_empty()) || has_wanted_ending
     }
 
-    /// Tests the reduced states with all known steps, and puts those back into the queue whose
-    /// reduction is no longer justified.
+    /// Tests the reduced states against all known steps, and queues those again whose partial-order
+    /// reduction is no longer justified. They only lack successors, so no restart is needed.
     fn confirm_reductions(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let tables = &mut self.stems.tables;
-        let mut invalid = Vec::new();
-        for chunk in self.control.reduced.chunks(FETCHED_AT_ONCE) {
-            tables.steps.budget.check()?;
-            let states: Vec<u32> = chunk.iter().map(|&(state, _)| state).collect();
-            let uncovered = Paths { cover: &self.cover, store }.uncovered(&states)?;
-            // Threads settle what the remembered answers allow.
-            let mut shares: Vec<Vec<_>> = uncovered.chunks(SHARE).map(Vec::from_iter).collect();
-            tables.steps.budget.threads.share(&mut shares, |_, open| {
-                open.retain(|(at, state)| {
-                    Access::Read(tables).is_justified(state, tables.steps.list(chunk[*at].1))
-                        != Ok(true)
-                });
-            });
-            for &(at, ref state) in shares.into_iter().flatten() {
-                let note = tables.steps.list(chunk[at].1).to_vec();
-                if !Access::Write(tables).is_justified(state, &note)? {
-                    invalid.push(states[at]);
-                }
-            }
+        let mut stems = StoredStems::new(&self.cover, store);
+        let mut unjustified = Vec::new();
+        for chunk in self.control.reduced_states.chunks(FETCHED_AT_ONCE) {
+            unjustified.extend(unjustified_states(&mut self.stems.tables, &mut stems, chunk)?);
         }
-        invalid.sort_unstable();
-        self.control.reduced.retain(|(state, _)| invalid.binary_search(state).is_err());
-        self.cover.expand_again(&invalid);
+        if unjustified.is_empty() {
+            return Ok(());
+        }
+
+        tracing::info!(
+            states = unjustified.len(),
+            "expanding states again: new steps refute their partial-order reduction"
+        );
+        unjustified.sort_unstable();
+        let reduced_states = &mut self.control.reduced_states;
+        reduced_states.retain(|reduced| unjustified.binary_search(&reduced.state).is_err());
+        self.cover.expand_again(&unjustified);
         Ok(())
     }
 
-    /// Looks for counterexamples among the states so far, with a fraction of the work that they
-    /// took.
-    fn judge_early(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let allowance = self.progress().transitions / 4 + MIN_PAUSE;
+    fn judge(
+        &mut self,
+        store: &mut dyn Store,
+        coverage: StemCoverage,
+    ) -> Result<JudgingResult, Bound> {
+        let stems = StoredStems::new(&self.cover, store);
+        self.findings.judge(&mut self.stems.tables, stems, &self.options, coverage)
+    }
+
+    /// Looks for counterexamples in the loops of the states so far, with about a quarter of the
+    /// work that these states took.
+    fn judge_partial_search(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
+        let allowance = self.progress().transitions / 4 + MIN_WORK_BEFORE_PAUSE;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
-        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, false)
-        {
-            Err(Bound::States | Bound::Transitions | Bound::Copies) => Ok(()),
-            other => other.map(drop),
+
+        match self.judge(store, StemCoverage::Partial) {
+            Ok(_) => Ok(()),
+            Err(bound @ (Bound::States | Bound::Transitions | Bound::Copies)) => {
+                tracing::info!(%bound, "ignoring a limit: it only ends an optional look at loops");
+                Ok(())
+            }
+            Err(bound) => Err(bound),
         }
     }
 
-    /// Returns whether symmetry is likely to save more than it costs to rename all steps.
-    fn symmetry_pays(&self) -> bool {
-        let tables = &self.stems.tables;
-        let is_possible =
-            tables.reductions.symmetry && !tables.learned.has_early_facts.contains(&true);
-        is_possible
-            && self.cover.transitions > tables.steps.table.known.len()
-            && self.symmetries().is_some()
-    }
-
-    /// Lets the search start over with orbits if the local states seem to grow exponentially with
-    /// the symmetric values.
-    fn consider_orbits(&mut self) {
-        let tables = &self.stems.tables;
-        let is_large = self.options.is_large;
-        if self.control.has_considered_orbits
-            || !is_large && tables.steps.table.known.len() < MANY_STEPS
-        {
-            return;
-        }
-        self.control.has_considered_orbits = true;
-        let is_allowed =
-            tables.reductions.symmetry && tables.steps.program.is_within(symmetry::orbits_support);
-        let Some(renaming) = self.symmetries().filter(|_| is_allowed) else { return };
-        if is_large
-            || renaming.values().len() >= MANY_VALUES
-                && !may_talk_forever(&tables.steps, renaming.values())
-        {
-            self.stems.tables.learned.counts_orbits = true;
-            self.control.is_symmetric = true;
-            self.control.is_started = false;
-        }
-    }
-
-    /// Tests the guesses about orbits and dead messages, and lets the search start over if one is
-    /// wrong.
-    fn confirm_guesses(&mut self) -> Result<bool, Bound> {
-        self.analyze()?;
-        let tables = &mut self.stems.tables;
-        if tables.learned.counts_orbits
-            && may_talk_forever(&tables.steps, tables.symmetric_values())
-        {
-            tables.learned.counts_orbits = false;
-            self.control.is_symmetric = self.options.is_large;
-            self.control.is_started = false;
-            return Ok(false);
-        }
-        self.control.is_started = tables.learned.dead.confirm(&mut tables.steps)?;
-        self.control.needs_warm_up |= !self.control.is_started && self.control.searches > 2;
-        Ok(self.control.is_started)
-    }
-
-    /// Reviews a search that has grown.
-    fn review(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let is_confirmed = self.confirm_guesses()?;
-        if is_confirmed
-            && self.cover.states() >= FIRST_LOOPS
-            && self.options.detail == Detail::Verdict
-        {
-            self.judge_early(store)?;
-        }
-        let turns_symmetric = !self.control.is_symmetric && self.symmetry_pays();
-        self.control.is_symmetric |= turns_symmetric;
-        self.control.is_started &= self.control.is_warm && !turns_symmetric;
-        self.control.needs_warm_up = true;
-        self.control.next_review = self.cover.states() * if is_confirmed { GROWTH } else { 2 };
-        Ok(())
-    }
-
-    /// Confirms the guesses of a search whose queue is empty, and judges it if they were right.
+    /// Confirms the guesses of a search whose queue is empty, and judges its loops if they were
+    /// right. Returns `None` if the search has to go on.
     fn conclude(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
         if !self.confirm_guesses()? {
             return Ok(None);
@@ -480,71 +486,76 @@ impl<'p> FairSearch<'p> {
         if !self.cover.is_complete() || tables.has_new_steps() {
             return Ok(None);
         }
-        // Outputs that flicker can make the loops far larger than the stems, so other jobs can work
-        // in between.
-        let pause = 2 * GROWTH * (tables.learned.work + self.cover.transitions + MIN_PAUSE);
-        tables.max_work = tables.max_work.min(pause);
-        match self.findings.judge(tables, Paths { cover: &self.cover, store }, &self.options, true)
-        {
-            Err(Bound::Transitions) if tables.learned.work > pause => {
-                self.control.is_judging = true;
-                return Ok(None);
+
+        // Outputs that flicker can make the loops far larger than the stems, so we pause for other
+        // jobs. The next attempt gets more work, because the work of this one counts.
+        let work_so_far = tables.learned.work + self.cover.transitions;
+        let pause_at = JUDGING_WORK_FACTOR * (work_so_far + MIN_WORK_BEFORE_PAUSE);
+        tables.max_work = tables.max_work.min(pause_at);
+
+        match self.judge(store, StemCoverage::Complete) {
+            Ok(JudgingResult::Judged) if self.is_decided() => Ok(Some(End::Complete)),
+            Ok(JudgingResult::Judged) => Ok(self.refine_or_give_up()),
+            Ok(JudgingResult::FoundNewSteps) => Ok(None),
+            Err(Bound::Transitions) if self.stems.tables.learned.work > pause_at => {
+                tracing::debug!(work = pause_at, "judging the loops pauses for other jobs");
+                self.control.has_paused_judging = true;
+                Ok(None)
             }
-            Ok(false) => return Ok(None),
-            judged => judged?,
-        };
+            Err(bound) => Err(bound),
+        }
+    }
+
+    /// Returns whether each property is proved or violated, and enough is known about outcomes.
+    fn is_decided(&self) -> bool {
         let Findings { violations, proved, comparison, .. } = &self.findings;
-        let mut goals = 0..tables.steps.program.properties.len() as u32;
-        let is_decided = goals.all(|goal| violations.contains_key(&goal) || proved.contains(&goal));
-        Ok(if is_decided && comparison.is_sufficient { Some(End::Complete) } else { self.refine() })
+        let mut goals = 0..number(self.program().properties.len());
+        comparison.is_sufficient
+            && goals.all(|goal| violations.contains_key(&goal) || proved.contains(&goal))
     }
 
-    /// Expands some states. A single one can take very long, so this also returns after a fraction
-    /// of the work so far.
-    fn expand(&mut self, store: &mut dyn Store) -> Result<(), Bound> {
-        let tables = &mut self.stems.tables;
-        tables.learn_images(&mut self.control.renamed_steps)?;
-        let budget = tables.steps.budget.clone();
-        let pause = tables.learned.work + MIN_PAUSE.max(tables.learned.work / 2);
-        tables.max_work = tables.max_work.min(pause);
-        match self.cover.advance(&mut self.stems, store, &budget) {
-            Err(Stop::Bound(Bound::Transitions)) if self.stems.tables.learned.work > pause => {
-                Ok(())
-            }
-            Err(Stop::Bound(bound)) => Err(bound),
-            Err(Stop::RuntimeError { .. }) => {
-                unreachable!("internal error: a runtime error without its step")
-            }
-            Ok(()) => Ok(()),
-        }
-    }
+    /// Samples the stored states to find out what varies most in them.
+    fn profile_states(&mut self, store: &mut dyn Store) {
+        let states: Vec<StemStateId> = profile::samples(self.cover.states()).map(number).collect();
+        let Ok(fetched) = self.cover.fetch(store, &states) else { return };
 
-    fn sample(&self, words: &[u32]) -> Sample {
-        let tables = &self.stems.tables;
-        let mut sample = Sample::default();
-        for configuration in unpack(words).0.nodes {
-            let local = tables[configuration].local;
-            sample
-                .locals
-                .push((!tables.steps.has_crashed(local)).then(|| tables.steps.local(local).id));
-            let lasting = tables
-                .steps
-                .list(tables[configuration].lasting)
-                .iter()
-                .map(|&message| (message, OMEGA));
-            let all = tables
-                .due(configuration)
-                .iter()
-                .map(|copy| (copy.message, copy.rank))
-                .chain(lasting);
-            sample.in_flight.extend(all.map(|(id, amount)| Occurrence {
-                route: id.0,
-                fact: tables.steps.message(id).fact,
-                amount,
-            }));
-        }
-        sample
+        let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
+        let samples: Vec<Sample> =
+            rows.map(|words| self.stems.tables.sample(&unpack_state(words))).collect();
+        self.profile = Some(self.stems.tables.steps.system.profile_of(&samples));
     }
+}
+
+/// Returns those of some reduced states that nothing covers, and whose reduction the known steps no
+/// longer justify.
+fn unjustified_states(
+    tables: &mut FairTables<'_>,
+    stems: &mut StoredStems<'_>,
+    reduced_states: &[ReducedState],
+) -> Result<Vec<StemStateId>, Bound> {
+    tables.steps.budget.check()?;
+    let ids: Vec<StemStateId> = reduced_states.iter().map(|reduced| reduced.state).collect();
+    let uncovered = stems.uncovered(&ids)?;
+
+    // In parallel, remove the states that memoized answers justify.
+    let mut shares: Vec<Vec<&UncoveredState>> =
+        uncovered.chunks(STATES_PER_SHARE).map(Vec::from_iter).collect();
+    tables.steps.budget.threads.share(&mut shares, |_, share| {
+        share.retain(|UncoveredState { index, state }| {
+            let note = tables.steps.list(reduced_states[*index].note);
+            TableAccess::Read(tables).is_justified(state, ExpansionNote::decode(note)) != Ok(true)
+        });
+    });
+
+    // The others may need new answers, which only one thread can compute.
+    let mut unjustified = Vec::new();
+    for UncoveredState { index, state } in shares.into_iter().flatten() {
+        let note = tables.steps.list(reduced_states[*index].note).to_vec();
+        if !TableAccess::Write(tables).is_justified(state, ExpansionNote::decode(&note))? {
+            unjustified.push(ids[*index]);
+        }
+    }
+    Ok(unjustified)
 }
 
 impl Search for FairSearch<'_> {
@@ -564,90 +575,95 @@ impl Search for FairSearch<'_> {
     }
 
     fn may_pause(&self) -> bool {
-        self.cover.is_between_rounds() && (self.cover.frontier() > 0 || self.control.is_judging)
+        let has_work = self.cover.frontier() > 0 || self.control.has_paused_judging;
+        has_work && self.cover.is_between_rounds()
     }
 
     fn advance(&mut self, store: &mut dyn Store) -> Result<Option<End>, Bound> {
         self.consider_orbits();
+
+        // Moves and work on the tables share the limit on transitions.
         let tables = &mut self.stems.tables;
         tables.max_work =
             tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
         tables.check_work()?;
-        if !self.control.is_started || tables.cache.is_outdated {
-            self.control.is_started = false;
-            return self.start(store).map(|()| None);
+
+        self.restart_if_newly_lasting();
+        if !self.control.is_started {
+            self.start(store)?;
+            return Ok(None);
         }
         if !self.cover.is_between_rounds() {
-            return self.expand(store).map(|()| None);
+            self.expand(store)?;
+            return Ok(None);
         }
-        self.read_notes(store)?;
-        if !self.replay_violations(store)? {
-            return Ok(self.refine());
+
+        // A round has ended, so see what it has found.
+        self.process_notes(store)?;
+        let are_violations_real = self.replay_violations(store)?;
+        if !are_violations_real {
+            return Ok(self.refine_or_give_up());
         }
-        let program = self.stems.tables.steps.program;
-        let violations = &self.findings.violations;
-        let are_all_violated =
-            !violations.is_empty() && violations.len() == program.properties.len();
-        if violations.contains_key(&FAILURE) {
-            Ok(Some(End::Failure))
-        } else if are_all_violated && program.outputs.is_empty()
-            || self.findings.comparison.run.is_some()
-        {
-            Ok(Some(End::Complete))
-        } else if self.cover.is_complete() {
-            self.conclude(store)
-        } else if self.cover.states() >= self.control.next_review {
-            self.review(store).map(|()| None)
+        if self.findings.violations.contains_key(&FAILURE) {
+            return Ok(Some(End::Failure));
+        }
+        if self.has_all_wanted_runs() {
+            return Ok(Some(End::Complete));
+        }
+        if self.cover.is_complete() {
+            return self.conclude(store);
+        }
+
+        if self.cover.states() >= self.control.next_review {
+            self.review(store)?;
         } else {
-            self.expand(store).map(|()| None)
+            self.expand(store)?;
         }
+        Ok(None)
     }
 
     fn finish(&mut self, store: &mut dyn Store, end: End) -> End {
-        let is_too_large = matches!(
-            end,
-            End::Bound(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory)
-        );
+        let is_too_large = matches!(end, End::Bound(Bound::States | Bound::Transitions));
+        let is_out_of_resources = matches!(end, End::Bound(Bound::Time | Bound::Memory));
         // If the search was about to start over, its states no longer fit its tables.
-        if is_too_large && self.control.is_started && self.cover.states() > 0 {
-            // The states so far may show a counterexample. If another limit prevents that, the
-            // answer names the first one.
+        let has_valid_states = self.control.is_started && self.cover.states() > 0;
+
+        if (is_too_large || is_out_of_resources) && has_valid_states {
+            // The states so far may show a counterexample. We ignore any further limit that this
+            // runs into, because the answer should name the first one.
             let _ = self.replay_violations(store);
-            if matches!(end, End::Bound(Bound::States | Bound::Transitions)) {
-                let _ = self.analyze().and_then(|()| self.judge_early(store));
+            if is_too_large {
+                let analyzed = self.stems.tables.analyze_known_steps();
+                if analyzed.is_ok() {
+                    let _ = self.judge_partial_search(store);
+                }
             }
-            let states: Vec<u32> =
-                profile::samples(self.cover.states()).map(|state| state as u32).collect();
-            if let Ok(fetched) = self.cover.fetch(store, &states) {
-                let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
-                let samples: Vec<Sample> = rows.map(|words| self.sample(words)).collect();
-                self.profile = Some(self.stems.tables.steps.system.profile_of(&samples));
-            }
+            self.profile_states(store);
         }
         end
     }
 
     fn save(&self, to: &mut Writer) -> io::Result<()> {
-        let Tables { steps, cache, learned, .. } = &self.stems.tables;
+        let FairTables { steps, cache, learned, .. } = &self.stems.tables;
         steps.system.save(to)?;
         to.put(&steps.table)?;
         to.put(cache)?;
         to.put(learned)?;
-        to.put(&self.stems.observed)?;
+        to.put(&self.stems.violations_by_view)?;
         to.put(&self.cover)?;
         to.put(&self.control)
     }
 
     fn restore(&mut self, from: &mut Reader) -> io::Result<()> {
-        let Tables { steps, cache, learned, .. } = &mut self.stems.tables;
+        let FairTables { steps, cache, learned, .. } = &mut self.stems.tables;
         steps.system.restore(from)?;
         steps.table = from.get()?;
         *cache = from.get()?;
         *learned = from.get()?;
-        self.stems.observed = from.get()?;
+        self.stems.violations_by_view = from.get()?;
         self.cover = from.get()?;
         self.control = from.get()?;
-        self.stems.tables.renaming = self.control.is_symmetric.then(|| self.symmetries()).flatten();
+        self.reset_renaming();
         Ok(())
     }
 }

@@ -1,21 +1,32 @@
-//! Compares the outcomes of a search. What all of them agree on is certain, but only real ones can
-//! differ or be listed.
+//! Compares the outcomes of a search, to decide confluence.
+//!
+//! The search may have outcomes that the program does not. So what all of its outcomes agree on is
+//! certain, but only [real](super::outcomes) ones can show a difference or be listed.
+//!
+//! A *group* is a set of outcomes that have to agree. Usually that is all of them. But a `choice`
+//! may be decided by a race, and inputs by the environment, so with [`Options::choices`] a group
+//! has only the outcomes with the same choices and inputs.
 
-use super::ids::List;
-use super::outcomes::{CRASHED, Ending, Outcomes, Replayer};
-use super::tables::Tables;
+use super::ids::{List, OutcomeId};
+use super::judge::StemCoverage;
+use super::outcomes::{CRASHED, Ending, LocatedFactId, OutcomeReplayer};
 use super::{Detail, Options};
 use crate::eval::store::FactId;
 use bytemuck::cast_slice;
-use dedalus::program::{LocatedFact, NodeId};
+use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
 use search::sorting::SharedSort;
 use search::words::Slices;
 use semantics::budget::Bound;
 
-/// The number of outcomes that we replay if a verdict is enough, and the number of replays that may
-/// fail.
-const MAX_REPLAYS: usize = 64;
+/// If a verdict is enough, we replay at most this many outcomes to see whether they are real.
+const MAX_REPLAYS_FOR_VERDICT: usize = 64;
+
+/// We stop replaying outcomes after this many failures.
+const MAX_FAILED_REPLAYS: usize = 64;
+
+/// We look for a divergence in this many groups, and among this many outcomes of each.
+const MAX_DIVERGENCE_CANDIDATES: usize = 64;
 
 /// Many sequences of inputs can lead to one model, so this many endings may be listed however few
 /// models are wanted.
@@ -23,259 +34,322 @@ const MAX_ENDINGS: usize = 1 << 16;
 
 /// What a search says about outcomes. All lists of facts are sorted.
 #[derive(Debug, Clone, Default)]
+// RENAME: ComparedOutcomes
 pub struct Comparison {
     /// The facts that all outcomes of the search have, unless their node has crashed.
     pub certain: Vec<LocatedFact>,
     /// The facts in which two real outcomes with the same choices and inputs differ.
     pub contested: Vec<LocatedFact>,
-    /// The further facts in which such outcomes differ that may not be real.
+    /// The further facts that would be contested if all outcomes of the search were real.
     pub undecided: Vec<LocatedFact>,
-    /// The facts in which real outcomes differ only if their choices or inputs do.
+    /// The facts in which real outcomes differ, but only if their choices or inputs do.
     pub chosen: Vec<LocatedFact>,
-    /// The first real outcomes.
+    /// The first real outcomes, with up to [`Options::max_models`] distinct models.
     pub endings: Vec<Ending>,
-    /// The number of all outcomes that are known to be real.
+    /// The number of outcomes that are known to be real, whether they are listed or not.
+    // RENAME: real_count
     pub real: usize,
-    /// Whether each outcome of the search is among these.
+    /// Whether the program has no outcomes besides those that are known to be real.
+    // RENAME: has_all_outcomes
     pub has_all: bool,
-    /// Whether no two outcomes of the search differ, given their choices and inputs.
+    /// Whether it is proved that all fair runs with the same choices and inputs have the same
+    /// outcome.
     pub agrees: bool,
     /// A contested fact, a run that ends with it, and a run that does not.
     pub divergence: Option<(LocatedFact, [Schedule; 2])>,
-    /// A run with the outcome of [`Options::wanted`].
+    /// A run with the ending of [`Options::wanted`].
+    // RENAME: wanted_run
     pub run: Option<Schedule>,
     /// Whether a more precise search could add nothing that the options ask for.
     pub is_sufficient: bool,
 }
 
-/// A node and one of its facts.
-type Output = (NodeId, FactId);
-
-/// Returns the facts that all of some outcomes have, and those that only some have. Crashed nodes
-/// do not count.
-fn partition(tables: &Tables<'_>, outcomes: &Outcomes, among: &[usize]) -> [Vec<Output>; 2] {
-    let mut common = Vec::new();
-    let mut varying = Vec::new();
-    for node in NodeId::range(tables.nodes) {
-        let mut sets: Vec<List<FactId>> = among
-            .iter()
-            .map(|&one| outcomes.row(one).0[node])
-            .filter(|&set| set != CRASHED)
-            .collect();
-        sets.sort_unstable();
-        sets.dedup();
-        let mut facts: Vec<FactId> =
-            sets.iter().flat_map(|&set| tables.steps.list(set)).copied().collect();
-        facts.sort_unstable();
-        for same in facts.chunk_by(FactId::eq) {
-            let side = if same.len() == sets.len() { &mut common } else { &mut varying };
-            side.push((node, same[0]));
+impl Comparison {
+    /// Returns the result for a program without outputs, whose only outcome is empty.
+    pub(super) fn without_outputs(options: &Options, coverage: StemCoverage) -> Self {
+        let is_complete = coverage == StemCoverage::Complete;
+        Comparison {
+            endings: vec![Ending::default()],
+            real: 1,
+            has_all: is_complete,
+            agrees: is_complete,
+            is_sufficient: options.wanted.is_none(),
+            ..Comparison::default()
         }
     }
-    [common, varying]
 }
 
-/// Returns the facts that vary within some group, sorted.
-fn varying(tables: &Tables<'_>, outcomes: &Outcomes, groups: &[Vec<usize>]) -> Vec<Output> {
-    let mut facts = Vec::new();
-    for group in groups.iter().filter(|group| group.len() > 1) {
-        let [_, varying] = partition(tables, outcomes, group);
-        facts.extend(varying);
-    }
-    facts.sort_unstable();
-    facts.dedup();
-    facts
+/// Outcomes that have to agree.
+type Group = Vec<OutcomeId>;
+
+/// See [`Comparison::divergence`].
+type Divergence = (LocatedFact, [Schedule; 2]);
+
+/// The facts of some outcomes, sorted. An outcome in which a node has crashed does not count for
+/// the facts of that node.
+#[derive(Default)]
+struct FactPartition {
+    /// The facts that all of the outcomes have.
+    common: Vec<LocatedFactId>,
+    /// The facts that only some have.
+    varying: Vec<LocatedFactId>,
 }
 
-/// Returns the groups of outcomes that have to agree, those with several members first.
-fn groups(tables: &Tables<'_>, outcomes: &Outcomes, options: &Options) -> Vec<Vec<usize>> {
-    // Only the first outcomes may be replayed and listed, and those without a crash say the most.
-    let mut all: Vec<usize> = (0..outcomes.count()).collect();
-    all.shared_sort_by_key(|&outcome| outcomes.row(outcome).0.contains(&CRASHED));
-    let Some(choices) = &options.choices else { return vec![all] };
-    let mut keys = Slices::default();
-    let mut groups = Vec::new();
-    for outcome in all {
-        let (outputs, inputs) = outcomes.row(outcome);
-        let mut key = vec![inputs.0];
-        for (node, &facts) in NodeId::enumerate(outputs).filter(|&(_, &facts)| facts != CRASHED) {
-            let chosen = tables
-                .steps
-                .list(facts)
-                .iter()
-                .filter(|&&fact| choices.contains(&tables.steps.fact(fact).relation));
-            key.extend(chosen.flat_map(|&fact| [node.0, fact.0]));
-        }
-        let group = keys.intern(&key) as usize;
-        groups.resize(keys.len(), Vec::new());
-        groups[group].push(outcome);
-    }
-    groups.shared_sort_by_key(|group| group.len() == 1);
-    groups
-}
-
-/// Returns the facts of `facts` that are not in the sorted list `except`.
-fn located(tables: &Tables<'_>, facts: &[Output], except: &[Output]) -> Vec<LocatedFact> {
-    let remaining = facts.iter().filter(|fact| except.binary_search(fact).is_err());
-    let mut facts: Vec<_> = remaining
-        .map(|&(node, fact)| LocatedFact { node, fact: tables.steps.fact(fact).clone() })
-        .collect();
-    facts.shared_sort();
-    facts
-}
-
-/// Returns the endings of the first of some outcomes, as long as they have at most `max_models`
-/// distinct models.
-fn first_endings(
-    tables: &Tables<'_>,
-    outcomes: &Outcomes,
-    among: &[usize],
-    max_models: usize,
-) -> Vec<Ending> {
-    let mut models = Slices::default();
-    let is_listed = |&&outcome: &&usize| {
-        let sets = outcomes
-            .row(outcome)
-            .0
-            .iter()
-            .map(|&set| if set == CRASHED { List::EMPTY } else { set });
-        (models.intern(cast_slice(&Vec::from_iter(sets))) as usize) < max_models
-    };
-    let listed = among.iter().take(max_models.max(MAX_ENDINGS)).take_while(is_listed);
-    listed.map(|&outcome| outcomes.ending(tables, outcome)).collect()
-}
-
-/// Returns the first fact that one ending has, and another lacks at a running node.
-fn surplus(has: &Ending, lacks: &Ending) -> Option<LocatedFact> {
-    has.model.difference(&lacks.model).find(|fact| !lacks.crashed.contains(&fact.node)).cloned()
-}
-
-impl Replayer<'_, '_> {
-    /// Removes the outcomes that are not known to be real.
-    fn retain_real(
+impl OutcomeReplayer<'_, '_> {
+    /// Compares the outcomes, or looks for a run with the ending that the options want.
+    pub fn judge_outcomes(
         &mut self,
-        outcomes: &mut Outcomes,
-        groups: &mut [Vec<usize>],
-        max_replays: usize,
-    ) -> Result<(), Bound> {
+        options: &Options,
+        coverage: StemCoverage,
+    ) -> Result<Comparison, Bound> {
+        let Some((wanted, compares_crashes_and_inputs)) = &options.wanted else {
+            return self.compare(options, coverage);
+        };
+        if *compares_crashes_and_inputs {
+            self.find_ending(&|ending| ending == wanted)
+        } else {
+            self.find_ending(&|ending| ending.model == wanted.model)
+        }
+    }
+
+    /// Looks for a run with a wanted ending.
+    fn find_ending(&mut self, is_wanted: &dyn Fn(&Ending) -> bool) -> Result<Comparison, Bound> {
+        let mut has_unconfirmed_match = false;
+        for outcome in OutcomeId::range(self.outcomes.count()) {
+            self.tables.count_work()?;
+            if !is_wanted(&self.ending(outcome)) {
+                continue;
+            }
+            let run = self.find_run(outcome)?;
+            if run.is_some() {
+                return Ok(Comparison { run, is_sufficient: true, ..Comparison::default() });
+            }
+            has_unconfirmed_match = true;
+        }
+
+        let is_ruled_out = self.outcomes.is_complete && !has_unconfirmed_match;
+        Ok(Comparison { is_sufficient: is_ruled_out, ..Comparison::default() })
+    }
+
+    fn compare(&mut self, options: &Options, coverage: StemCoverage) -> Result<Comparison, Bound> {
+        let program = self.tables.steps.program;
+        let is_search_complete = coverage == StemCoverage::Complete;
+        let outcome_count = self.outcomes.count();
+
+        // All outcomes of the search give an upper bound on the differences.
+        let mut groups = self.groups(options);
+        let certain = self.partition_facts(&groups.concat()).common;
+        let maybe_contested = self.varying_within(&groups);
+
+        // Every program has a fair run, so the only outcome of a complete search is real. But a
+        // program need not have a timely run.
+        let is_trivially_real = is_search_complete && outcome_count <= 1 && !program.is_timely();
+        if !is_trivially_real {
+            let max_replays = if !is_search_complete && maybe_contested.is_empty() {
+                0
+            } else if options.detail == Detail::Verdict {
+                MAX_REPLAYS_FOR_VERDICT
+            } else {
+                usize::MAX
+            };
+            self.retain_real(&mut groups, max_replays)?;
+        }
+        let real = groups.concat();
+
+        // The real outcomes give a lower bound.
+        let disagreeing = self.disagreeing_groups(groups, options);
+        let divergence = self.find_divergence(&disagreeing)?;
+        let contested = self.varying_within(&disagreeing);
+
+        // An incomplete table still shows every fact that varies, but not within every group.
+        let shows_all_differences = self.outcomes.is_complete || options.choices.is_none();
+        let covers_all_runs = is_search_complete && outcome_count > 0 && shows_all_differences;
+        let agrees = covers_all_runs && maybe_contested.is_empty();
+        let varying_overall =
+            if covers_all_runs { self.partition_facts(&real).varying } else { Vec::new() };
+
+        let are_all_real = real.len() == outcome_count;
+        let has_verdict = agrees || divergence.is_some();
+        let has_detail = match options.detail {
+            Detail::Verdict => true,
+            Detail::Facts => contested == maybe_contested,
+            Detail::Models => are_all_real,
+        };
+        Ok(Comparison {
+            certain: self.resolve_facts(&certain),
+            contested: self.resolve_facts(&contested),
+            undecided: self.resolve_facts(&difference(&maybe_contested, &contested)),
+            chosen: self.resolve_facts(&difference(&varying_overall, &maybe_contested)),
+            endings: self.first_endings(&real, options.max_models),
+            real: real.len(),
+            has_all: covers_all_runs && self.outcomes.is_complete && are_all_real,
+            agrees,
+            divergence,
+            run: None,
+            is_sufficient: has_verdict && has_detail,
+        })
+    }
+
+    /// Divides all outcomes into groups.
+    ///
+    /// Only the first outcomes may be replayed and listed, so those that say the most go first:
+    /// groups with several members, and within a group the outcomes without a crash.
+    fn groups(&self, options: &Options) -> Vec<Group> {
+        let mut outcomes: Group = OutcomeId::range(self.outcomes.count()).collect();
+        outcomes.shared_sort_by_key(|&outcome| self.outcomes.outputs(outcome).contains(&CRASHED));
+        let Some(choices) = &options.choices else { return vec![outcomes] };
+
+        let mut keys = Slices::default();
+        let mut groups = Vec::new();
+        for outcome in outcomes {
+            let index = keys.intern(&self.group_key(outcome, choices)) as usize;
+            if index == groups.len() {
+                groups.push(Group::new());
+            }
+            groups[index].push(outcome);
+        }
+        groups.shared_sort_by_key(|group| group.len() == 1);
+        groups
+    }
+
+    /// Returns the inputs of an outcome and its facts of the `choices`, as words.
+    fn group_key(&self, outcome: OutcomeId, choices: &[RelationId]) -> Vec<u32> {
+        let steps = &self.tables.steps;
+        let mut key = vec![self.outcomes.inputs(outcome).0];
+        for (node, &facts) in NodeId::enumerate(self.outcomes.outputs(outcome)) {
+            if facts == CRASHED {
+                continue;
+            }
+            for &fact in steps.list(facts) {
+                if choices.contains(&steps.fact(fact).relation) {
+                    key.extend([node.0, fact.0]);
+                }
+            }
+        }
+        key
+    }
+
+    fn partition_facts(&self, outcomes: &[OutcomeId]) -> FactPartition {
+        let mut partition = FactPartition::default();
+        for node in NodeId::range(self.tables.node_count) {
+            let mut sets: Vec<List<FactId>> = outcomes
+                .iter()
+                .map(|&outcome| self.outcomes.outputs(outcome)[node])
+                .filter(|&set| set != CRASHED)
+                .collect();
+            sets.sort_unstable();
+            sets.dedup();
+
+            let mut facts: Vec<FactId> =
+                sets.iter().flat_map(|&set| self.tables.steps.list(set)).copied().collect();
+            facts.sort_unstable();
+            for occurrences in facts.chunk_by(FactId::eq) {
+                let fact = LocatedFactId { node, fact: occurrences[0] };
+                if occurrences.len() == sets.len() {
+                    partition.common.push(fact);
+                } else {
+                    partition.varying.push(fact);
+                }
+            }
+        }
+        partition
+    }
+
+    /// Returns the facts that vary within some group, sorted.
+    fn varying_within(&self, groups: &[Group]) -> Vec<LocatedFactId> {
+        let mut facts = Vec::new();
+        for group in groups.iter().filter(|group| group.len() > 1) {
+            facts.extend(self.partition_facts(group).varying);
+        }
+        facts.sort_unstable();
+        facts.dedup();
+        facts
+    }
+
+    /// Removes the outcomes that are neither exact nor confirmed by one of the first replays.
+    fn retain_real(&mut self, groups: &mut [Group], max_replays: usize) -> Result<(), Bound> {
         let mut replays = 0;
         let mut failures = 0;
         for group in groups {
             for outcome in std::mem::take(group) {
-                if outcomes.is_exact(outcome) {
+                if self.outcomes.is_exact(outcome) {
                     group.push(outcome);
-                } else if replays < max_replays && failures < MAX_REPLAYS {
-                    match outcomes.run(self, outcome)? {
+                } else if replays < max_replays && failures < MAX_FAILED_REPLAYS {
+                    replays += 1;
+                    match self.find_run(outcome)? {
                         Some(_) => group.push(outcome),
                         None => failures += 1,
                     }
-                    replays += 1;
                 }
             }
         }
         Ok(())
     }
 
-    /// Returns two runs with different outcomes of one group.
-    fn divergence(
-        &mut self,
-        outcomes: &mut Outcomes,
-        group: &[usize],
-    ) -> Result<Option<(LocatedFact, [Schedule; 2])>, Bound> {
-        let mut earlier: Vec<(Ending, Schedule)> = Vec::new();
-        for &outcome in group.iter().take(MAX_REPLAYS) {
-            let Some(run) = outcomes.run(self, outcome)? else { continue };
-            let ending = outcomes.ending(self.tables, outcome);
-            for (other, other_run) in &earlier {
-                if let Some(fact) = surplus(other, &ending) {
-                    return Ok(Some((fact, [other_run.clone(), run])));
-                } else if let Some(fact) = surplus(&ending, other) {
-                    return Ok(Some((fact, [run, other_run.clone()])));
+    /// Returns the groups of real outcomes that refute confluence.
+    fn disagreeing_groups(&self, mut groups: Vec<Group>, options: &Options) -> Vec<Group> {
+        // Inputs that only a fault enables are not compared (semantics §3), and finding them takes
+        // another search. So with faults, groups by inputs can agree, but refute nothing.
+        if options.choices.is_some() && self.tables.steps.program.faults.allow_any() {
+            return Vec::new();
+        }
+        groups.retain(|group| group.len() > 1 && !self.partition_facts(group).varying.is_empty());
+        groups
+    }
+
+    /// Looks for two runs with different outcomes in the same group.
+    fn find_divergence(&mut self, groups: &[Group]) -> Result<Option<Divergence>, Bound> {
+        for group in groups.iter().take(MAX_DIVERGENCE_CANDIDATES) {
+            let mut replayed: Vec<(Ending, Schedule)> = Vec::new();
+            for &outcome in group.iter().take(MAX_DIVERGENCE_CANDIDATES) {
+                let Some(run) = self.find_run(outcome)? else { continue };
+                let ending = self.ending(outcome);
+                for (earlier_ending, earlier_run) in &replayed {
+                    if let Some(fact) = distinguishing_fact(earlier_ending, &ending) {
+                        return Ok(Some((fact, [earlier_run.clone(), run])));
+                    }
+                    if let Some(fact) = distinguishing_fact(&ending, earlier_ending) {
+                        return Ok(Some((fact, [run, earlier_run.clone()])));
+                    }
                 }
+                replayed.push((ending, run));
             }
-            earlier.push((ending, run));
         }
         Ok(None)
     }
 
-    /// Looks for a run with the outcome of [`Options::wanted`].
-    fn find_wanted(
-        &mut self,
-        outcomes: &mut Outcomes,
-        (wanted, is_whole): &(Ending, bool),
-    ) -> Result<Comparison, Bound> {
-        let mut is_absent = outcomes.is_complete;
-        for outcome in 0..outcomes.count() {
-            self.tables.tick()?;
-            let ending = outcomes.ending(self.tables, outcome);
-            if ending.model == wanted.model && (!is_whole || ending == *wanted) {
-                is_absent = false;
-                if let run @ Some(_) = outcomes.run(self, outcome)? {
-                    return Ok(Comparison { run, is_sufficient: true, ..Comparison::default() });
-                }
+    /// Returns the endings of the first outcomes, as long as they have at most `max_models`
+    /// distinct models.
+    fn first_endings(&self, outcomes: &[OutcomeId], max_models: usize) -> Vec<Ending> {
+        let mut models = Slices::default();
+        let mut endings = Vec::new();
+        for &outcome in outcomes.iter().take(max_models.max(MAX_ENDINGS)) {
+            let outputs = self.outcomes.outputs(outcome).iter();
+            let model: Vec<List<FactId>> =
+                outputs.map(|&facts| if facts == CRASHED { List::EMPTY } else { facts }).collect();
+            models.intern(cast_slice(&model));
+            if models.len() > max_models {
+                break;
             }
+            endings.push(self.ending(outcome));
         }
-        Ok(Comparison { is_sufficient: is_absent, ..Comparison::default() })
+        endings
     }
 
-    /// Compares outcomes. `is_final` says that the search for stems is complete.
-    pub fn compare(
-        &mut self,
-        outcomes: &mut Outcomes,
-        options: &Options,
-        is_final: bool,
-    ) -> Result<Comparison, Bound> {
-        if let Some(wanted) = &options.wanted {
-            return self.find_wanted(outcomes, wanted);
-        }
-        let mut groups = groups(self.tables, outcomes, options);
-        let [certain, _] = partition(self.tables, outcomes, &groups.concat());
-        let disputed = varying(self.tables, outcomes, &groups);
-        let max_replays = match options.detail {
-            _ if !is_final && disputed.is_empty() => 0,
-            Detail::Facts | Detail::Models => usize::MAX,
-            Detail::Verdict => MAX_REPLAYS,
-        };
-        // Every program has a fair run, so a single outcome is real. But it need not have a timely
-        // one.
-        if !is_final || outcomes.count() > 1 || self.tables.steps.program.is_timely() {
-            self.retain_real(outcomes, &mut groups, max_replays)?;
-        }
-        let real = groups.concat();
-        // Whether inputs are possible without faults takes another search, so such groups can
-        // agree, but refute nothing.
-        if options.choices.is_some() && self.tables.steps.program.faults.allow_any() {
-            groups.clear();
-        }
-        groups.retain(|group| {
-            !varying(self.tables, outcomes, std::slice::from_ref(group)).is_empty()
-        });
-        let mut pairs =
-            groups.iter().take(MAX_REPLAYS).map(|group| self.divergence(outcomes, group));
-        let divergence = pairs.find_map(Result::transpose).transpose()?;
-        let contested = varying(self.tables, outcomes, &groups);
-        let are_groups_whole =
-            is_final && outcomes.count() > 0 && (outcomes.is_complete || options.choices.is_none());
-        let agrees = are_groups_whole && disputed.is_empty();
-        let has_detail = match options.detail {
-            Detail::Verdict => true,
-            Detail::Facts => contested == disputed,
-            Detail::Models => real.len() == outcomes.count(),
-        };
-        let [_, differing] =
-            partition(self.tables, outcomes, if are_groups_whole { &real } else { &[] });
-        Ok(Comparison {
-            certain: located(self.tables, &certain, &[]),
-            contested: located(self.tables, &contested, &[]),
-            undecided: located(self.tables, &disputed, &contested),
-            chosen: located(self.tables, &differing, &disputed),
-            endings: first_endings(self.tables, outcomes, &real, options.max_models),
-            real: real.len(),
-            has_all: are_groups_whole && outcomes.is_complete && real.len() == outcomes.count(),
-            agrees,
-            is_sufficient: has_detail && (agrees || divergence.is_some()),
-            divergence,
-            run: None,
-        })
+    /// Looks up interned facts, and sorts them.
+    fn resolve_facts(&self, facts: &[LocatedFactId]) -> Vec<LocatedFact> {
+        let mut resolved: Vec<_> = facts.iter().map(|fact| fact.resolve(self.tables)).collect();
+        resolved.shared_sort();
+        resolved
     }
+}
+
+/// Returns the facts that are not in the sorted list `removed`.
+fn difference(facts: &[LocatedFactId], removed: &[LocatedFactId]) -> Vec<LocatedFactId> {
+    facts.iter().copied().filter(|fact| removed.binary_search(fact).is_err()).collect()
+}
+
+/// Returns the first fact that one ending has, and that another lacks at a running node.
+fn distinguishing_fact(has: &Ending, lacks: &Ending) -> Option<LocatedFact> {
+    has.model.difference(&lacks.model).find(|fact| !lacks.crashed.contains(&fact.node)).cloned()
 }

@@ -1,221 +1,316 @@
 //! The *configuration* of a node: its local state, and the messages in flight to it.
 //!
-//! A retry timer can put any number of copies in flight, so a buffer has two parts. *Due* messages
-//! and timers are counted, and must arrive. *Lasting* messages form a set, and can arrive any
-//! number of times or never. A configuration stands for every real buffer that consists of its due
-//! messages and any further copies of lasting ones, anywhere in their channels.
+//! A node that retries can put any number of copies in flight, so counting them all would make the
+//! state space infinite. A buffer therefore has two parts:
 //!
-//! Each real step from such a buffer has a transition to a configuration that stands for the
-//! result: it takes due copies where it can, and what it leaves of a lasting message counts as
-//! further copies. Making a message lasting, and forgetting that a lasting message is due, only add
-//! real buffers. So they are sound whenever they happen, and *when* is a matter of precision.
+//! - *Due* messages and timers are counted, and each copy must arrive.
+//! - *Lasting* messages form a set, and each can arrive any number of times or never. This is the
+//!   count ω of Karp and Miller (*Parallel program schemata*, 1969,
+//!   <https://doi.org/10.1016/S0022-0000(69)80011-5>).
+//!
+//! A configuration *represents* every real buffer that consists of its due messages and any further
+//! copies of lasting ones, anywhere in their channels.
+//!
+//! # Example
+//!
+//! Node `a` sends `hello` to `b` once, and `ping` in every step. At `b`, `hello` is due and `ping`
+//! is lasting, so one configuration represents the buffers {hello}, {hello, ping},
+//! {hello, ping, ping} and so on. Receiving `hello` removes it, but receiving `ping` does not.
+//!
+//! # Why it is sound
+//!
+//! For each real step from a represented buffer, the configuration has a transition whose target
+//! represents the result. That transition takes due copies where it can, and whatever the real step
+//! leaves of a lasting message counts as further copies.
+//!
+//! Making a message lasting, or forgetting that a lasting message is also due, only adds real
+//! buffers. Both are therefore sound at any time, and doing them too soon only costs precision.
+//! [`SendMode`] and [`Precision`] say when we do them.
 
-use super::Precision;
-use super::ids::{ConfigurationId, List, LocalRef, MessageId};
-use super::tables::{Entry, Tables};
+use super::counters::CounterSet;
+use super::ids::{ConfigurationId, List, LocalRef, MessageId, SnapshotWord};
+use super::tables::FairTables;
 use crate::reduction::Mutation;
 use bytemuck::{Pod, Zeroable};
+use dedalus::plant_bug;
 use search::words::number;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
 
-/// The work of a step includes sending this many messages to a node. Further ones count by
-/// themselves, or a program that resends ever more facts would keep all other jobs waiting.
-const MESSAGES_PER_STEP: usize = 64;
+/// Each message beyond this many that one step sends to one node counts as a unit of work.
+/// Otherwise, a program that resends ever more facts would keep all other jobs waiting.
+const UNCHARGED_MESSAGES: usize = 64;
+
+/// How much the search remembers about lasting messages.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Precision {
+    /// States that differ only in lasting messages are joined into one ([`super::stems`]), and the
+    /// due copies of a lasting message are forgotten.
+    #[default]
+    Joined,
+    /// Such states stay separate, and a lasting message can keep one due copy, which must arrive.
+    Separate,
+}
+
+impl Precision {
+    /// The number by which statistics refer to this precision.
+    pub fn level(self) -> u8 {
+        match self {
+            Precision::Joined => 1,
+            Precision::Separate => 2,
+        }
+    }
+}
 
 /// All that the steps of a node depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Configuration {
     pub local: LocalRef,
-    /// The counters that are not used up.
-    pub counters: u32,
-    /// The snapshot word after the latest step if all snapshots are tested, and otherwise 0.
-    pub snapshot: u32,
+    /// The counters that are not used up. They are the same at all nodes of a state.
+    pub counters: CounterSet,
+    /// The snapshot after the latest step if [`FairTables::tests_every_snapshot`], and otherwise 0.
+    pub snapshot: SnapshotWord,
     /// The due copies, sorted.
-    pub due: List<Pending>,
+    pub due: List<MessageCopy>,
     pub lasting: List<MessageId>,
+}
+
+/// A configuration, and what was computed about it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ConfigurationEntry {
+    pub configuration: Configuration,
+    /// The part that must be equal for one configuration to cover another: everything except
+    /// `coverable_due` and the lasting messages. The store only compares states whose classes are
+    /// equal, so it pays to put as much here as possible.
+    pub class: List<u32>,
+    /// The due copies that may be lasting in a covering configuration, because they are unordered,
+    /// and their relation has had a lasting message.
+    pub coverable_due: List<MessageId>,
+    /// Whether some message is due more than once.
+    pub has_duplicates: bool,
+    /// The identifiers of its transitions, once they are computed.
+    pub transitions: Option<Range<u32>>,
+    /// The memoized answer of [`FairTables::closure_summary`].
+    pub closure_summary: Option<u32>,
+    /// The memoized answer of [`FairTables::saturation`].
+    pub saturation: Option<u32>,
+    /// The latest traversal of silent paths that has visited it, which saves a set per traversal.
+    pub last_traversal: u32,
 }
 
 /// A copy of a message in a buffer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-pub struct Pending {
+pub struct MessageCopy {
     pub message: MessageId,
-    /// The number of steps whose messages are ahead of it on its channel.
+    /// Its position on its ordered channel, counted from 0 at the front. Messages that were sent in
+    /// the same step share a rank, and unordered ones have rank 0.
     pub rank: u32,
+}
+
+impl MessageCopy {
+    /// Returns a copy that waits for no other.
+    pub fn at_front(message: MessageId) -> Self {
+        MessageCopy { message, rank: 0 }
+    }
+
+    pub fn is_at_front(&self) -> bool {
+        self.rank == 0
+    }
 }
 
 /// The messages of a configuration while they are being changed.
 #[derive(Debug, Clone, Default)]
-pub struct Buffer {
-    pub due: Vec<Pending>,
+pub struct BufferDraft {
+    pub due: Vec<MessageCopy>,
     pub lasting: Vec<MessageId>,
 }
 
-/// How sent messages enter a buffer.
+/// Whether sent messages become due or lasting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Sending {
-    /// The step can repeat, so they become lasting.
+pub enum SendMode {
+    /// They become lasting, because the step can repeat ([`super::free_steps`]).
     Repeated,
-    /// They become due, except that the second copy of a pumped message makes it lasting.
-    Once,
-    /// Like `Once`, and a message also becomes lasting if it has more copies than ever before,
-    /// which keeps loops finite.
+    /// They become due, except that the second copy of a [pumped](super::pumping) message makes it
+    /// lasting.
+    InStem,
+    /// Like `InStem`, but a message also becomes lasting if it would have more due copies than ever
+    /// before. This keeps the graph of loops finite.
     InLoop,
-    /// They become due.
+    /// They always become due.
     Exact,
 }
 
-impl Tables<'_> {
-    pub fn due(&self, configuration: ConfigurationId) -> &[Pending] {
+impl FairTables<'_> {
+    pub fn due(&self, configuration: ConfigurationId) -> &[MessageCopy] {
         self.steps.list(self[configuration].due)
     }
 
-    pub fn buffer(&self, configuration: ConfigurationId) -> Buffer {
-        Buffer {
+    /// Iterates over the due messages, each as often as it has copies.
+    pub fn due_messages(&self, configuration: ConfigurationId) -> impl Iterator<Item = MessageId> {
+        self.due(configuration).iter().map(|copy| copy.message)
+    }
+
+    pub fn count_due(&self, configuration: ConfigurationId, message: MessageId) -> usize {
+        self.due_messages(configuration).filter(|&due| due == message).count()
+    }
+
+    pub fn lasting(&self, configuration: ConfigurationId) -> &[MessageId] {
+        self.steps.list(self[configuration].lasting)
+    }
+
+    /// Returns whether a message is lasting at its addressee, given the configuration of each node.
+    pub fn is_lasting(&self, nodes: &[ConfigurationId], message: MessageId) -> bool {
+        let addressee = nodes[self.steps.message(message).to];
+        self.steps.contains(self[addressee].lasting, message)
+    }
+
+    pub fn has_crashed(&self, configuration: ConfigurationId) -> bool {
+        self.steps.has_crashed(self[configuration].local)
+    }
+
+    pub fn buffer(&self, configuration: ConfigurationId) -> BufferDraft {
+        BufferDraft {
             due: self.due(configuration).to_vec(),
-            lasting: self.steps.list(self[configuration].lasting).to_vec(),
+            lasting: self.lasting(configuration).to_vec(),
         }
     }
 
-    fn relation_index(&self, message: MessageId) -> usize {
-        self.steps.fact(self.steps.message(message).fact).relation.0 as usize
-    }
-
-    /// Returns the number of a configuration that is already normalized.
-    pub fn number(&mut self, configuration: Configuration) -> ConfigurationId {
-        if let Some(&known) = self.cache.numbers.get(&configuration) {
-            return known;
+    /// Interns a configuration as it is.
+    pub fn intern_configuration(&mut self, configuration: Configuration) -> ConfigurationId {
+        if let Some(&id) = self.cache.configuration_ids.get(&configuration) {
+            return id;
         }
-        let mut class = vec![configuration.local.0, configuration.counters, configuration.snapshot];
-        let mut owed = Vec::new();
-        let due: &[Pending] = self.steps.list(configuration.due);
-        for &Pending { message, rank } in due {
-            if self.steps.message(message).channel.is_none()
-                && self.learned.has_lasted[self.relation_index(message)]
-            {
-                owed.push(message);
+
+        let Configuration { local, counters, snapshot, .. } = configuration;
+        let due = self.steps.list(configuration.due);
+        let has_duplicates = due.windows(2).any(|pair| pair[0].message == pair[1].message);
+        let mut class = vec![local.0, counters.0, snapshot];
+        let mut coverable_due = Vec::new();
+        for &MessageCopy { message, rank } in due {
+            let is_coverable = self.steps.message(message).channel.is_none()
+                && self.learned.lasting_relations.contains(self.steps.relation_of(message));
+            if is_coverable {
+                coverable_due.push(message);
             } else {
                 class.extend([message.0, rank]);
             }
         }
-        let has_copies = due.windows(2).any(|pair| pair[0].message == pair[1].message);
-        let class = self.steps.intern(&class);
-        let owed = self.steps.intern(&owed);
-        let new = ConfigurationId::new(self.cache.entries.len());
-        self.cache.entries.push(Entry {
+
+        let id = ConfigurationId::new(self.cache.entries.len());
+        self.cache.entries.push(ConfigurationEntry {
             configuration,
-            class,
-            owed,
-            has_copies,
-            ..Entry::default()
+            class: self.steps.intern(&class),
+            coverable_due: self.steps.intern(&coverable_due),
+            has_duplicates,
+            ..ConfigurationEntry::default()
         });
-        self.cache.numbers.insert(configuration, new);
-        new
+        self.cache.configuration_ids.insert(configuration, id);
+        id
     }
 
-    /// Returns whether the search drops a message in a local state.
-    pub fn is_dead(
-        &mut self,
-        local: LocalRef,
-        counters: u32,
-        message: MessageId,
-    ) -> Result<bool, Bound> {
-        if self.steps.has_crashed(local) {
-            return Ok(true);
-        }
-        let is_alone = self.steps.acts_alone(local, message);
-        let guesses =
-            is_alone && self.reductions.eager && !self.is_warming_up && !self.learned.counts_orbits;
-        let may_be_dead = guesses || self.steps.message(message).is_absorbed;
-        Ok(may_be_dead && self.learned.dead.guess(&mut self.steps, (local, counters, message))?)
-    }
-
-    /// Returns the number of `base` with the messages of `buffer` that are not dead.
-    pub fn pruned(
+    /// Interns `base`, with its messages replaced by those of `buffer` that are not dead.
+    pub fn intern_without_dead(
         &mut self,
         base: Configuration,
-        buffer: Buffer,
+        buffer: BufferDraft,
     ) -> Result<ConfigurationId, Bound> {
-        let mut alive = Buffer { due: Vec::with_capacity(buffer.due.len()), lasting: Vec::new() };
+        let mut due = Vec::with_capacity(buffer.due.len());
         for copy in buffer.due {
             if !self.is_dead(base.local, base.counters, copy.message)? {
-                alive.due.push(copy);
+                due.push(copy);
             }
         }
+
+        let mut lasting = Vec::new();
         for message in buffer.lasting {
             if !self.is_dead(base.local, base.counters, message)? {
-                alive.lasting.push(message);
+                lasting.push(message);
             }
         }
-        self.normalized(base, alive)
+        self.intern_normalized(base, BufferDraft { due, lasting })
     }
 
-    /// Returns the number of `base` with the messages of `buffer`, of which none may be dead.
-    pub fn normalized(
+    /// Interns `base`, with its messages replaced by the normal form of `buffer`, which must have
+    /// no dead ones.
+    fn intern_normalized(
         &mut self,
         base: Configuration,
-        Buffer { mut due, lasting }: Buffer,
+        buffer: BufferDraft,
     ) -> Result<ConfigurationId, Bound> {
-        let lasting = self.steps.set(lasting);
+        let lasting = self.steps.intern_set(buffer.lasting);
+        let mut due = buffer.due;
         due.sort_unstable();
-        for at in (0..due.len()).rev().filter(|_| !lasting.is_empty()) {
-            let message = due[at].message;
-            let is_repeated = at > 0 && due[at - 1].message == message;
-            if self.steps.contains(lasting, message)
-                && (is_repeated || !self.stays_due(base.local, message)?)
-            {
-                due.remove(at);
+
+        // A lasting message keeps at most its first due copy.
+        if !lasting.is_empty() {
+            for index in (0..due.len()).rev() {
+                let message = due[index].message;
+                if !self.steps.contains(lasting, message) {
+                    continue;
+                }
+                let is_first_copy = index == 0 || due[index - 1].message != message;
+                if !is_first_copy || !self.stays_due(base.local, message)? {
+                    due.remove(index);
+                }
             }
         }
-        if due.iter().any(|&Pending { rank, .. }| rank > 0) {
-            self.close_gaps(&mut due);
+        if !due.iter().all(MessageCopy::is_at_front) {
+            self.close_rank_gaps(&mut due);
         }
+
         let due = self.steps.intern(&due);
-        Ok(self.number(Configuration { due, lasting, ..base }))
+        Ok(self.intern_configuration(Configuration { due, lasting, ..base }))
     }
 
-    /// Returns whether we remember that a copy of a lasting message must arrive. It may as well
-    /// arrive now if that changes nothing.
+    /// Returns whether we remember that one copy of a lasting message must arrive.
     fn stays_due(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
         if self.learned.precision == Precision::Joined {
             return Ok(false);
         }
-        let step = self.steps.receive(local, message)?;
-        Ok(self.steps.message(message).channel.is_some() || !self.steps.is_inert(step))
+        // An unordered copy whose arrival changes nothing may as well arrive now.
+        let step = self.steps.receiving_step(local, message)?;
+        let is_ordered = self.steps.message(message).channel.is_some();
+        Ok(is_ordered || !self.steps.is_no_op(step))
     }
 
-    /// Renumbers the ranks on each channel from 0.
-    fn close_gaps(&self, due: &mut [Pending]) {
-        let position =
-            |&Pending { message, rank }: &Pending| (self.steps.message(message).channel, rank);
-        let mut positions: Vec<_> = due.iter().map(position).collect();
-        positions.sort_unstable();
-        positions.dedup();
+    /// Renumbers the ranks on each channel from 0, so that 1, 1, 3 becomes 0, 0, 1.
+    fn close_rank_gaps(&self, due: &mut [MessageCopy]) {
+        let channel_of = |copy: &MessageCopy| self.steps.message(copy.message).channel;
+        let mut occupied: Vec<_> = due.iter().map(|copy| (channel_of(copy), copy.rank)).collect();
+        occupied.sort_unstable();
+        occupied.dedup();
+
         for copy in due {
-            let (channel, rank) = position(copy);
-            copy.rank = number(
-                positions.iter().filter(|other| other.0 == channel && other.1 < rank).count(),
-            );
+            let its_channel = channel_of(copy);
+            let ranks_ahead = occupied
+                .iter()
+                .filter(|&&(channel, rank)| channel == its_channel && rank < copy.rank)
+                .count();
+            copy.rank = number(ranks_ahead);
         }
     }
 
-    /// Returns a configuration after one step has sent it a set of messages.
-    pub fn receive(
+    /// Returns a configuration after one step has sent it a set of messages. Early ones go straight
+    /// into its local state, dead ones are dropped, and the rest join its buffer.
+    pub fn with_messages(
         &mut self,
         configuration: ConfigurationId,
         messages: List<MessageId>,
-        sending: Sending,
+        sending: SendMode,
     ) -> Result<ConfigurationId, Bound> {
-        self.learned.work += self.steps.list(messages).len().saturating_sub(MESSAGES_PER_STEP);
+        let messages = self.steps.list(messages).to_vec();
+        self.learned.work += messages.len().saturating_sub(UNCHARGED_MESSAGES);
+
         let mut base = self[configuration];
         let mut buffer = self.buffer(configuration);
-        for message in self.steps.list(messages).to_vec() {
+        for message in messages {
             if self.steps.message(message).is_early {
-                let step = self.steps.receive(base.local, message)?;
-                if !self.steps.fails(step) {
-                    self.steps.learn(step);
-                    base.local = self.steps[step].effect.to;
+                let staging = self.steps.receiving_step(base.local, message)?;
+                if !self.steps.fails(staging) {
+                    self.steps.learn(staging);
+                    base.local = self.steps[staging].effect.to;
                     continue;
                 }
             }
@@ -223,59 +318,75 @@ impl Tables<'_> {
                 self.enqueue(configuration, &mut buffer, message, sending);
             }
         }
+
         if base.local == self[configuration].local {
-            return self.normalized(base, buffer);
+            return self.intern_normalized(base, buffer);
         }
-        self.learned.has_early_facts[self.steps.local(base.local).node] = true;
-        self.pruned(base, buffer)
+        // Early facts have changed the local state, in which older messages may now be dead.
+        let node = self.steps.local(base.local).node;
+        self.learned.has_early_facts[node] = true;
+        self.intern_without_dead(base, buffer)
     }
 
-    /// Adds a message to `buffer`, behind the messages of `configuration`.
+    /// Adds a message to `buffer`. `before` is the configuration before the step that sends it.
     fn enqueue(
         &mut self,
-        configuration: ConfigurationId,
-        buffer: &mut Buffer,
+        before: ConfigurationId,
+        buffer: &mut BufferDraft,
         id: MessageId,
-        sending: Sending,
+        sending: SendMode,
     ) {
         let message = *self.steps.message(id);
-        let earlier = self.due(configuration);
-        let copies = number(earlier.iter().filter(|copy| copy.message == id).count());
-        let lasts = match sending {
-            Sending::Repeated => !self.steps.has_bug(Mutation::NeverLasting),
-            Sending::Once | Sending::InLoop if message.is_pumped => copies > 0,
-            Sending::InLoop => copies >= message.max_copies,
-            Sending::Once | Sending::Exact => false,
+        let earlier_copies = number(self.count_due(before, id));
+        let becomes_lasting = match sending {
+            SendMode::Repeated => {
+                plant_bug!(self.steps.mutation, Mutation::NeverLasting, return);
+                true
+            }
+            SendMode::InStem | SendMode::InLoop if message.is_pumped => earlier_copies > 0,
+            SendMode::InLoop => earlier_copies >= message.max_copies,
+            SendMode::InStem | SendMode::Exact => false,
         };
-        if lasts {
+
+        if becomes_lasting {
             buffer.lasting.push(id);
-            let relation = self.relation_index(id);
-            self.cache.is_outdated |=
-                !std::mem::replace(&mut self.learned.has_lasted[relation], true);
-        } else if sending != Sending::Repeated {
-            let is_ahead =
-                |copy: &&Pending| self.steps.message(copy.message).channel == message.channel;
-            let last = message
-                .channel
-                .and_then(|_| earlier.iter().filter(is_ahead).map(|copy| copy.rank).max());
-            buffer.due.push(Pending { message: id, rank: last.map_or(0, |rank| rank + 1) });
-            self.steps.table.messages[id].max_copies = message.max_copies.max(copies + 1);
+            let relation = self.steps.relation_of(id);
+            if !self.learned.lasting_relations.contains(relation) {
+                self.learned.lasting_relations.insert(relation);
+                self.cache.newly_lasting = Some(relation);
+            }
+        } else {
+            buffer.due.push(MessageCopy { message: id, rank: self.rank_at_back(before, id) });
+            self.steps.table.messages[id].max_copies = message.max_copies.max(earlier_copies + 1);
         }
     }
 
-    /// Returns a configuration after some counters were used up, which can kill messages.
+    /// Returns the rank of a new copy of a message, behind all due copies on its channel.
+    fn rank_at_back(&self, configuration: ConfigurationId, message: MessageId) -> u32 {
+        let Some(channel) = self.steps.message(message).channel else { return 0 };
+        self.due(configuration)
+            .iter()
+            .filter(|copy| self.steps.message(copy.message).channel == Some(channel))
+            .map(|copy| copy.rank + 1)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Returns a configuration in which only these counters are left. Fewer counters allow fewer
+    /// steps, so more messages may be dead.
     pub fn with_counters(
         &mut self,
         configuration: ConfigurationId,
-        counters: u32,
+        counters: CounterSet,
     ) -> Result<ConfigurationId, Bound> {
-        self.pruned(Configuration { counters, ..self[configuration] }, self.buffer(configuration))
+        let base = Configuration { counters, ..self[configuration] };
+        self.intern_without_dead(base, self.buffer(configuration))
     }
 
-    /// Returns a configuration after its node has crashed.
-    pub fn crashed(&mut self, configuration: ConfigurationId) -> ConfigurationId {
+    /// Returns a configuration after its node has crashed, which empties its buffer.
+    pub fn after_crash(&mut self, configuration: ConfigurationId) -> ConfigurationId {
         let Configuration { local, counters, .. } = self[configuration];
-        let local = self.steps.crashed(self.steps.local(local).node);
-        self.number(Configuration { local, counters, ..Configuration::default() })
+        let local = self.steps.crashed_local(self.steps.local(local).node);
+        self.intern_configuration(Configuration { local, counters, ..Configuration::default() })
     }
 }

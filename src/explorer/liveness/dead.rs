@@ -1,158 +1,261 @@
-//! Dead messages, such as old gossip or the answer to a finished request.
+//! Dead messages: drops messages that can never have an effect again, such as old gossip.
 //!
-//! At a `serial` node, a message is *quiet* in a local state if receiving it has the same effect as
-//! an idle step, and *dead* if it is quiet in every local state that known steps lead to with the
-//! counters that are left. At other nodes a quiet message may still matter in a batch, so it is
-//! dead only if the node already keeps its fact, or if the rules are
-//! [additive](super::monotonicity::is_additive).
+//! The reduction is our own. It is closest to the elimination of dead variables (Bozga, Fernandez
+//! and Ghirvu, *State space reduction based on live variables analysis*, SAS 1999), but it reads
+//! the table of steps instead of the program text.
 //!
-//! When the search drops a dead copy, we replace its delivery in the run that we follow by an idle
-//! step. That changes no fact that anything can notice, and leaves the run fair. New steps can
-//! revive a message, so each drop is a guess until [`Dead::confirm`] has tested it with all steps.
+//! A node *ignores* a message in a local state if receiving it has the same effect as an idle step.
+//! At a `serial` node, a message is *dead* if it is ignored in every local state that known steps
+//! lead to, using only the [counters](super::counters) that are left.
+//!
+//! At other nodes, a message that is ignored by itself may still matter in a batch. There the same
+//! test applies only if the rules are [additive](super::monotonicity::is_additive). Apart from
+//! that, a staged message is dead if its node already keeps its fact forever.
+//!
+//! # Example
+//!
+//! Node `b` has sent `reply(1)` and `reply(2)` to the `serial` node `a`, which only needs one:
+//!
+//! ```text
+//! done() :- reply(_);
+//! done()@next :- done();
+//! ```
+//!
+//! After either reply, `a` has `done()` and will always ignore the other. So the search drops it,
+//! and three states become one: those with `reply(1)`, with `reply(2)` and with nothing in flight.
+//! But as long as `a` can restart and lose `done()`, the second reply is not dead.
+//!
+//! # Why it is sound
+//!
+//! Take a run that delivers a dropped copy, and replace that delivery by an idle step. This changes
+//! no fact that anything can notice, and leaves the run fair.
+//!
+//! A step that becomes known later can *revive* a message, by leading to a local state that does
+//! not ignore it. So each drop is a guess until [`DeadGuesses::find_revived`] has tested it against
+//! all steps, and the search starts over if a guess was wrong.
 
+use super::counters::CounterSet;
 use super::ids::{List, LocalRef, MessageId, StepId};
-use super::steps::{Effect, RESTARTS, Steps};
+use super::steps::{LocalEffect, Steps};
+use super::tables::FairTables;
 use crate::reduction::Mutation;
+use dedalus::plant_bug;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::words::map_growth;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
-/// A local state, the counters that are not used up, and a message.
-type Key = (LocalRef, u32, MessageId);
+/// A message, together with all that decides whether it is dead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct MessageAt {
+    /// The local state of the addressee.
+    pub local: LocalRef,
+    /// The counters that are not used up.
+    pub counters: CounterSet,
+    pub message: MessageId,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Status {
-    /// More steps cannot change this.
+    /// The message can have an effect. More known steps cannot change this.
     Alive,
-    Dead,
+    /// The message was dead according to the steps that were known when we looked.
+    SeemsDead,
     /// The message seems dead, and the search relies on that.
     Dropped,
 }
 
 /// The guesses of a search about dead messages.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Dead {
-    statuses: FxHashMap<Key, Status>,
-    dropped: Vec<Key>,
+pub struct DeadGuesses {
+    statuses: FxHashMap<MessageAt, Status>,
+    /// The guesses that need a confirmation, in the order in which they were made.
+    dropped: Vec<MessageAt>,
 }
 
-/// Returns whether receiving a message has the same effect as an idle step.
-pub fn is_quiet(steps: &mut Steps<'_>, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
-    let idle = steps.idle(local)?;
-    let received = steps.receive(local, message)?;
-    let noticed = |step: StepId| match steps[step].effect {
-        effect if steps.has_bug(Mutation::DeadOutputs) => Effect { outputs: List::EMPTY, ..effect },
-        effect if steps.has_bug(Mutation::DeadUnseen) => {
-            Effect { snapshot: 0, violated: List::EMPTY, ..effect }
+/// A local state on the stack of [`DeadGuesses::search_for_effect`].
+#[derive(Clone, Copy)]
+struct Frame {
+    local: LocalRef,
+    /// The number of its known steps that were followed.
+    steps_tried: usize,
+}
+
+impl FairTables<'_> {
+    /// Returns whether the search drops a message. If that is a guess, it is confirmed later.
+    pub fn is_dead(
+        &mut self,
+        local: LocalRef,
+        counters: CounterSet,
+        message: MessageId,
+    ) -> Result<bool, Bound> {
+        if self.steps.has_crashed(local) {
+            return Ok(true);
         }
-        effect => effect,
-    };
-    Ok(noticed(idle) == noticed(received))
+
+        // The switch `eager` covers dead messages too.
+        let may_guess = self.reductions.eager && !self.is_warming_up && !self.learned.uses_orbits;
+        let may_be_dead = (may_guess && self.steps.acts_alone(local, message))
+            || self.steps.message(message).is_absorbed;
+        if !may_be_dead {
+            return Ok(false);
+        }
+        self.learned.dead.guess(&mut self.steps, MessageAt { local, counters, message })
+    }
 }
 
-impl Dead {
+impl Steps<'_> {
+    /// Returns whether receiving a message has the same effect as an idle step.
+    pub fn ignores(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
+        let idle = self.idle_step(local)?;
+        let receiving = self.receiving_step(local, message)?;
+        Ok(self.noticeable_effect(idle) == self.noticeable_effect(receiving))
+    }
+
+    fn noticeable_effect(&self, step: StepId) -> LocalEffect {
+        let effect = self[step].effect;
+        plant_bug!(
+            self.mutation,
+            Mutation::DeadOutputs,
+            return LocalEffect { outputs: List::EMPTY, ..effect }
+        );
+        plant_bug!(
+            self.mutation,
+            Mutation::DeadUnseen,
+            return LocalEffect { snapshot: 0, violated: List::EMPTY, ..effect }
+        );
+        effect
+    }
+}
+
+impl DeadGuesses {
+    /// The number of bytes that the guesses may allocate at their next growth.
     pub fn growth(&self) -> usize {
         map_growth(&self.statuses)
     }
 
     /// The number of distinct messages that were dropped.
-    pub fn count(&self) -> usize {
-        self.dropped.iter().map(|&(_, _, message)| message).collect::<FxHashSet<MessageId>>().len()
+    pub fn dropped_count(&self) -> usize {
+        let messages: FxHashSet<MessageId> = self.dropped.iter().map(|key| key.message).collect();
+        messages.len()
     }
 
     /// Returns whether a message seems dead, and if so remembers to confirm it.
-    pub fn guess(&mut self, steps: &mut Steps<'_>, key: Key) -> Result<bool, Bound> {
+    fn guess(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
         let status = self.status(steps, key)?;
-        if status == Status::Dead {
+        if status == Status::SeemsDead {
             self.statuses.insert(key, Status::Dropped);
             self.dropped.push(key);
         }
         Ok(status != Status::Alive)
     }
 
-    /// Returns whether a message seems dead, for a caller that is wrong on the safe side if it is
-    /// not.
-    pub fn seems_dead(&mut self, steps: &mut Steps<'_>, key: Key) -> Result<bool, Bound> {
+    /// Returns whether a message seems dead. Nothing confirms this later, so a wrong `true` must be
+    /// harmless for the caller.
+    pub fn seems_dead(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
         Ok(self.status(steps, key)? != Status::Alive)
     }
 
-    /// Returns whether all dropped messages are dead with the steps that are known now. If not, the
-    /// search must start over.
-    pub fn confirm(&mut self, steps: &mut Steps<'_>) -> Result<bool, Bound> {
+    /// Tests all guesses against the steps that are known now. Returns the first dropped message
+    /// that is not dead after all, in which case the search must start over.
+    pub fn find_revived(&mut self, steps: &mut Steps<'_>) -> Result<Option<MessageId>, Bound> {
         self.statuses.retain(|_, status| *status == Status::Alive);
-        for at in 0..self.dropped.len() {
-            if !self.seems_dead(steps, self.dropped[at])? && !steps.has_bug(Mutation::Unconfirmed) {
-                return Ok(false);
+        for index in 0..self.dropped.len() {
+            let key = self.dropped[index];
+            let is_still_dead = self.seems_dead(steps, key)?;
+            plant_bug!(steps.mutation, Mutation::Unconfirmed, is_still_dead = true);
+            if !is_still_dead {
+                return Ok(Some(key.message));
             }
-            self.statuses.insert(self.dropped[at], Status::Dropped);
+            self.statuses.insert(key, Status::Dropped);
         }
-        Ok(true)
+        Ok(None)
     }
 
-    /// Forgets the guesses, because the search starts over.
-    pub fn clear(&mut self) {
+    /// Forgets everything except which messages are alive, because the search starts over.
+    pub fn forget_guesses(&mut self) {
         self.statuses.retain(|_, status| *status == Status::Alive);
         self.dropped.clear();
     }
 
-    fn status(
-        &mut self,
-        steps: &mut Steps<'_>,
-        key @ (local, _, message): Key,
-    ) -> Result<Status, Bound> {
+    fn status(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<Status, Bound> {
         if let Some(&status) = self.statuses.get(&key) {
             return Ok(status);
         }
-        if !steps.message(message).is_absorbed {
-            return self.follow(steps, key);
+        if !steps.message(key.message).is_absorbed {
+            return self.search_for_effect(steps, key);
         }
-        let staging = steps.receive(local, message)?;
-        let status = if steps.is_inert(staging) && !steps.fails(staging) {
-            Status::Dead
-        } else {
-            Status::Alive
-        };
+
+        // The fact of an absorbed message stays forever, so later local states need no test.
+        let staging = steps.receiving_step(key.local, key.message)?;
+        let is_already_kept = steps.is_no_op(staging) && !steps.fails(staging);
+        let status = if is_already_kept { Status::SeemsDead } else { Status::Alive };
         self.statuses.insert(key, status);
         Ok(status)
     }
 
-    /// Searches the known steps depth first for a local state in which the message is not quiet.
-    fn follow(
+    /// Searches the known steps depth first for a local state that does not ignore the message.
+    /// Also records the status in the local states on the way.
+    fn search_for_effect(
         &mut self,
         steps: &mut Steps<'_>,
-        (start, counters, message): Key,
+        start: MessageAt,
     ) -> Result<Status, Bound> {
-        let key = |local| (local, counters, message);
-        let allowed =
-            if steps.has_bug(Mutation::DeadAfterRestart) { counters & !RESTARTS } else { counters };
-        // Each local state on the path has the number of its steps that were tried.
-        let mut path = vec![(start, 0)];
-        let mut visited = FxHashSet::from_iter([start]);
-        // Local states without a verdict, because a cycle may lead from them back to the path.
-        let mut finished = Vec::new();
+        let key = |local| MessageAt { local, ..start };
+        let counters = start.counters;
+        plant_bug!(
+            steps.mutation,
+            Mutation::DeadAfterRestart,
+            counters = counters.without(CounterSet::RESTARTS)
+        );
+
+        let mut stack = vec![Frame { local: start.local, steps_tried: 0 }];
+        let mut visited = FxHashSet::from_iter([start.local]);
+        // Once we have met a cycle, a finished local state may lead back to one on the stack, so
+        // its status has to wait until the end.
         let mut has_cycle = false;
-        while let Some((local, tried)) = path.pop() {
-            let step = steps.local(local).known.get(tried).map(|&step| &steps[step]);
-            let next =
-                step.map(|step| if step.uses & !allowed == 0 { step.effect.to } else { local });
-            let status = next.and_then(|next| self.statuses.get(&key(next)).copied());
-            if status == Some(Status::Alive) || tried == 0 && !is_quiet(steps, local, message)? {
-                path.push((local, tried));
-                self.statuses
-                    .extend(path.into_iter().map(|(local, _)| (key(local), Status::Alive)));
+        let mut postponed = Vec::new();
+
+        while let Some(top) = stack.last_mut() {
+            let Frame { local, steps_tried } = *top;
+            top.steps_tried += 1;
+
+            // A step whose counter is used up leads nowhere, like a self-loop.
+            let successor = steps.local(local).known_steps.get(steps_tried).map(|&step| {
+                let step = &steps[step];
+                if counters.includes(step.used_counters) { step.effect.to } else { local }
+            });
+            let successor_status =
+                successor.and_then(|successor| self.statuses.get(&key(successor)).copied());
+
+            let is_first_visit = steps_tried == 0;
+            let is_alive = successor_status == Some(Status::Alive)
+                || (is_first_visit && !steps.ignores(local, start.message)?);
+            if is_alive {
+                self.statuses.extend(stack.iter().map(|frame| (key(frame.local), Status::Alive)));
                 return Ok(Status::Alive);
             }
-            path.extend(next.map(|_| (local, tried + 1)));
-            match next {
-                None if has_cycle => finished.push(local),
-                None => drop(self.statuses.insert(key(local), Status::Dead)),
-                Some(next) if next == local || status.is_some() => {}
-                Some(next) if visited.insert(next) => path.push((next, 0)),
-                Some(_) => has_cycle = true,
+
+            let Some(successor) = successor else {
+                stack.pop();
+                if has_cycle {
+                    postponed.push(local);
+                } else {
+                    self.statuses.insert(key(local), Status::SeemsDead);
+                }
+                continue;
+            };
+            if successor == local || successor_status.is_some() {
+                continue;
+            }
+            if visited.insert(successor) {
+                stack.push(Frame { local: successor, steps_tried: 0 });
+            } else {
+                has_cycle = true;
             }
         }
-        self.statuses.extend(finished.into_iter().map(|local| (key(local), Status::Dead)));
-        Ok(Status::Dead)
+
+        self.statuses.extend(postponed.into_iter().map(|local| (key(local), Status::SeemsDead)));
+        Ok(Status::SeemsDead)
     }
 }

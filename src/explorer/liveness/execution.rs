@@ -1,142 +1,209 @@
-//! Executes a plan with exact buffers, and adds the deliveries that the search has left out.
+//! Executes a [plan](super::plan) with exact buffers, and adds the deliveries that the search has
+//! left out.
 //!
-//! Staged, early and dead messages, and spare copies of lasting ones, all have to arrive in a fair
-//! run. We deliver them where they seem harmless. Nothing depends on this being right, because the
-//! reference evaluator replays the result.
+//! Staged, early and dead messages, and surplus copies of lasting ones, all have to arrive in a
+//! fair run. We deliver them where they seem harmless. No verdict depends on this being right,
+//! because the reference evaluator replays the result. This file executes the stem, and [`lasso`]
+//! the loop.
 
-use super::cycles::fires_timer;
-use super::dead::is_quiet;
-use super::ids::{ConfigurationId, List, LocalRef, MessageId};
-use super::loops::{Edge, Loops};
-use super::plan::Planned;
-use super::states::Variant;
-use super::steps::{Action, Message, Source};
-use super::tables::Tables;
+mod lasso;
+
+pub use lasso::ConfirmRun;
+
+use super::faults::FaultVariant;
+use super::ids::{List, LocalRef, MessageId, StepId};
+use super::messages::MessageInfo;
+use super::plan::{INFEASIBLE, PlannedStep};
+use super::steps::{StepAction, Steps};
+use super::tables::FairTables;
 use dedalus::program::{Affected, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::sorting::SharedSort;
 use semantics::budget::Bound;
 
-/// A loop is repeated at most this often until the copies in flight repeat too.
-const MAX_ROUNDS: usize = 8;
+/// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
+/// after a timeout, because it may be the answer.
+const LONG_RUN: usize = 1 << 9;
 
-/// The maximum number of steps in one round that only deliver spare copies.
-const MAX_SPARE_STEPS: usize = 1 << 9;
-
-/// A run that is being built. Its methods fail with [`Bound::Copies`] if a step needs a copy that
-/// is not in flight.
-pub struct Execution<'t, 'p> {
-    tables: &'t mut Tables<'p>,
-    locals: Vec<LocalRef>,
-    /// The copies in flight and the timers, each with the time at which it was sent, oldest first.
-    in_flight: Vec<(MessageId, usize)>,
-    /// The messages that the plan has staged. They arrive with the next step of their node, as do
-    /// later copies of absorbed ones.
-    staged: Vec<MessageId>,
-    pub steps: Vec<ScheduledStep>,
+/// A copy of a message on the network, or a timer that is set.
+#[derive(Clone, Copy)]
+struct InFlight {
+    message: MessageId,
+    sent_at: SendTime,
 }
 
-impl<'t, 'p> Execution<'t, 'p> {
+/// Orders the copies on a channel. The messages of one step are unordered among themselves, and
+/// their duplicates come after them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct SendTime {
+    step: usize,
+    is_duplicate: bool,
+}
+
+/// A run that is being built. Its methods fail with [`INFEASIBLE`] if a step needs a copy that is
+/// not in flight.
+pub struct PlanExecution<'t, 'p> {
+    tables: &'t mut FairTables<'p>,
+    /// The real local state of each node, without staged facts.
+    locals: Vec<LocalRef>,
+    /// Oldest first.
+    in_flight: Vec<InFlight>,
+    /// The messages that the plan has staged, which arrive with the next step of their node.
+    /// Absorbed ones stay in this list, so that their later copies do too.
+    staged: Vec<MessageId>,
+    /// The steps so far.
+    schedule: Vec<ScheduledStep>,
+}
+
+/// The staged and early messages that arrive with the next step of a node.
+struct StagedArrivals {
+    messages: Vec<MessageId>,
+    /// Whether one of them may bring a fact that the node does not have yet.
+    has_new_facts: bool,
+}
+
+impl<'t, 'p> PlanExecution<'t, 'p> {
     /// Executes a plan from the initial state.
-    pub fn of(tables: &'t mut Tables<'p>, plan: &[Planned]) -> Result<Self, Bound> {
-        let locals = NodeId::range(tables.nodes).map(|node| tables.steps.initial(node)).collect();
-        let mut run = Execution {
+    pub fn from_plan(tables: &'t mut FairTables<'p>, plan: &[PlannedStep]) -> Result<Self, Bound> {
+        let nodes = NodeId::range(tables.node_count);
+        let locals = nodes.map(|node| tables.steps.initial_local(node)).collect();
+        let mut execution = PlanExecution {
             tables,
             locals,
             in_flight: Vec::new(),
             staged: Vec::new(),
-            steps: Vec::new(),
+            schedule: Vec::new(),
         };
-        for planned in
-            plan.iter().flat_map(|planned| std::iter::repeat_n(planned, planned.times as usize))
-        {
-            let node = run.tables.steps.node(planned.step);
-            let received = run.tables.steps.list(planned.received).to_vec();
-            match run.tables.steps[planned.step].action {
-                Action::Evaluate => run.take(node, received, planned.variant)?,
-                Action::Stage => run.staged.extend(received),
-                Action::Restart => run.restart(node)?,
+
+        for planned in plan {
+            for _ in 0..planned.repetitions {
+                execution.execute(planned)?;
             }
         }
-        Ok(run)
+        Ok(execution)
     }
 
-    fn message(&self, message: MessageId) -> Message {
+    pub fn into_finite_run(self) -> Schedule {
+        Schedule { stem: self.schedule, cycle: Vec::new() }
+    }
+
+    fn execute(&mut self, planned: &PlannedStep) -> Result<(), Bound> {
+        let steps = &self.tables.steps;
+        let node = steps.node(planned.step);
+        let received = steps.list(planned.received).to_vec();
+        match steps[planned.step].action {
+            StepAction::Evaluate => self.deliver(node, received, planned.variant)?,
+            StepAction::Stage => self.staged.extend(received),
+            StepAction::Restart => self.restart(node)?,
+        }
+        Ok(())
+    }
+
+    fn message(&self, message: MessageId) -> MessageInfo {
         *self.tables.steps.message(message)
     }
 
-    fn copies(&self, message: MessageId) -> usize {
-        self.in_flight.iter().filter(|copy| copy.0 == message).count()
+    fn count_in_flight(&self, message: MessageId) -> usize {
+        self.in_flight.iter().filter(|copy| copy.message == message).count()
     }
 
-    /// Returns the copies that are ahead of the first copy of a message on its channel.
-    fn ahead_of(&self, id: MessageId) -> Vec<MessageId> {
-        let Message { to, channel, .. } = self.message(id);
-        let first = self.in_flight.iter().find(|copy| copy.0 == id && channel.is_some());
-        let older =
-            self.in_flight.iter().take_while(|copy| first.is_some_and(|first| copy.1 < first.1));
-        older
-            .map(|copy| copy.0)
-            .filter(|&other| self.message(other).to == to && self.message(other).channel == channel)
+    /// Returns the copies that are ahead of the oldest copy of a message on its ordered channel.
+    fn copies_ahead_of(&self, message: MessageId) -> Vec<MessageId> {
+        let MessageInfo { to, channel, .. } = self.message(message);
+        if channel.is_none() {
+            return Vec::new();
+        }
+        let Some(oldest) = self.in_flight.iter().find(|copy| copy.message == message) else {
+            return Vec::new();
+        };
+
+        self.in_flight
+            .iter()
+            .take_while(|copy| copy.sent_at < oldest.sent_at)
+            .map(|copy| copy.message)
+            .filter(|&older| self.message(older).to == to && self.message(older).channel == channel)
             .collect()
     }
 
-    /// Takes a step, with whatever has to arrive before it or together with it.
-    fn take(
+    /// Takes a step that receives these messages, with whatever has to arrive before them or
+    /// together with them.
+    fn deliver(
         &mut self,
         node: NodeId,
         mut received: Vec<MessageId>,
-        variant: Variant,
+        variant: FaultVariant,
     ) -> Result<(), Bound> {
-        for &message in &received {
-            for ahead in
-                self.ahead_of(message).into_iter().filter(|ahead| !received.contains(ahead))
-            {
-                // These steps can send more than they receive, so a short plan can take
-                // exponentially many of them. We finish a short run even after a limit, because it
-                // may be the answer.
-                if self.steps.len() > MAX_SPARE_STEPS {
-                    self.tables.steps.budget.check()?;
-                }
-                self.step(node, &[ahead], Variant::default())?;
-            }
+        self.clear_channels(node, &received)?;
+
+        let staged = self.take_staged_arrivals(node)?;
+        let takes_input = received.iter().any(|&message| self.message(message).is_offer());
+        if !takes_input {
+            received.extend(staged.messages);
+        } else if staged.has_new_facts {
+            // A step with an input receives nothing else, so these need a step of their own.
+            self.take_exact_step(node, &staged.messages, FaultVariant::default())?;
         }
-        let steps = &self.tables.steps;
-        let is_counted =
-            |id: &mut MessageId| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
-        let mut along: Vec<MessageId> = self.staged.extract_if(.., is_counted).collect();
-        let mut brings_news = !along.is_empty();
-        for (id, _) in self.in_flight.clone() {
-            let message = self.message(id);
-            if message.to == node && message.is_absorbed {
-                let staging = self.tables.steps.receive(self.locals[node], id)?;
-                let is_carried = self.tables.steps.is_inert(staging);
-                if is_carried || message.is_early || self.staged.contains(&id) {
-                    along.push(id);
-                    brings_news |= !is_carried;
-                }
-            }
-        }
-        if !received.iter().any(|&message| self.message(message).is_offer()) {
-            received.extend(along);
-        } else if brings_news {
-            self.step(node, &along, Variant::default())?;
-        }
-        self.step(node, &received, variant)
+        self.take_exact_step(node, &received, variant)
     }
 
-    /// Takes exactly this step.
-    fn step(
+    /// Delivers, one by one, the copies that hold up `received` on ordered channels.
+    fn clear_channels(&mut self, node: NodeId, received: &[MessageId]) -> Result<(), Bound> {
+        for &message in received {
+            for ahead in self.copies_ahead_of(message) {
+                if received.contains(&ahead) {
+                    continue;
+                }
+                // These steps can send more than they receive, so a short plan can take
+                // exponentially many of them.
+                if self.schedule.len() > LONG_RUN {
+                    self.tables.steps.budget.check()?;
+                }
+                self.take_exact_step(node, &[ahead], FaultVariant::default())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_staged_arrivals(&mut self, node: NodeId) -> Result<StagedArrivals, Bound> {
+        let steps = &mut self.tables.steps;
+
+        // Of a message that is not absorbed, one copy arrives for each time that it was staged.
+        let is_counted =
+            |id: &mut MessageId| steps.message(*id).to == node && !steps.message(*id).is_absorbed;
+        let mut messages: Vec<MessageId> = self.staged.extract_if(.., is_counted).collect();
+        let mut has_new_facts = !messages.is_empty();
+
+        // Of an absorbed message, all copies arrive once the search assumes that the node has it.
+        for &InFlight { message, .. } in &self.in_flight {
+            let MessageInfo { to, is_absorbed, is_early, .. } = *steps.message(message);
+            if to != node || !is_absorbed {
+                continue;
+            }
+            let staging = steps.receiving_step(self.locals[node], message)?;
+            let is_already_kept = steps.is_no_op(staging);
+            if is_already_kept {
+                messages.push(message);
+            } else if is_early || self.staged.contains(&message) {
+                messages.push(message);
+                has_new_facts = true;
+            }
+        }
+        Ok(StagedArrivals { messages, has_new_facts })
+    }
+
+    /// Takes a step that receives these copies and nothing else, and appends it to the schedule.
+    fn take_exact_step(
         &mut self,
         node: NodeId,
         received: &[MessageId],
-        variant: Variant,
+        variant: FaultVariant,
     ) -> Result<(), Bound> {
         let steps = &mut self.tables.steps;
-        let inbox = steps.set(received.to_vec());
-        let id = steps.step(self.locals[node], Action::Evaluate, inbox)?;
-        let step = steps[id];
-        self.locals[node] = if variant.crashes { steps.crashed(node) } else { step.effect.to };
+        let inbox = steps.intern_set(received.to_vec());
+        let step = steps.step(self.locals[node], StepAction::Evaluate, inbox)?;
+        self.locals[node] =
+            if variant.crashes() { steps.crashed_local(node) } else { steps[step].effect.to };
+
         let mut delivered = Vec::new();
         let mut input = None;
         for &id in received {
@@ -144,210 +211,106 @@ impl<'t, 'p> Execution<'t, 'p> {
             let fact = steps.fact(message.fact).clone();
             if message.is_offer() {
                 input = Some(fact);
-            } else {
-                self.in_flight.remove(
-                    self.in_flight.iter().position(|copy| copy.0 == id).ok_or(Bound::Copies)?,
-                );
-                delivered.push(Delivered {
-                    fact,
-                    from: message.channel.map(|channel| channel.sender),
-                    copies: 1,
-                });
-            }
-        }
-        let time = 2 * self.steps.len();
-        self.in_flight.retain(|copy| {
-            !steps.cancels(&step, copy.0) && !steps.contains(step.effect.timers, copy.0)
-        });
-        self.in_flight.extend(
-            steps
-                .posted(id)
-                .filter(|&sent| !steps.contains(variant.lost, sent))
-                .map(|sent| (sent, time)),
-        );
-        self.in_flight
-            .extend(steps.list(variant.doubled).iter().map(|&message| (message, time + 1)));
-        self.in_flight.retain(|copy| !steps.has_crashed(self.locals[steps.message(copy.0).to]));
-        let faults = self.faults(node, step.effect.sent, variant);
-        self.steps.push(ScheduledStep::of(node, delivered).with_input(input).with_faults(faults));
-        Ok(())
-    }
-
-    fn faults(&self, node: NodeId, sent: List<MessageId>, variant: Variant) -> Vec<Fault> {
-        let steps = &self.tables.steps;
-        let affected = |messages: List<MessageId>, to: Option<NodeId>| {
-            let [mut some, all] = [messages, sent].map(|list| {
-                let others = steps
-                    .list(list)
-                    .iter()
-                    .map(|&id| steps.message(id))
-                    .filter(|message| message.to != node);
-                let located = others
-                    .map(|one| LocatedFact { node: one.to, fact: steps.fact(one.fact).clone() });
-                located.filter(|message| to.is_none_or(|to| message.node == to)).collect::<Vec<_>>()
-            });
-            some.shared_sort();
-            if some.len() == all.len() { Affected::All } else { Affected::Only(some) }
-        };
-        if variant.crashes {
-            return vec![Fault::Crash(affected(variant.lost, None))];
-        }
-        let mut faults = Vec::new();
-        for (messages, fault) in [
-            (variant.lost, Fault::Omission as fn(_, _) -> _),
-            (variant.doubled, Fault::Duplication),
-        ] {
-            let addressees = steps.list(messages).iter().map(|&id| steps.message(id).to);
-            faults.extend(addressees.map(|to| fault(to, affected(messages, Some(to)))));
-        }
-        faults.shared_sort();
-        faults.dedup();
-        faults
-    }
-
-    /// Lets a node restart at the end of its latest step.
-    fn restart(&mut self, node: NodeId) -> Result<(), Bound> {
-        let steps = &mut self.tables.steps;
-        let id = steps.step(self.locals[node], Action::Restart, List::EMPTY)?;
-        self.locals[node] = steps[id].effect.to;
-        self.in_flight
-            .retain(|copy| steps.message(copy.0).to != node || !steps.cancels(&steps[id], copy.0));
-        let faults =
-            &mut self.steps.iter_mut().rfind(|step| step.node == node).ok_or(Bound::Copies)?.faults;
-        faults.push(Fault::Restart);
-        faults.shared_sort();
-        faults.dedup();
-        Ok(())
-    }
-
-    /// Returns the messages that can arrive now, and of which more copies are in flight than are
-    /// due in these configurations.
-    fn spare(&self, configurations: &[ConfigurationId]) -> Vec<MessageId> {
-        let mut spare: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.0).collect();
-        spare.sort_unstable();
-        spare.dedup();
-        spare.retain(|&id| {
-            let due = self
-                .tables
-                .due(configurations[self.message(id).to])
-                .iter()
-                .filter(|copy| copy.message == id);
-            self.message(id).staged.is_none()
-                && self.copies(id) > due.count()
-                && self.ahead_of(id).is_empty()
-        });
-        spare
-    }
-
-    /// Delivers the spare copies that leave their local state as it is. Of the messages that `walk`
-    /// sends, further copies may pile up, unless their order or `timely` rules that out.
-    fn deliver_spare(
-        &mut self,
-        configurations: &[ConfigurationId],
-        walk: &[Edge],
-    ) -> Result<(), Bound> {
-        let steps = walk.iter().map(|edge| self.tables.transition(edge.transition).step);
-        let resent: Vec<MessageId> =
-            steps.flat_map(|step| self.tables.steps.posted(step)).collect();
-        let inboxes =
-            walk.iter().flat_map(|edge| self.tables.steps.list(self.tables.step_of(edge).inbox));
-        let mut received: Vec<MessageId> = inboxes.copied().collect();
-        let limit = self.steps.len() + MAX_SPARE_STEPS;
-        let mut length = None;
-        while length.replace(self.steps.len()) != Some(self.steps.len()) {
-            for id in self.spare(configurations) {
-                let Message { to, channel, source, .. } = self.message(id);
-                let local = self.locals[to];
-                let step = self.tables.steps.receive(local, id)?;
-                let effect = self.tables.steps[step].effect;
-                let is_counted = source == Source::Network
-                    && (channel.is_some() || self.tables.steps.program.is_timely());
-                let is_served = resent.contains(&id) && received.contains(&id) && !is_counted;
-                if !is_served && effect.to == local && self.copies(id) > 0 {
-                    self.take(to, vec![id], Variant::default())?;
-                    received.push(id);
-                }
-            }
-            if self.steps.len() > limit {
-                return Err(Bound::Copies);
-            }
-        }
-        Ok(())
-    }
-
-    /// Takes the steps of a walk, and returns whether all were possible. One that changes nothing
-    /// may wait for the next round.
-    fn follow(&mut self, loops: &Loops, walk: &[Edge]) -> Result<bool, Bound> {
-        let mut is_whole = true;
-        for edge in walk {
-            let step = self.tables.transition(edge.transition).step;
-            if self.tables.steps.program.is_timely() && fires_timer(&self.tables.steps, step) {
-                self.deliver_spare(loops.nodes(edge.from), walk)?;
-            }
-            let node = self.tables.node_of(edge);
-            let local = self.locals[node];
-            let mut received =
-                self.tables.steps.list(self.tables.transition(edge.transition).received).to_vec();
-            if edge.from == edge.to
-                && received.iter().any(|&id| !self.message(id).is_offer() && self.copies(id) == 0)
-            {
-                is_whole = false;
                 continue;
             }
-            // An idle step can make room for a dead message.
-            let lasting = self.tables[loops.nodes(edge.from)[node]].lasting;
-            for id in
-                if received.is_empty() { self.spare(loops.nodes(edge.from)) } else { Vec::new() }
-            {
-                let may_be_dead =
-                    self.message(id).to == node && !self.tables.steps.contains(lasting, id);
-                if received.is_empty()
-                    && may_be_dead
-                    && is_quiet(&mut self.tables.steps, local, id)?
-                {
-                    received.push(id);
-                }
-            }
-            self.take(node, received, Variant::default())?;
+            let oldest = self.in_flight.iter().position(|copy| copy.message == id);
+            self.in_flight.remove(oldest.ok_or(INFEASIBLE)?);
+            let from = message.channel.map(|channel| channel.sender);
+            delivered.push(Delivered { fact, from, copies: 1 });
         }
-        Ok(is_whole)
+        self.put_in_flight(step, variant);
+
+        let faults = describe_faults(&self.tables.steps, step, variant);
+        self.schedule
+            .push(ScheduledStep::of(node, delivered).with_input(input).with_faults(faults));
+        Ok(())
     }
 
-    /// Repeats a closed walk until some rounds form a loop that `accept` confirms, and returns what
-    /// that returns.
-    pub fn close(
-        mut self,
-        loops: &Loops,
-        walk: &[Edge],
-        accept: &mut Accept<'_>,
-    ) -> Result<Schedule, Bound> {
-        // The local states, the sorted copies in flight and the number of steps before each of the
-        // latest whole rounds.
-        let mut starts: Vec<(Vec<LocalRef>, Vec<MessageId>, usize)> = Vec::new();
-        for _ in 0..MAX_ROUNDS {
-            self.deliver_spare(loops.nodes(walk[0].from), walk)?;
-            let is_included = |old: &[MessageId]| {
-                old.chunk_by(MessageId::eq).all(|copies| copies.len() <= self.copies(copies[0]))
-            };
-            if let Some(start) =
-                starts.iter().rfind(|(locals, old, _)| *locals == self.locals && is_included(old))
-            {
-                let (stem, cycle) = self.steps.split_at(start.2);
-                if let Some(run) = accept(Schedule { stem: stem.to_vec(), cycle: cycle.to_vec() }) {
-                    return Ok(run);
-                }
-            }
-            let mut in_flight: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.0).collect();
-            in_flight.sort_unstable();
-            starts.push((self.locals.clone(), in_flight, self.steps.len()));
-            if !self.follow(loops, walk)? {
-                starts.clear();
+    /// Sends the messages of a step, and updates the timers.
+    fn put_in_flight(&mut self, step: StepId, variant: FaultVariant) {
+        let steps = &self.tables.steps;
+        // A timer has at most one copy, so setting it again replaces the old one.
+        self.in_flight.retain(|copy| {
+            !steps.cancels(&steps[step], copy.message)
+                && !steps.contains(steps[step].effect.timers, copy.message)
+        });
+
+        let sent_at = SendTime { step: self.schedule.len(), is_duplicate: false };
+        for message in steps.sent_and_timers(step) {
+            if !steps.contains(variant.lost, message) {
+                self.in_flight.push(InFlight { message, sent_at });
             }
         }
-        self.tables.steps.budget.check()?;
-        Err(Bound::Copies)
+        let sent_at = SendTime { is_duplicate: true, ..sent_at };
+        for &message in steps.list(variant.duplicated) {
+            self.in_flight.push(InFlight { message, sent_at });
+        }
+
+        self.in_flight.retain(|copy| {
+            let addressee = steps.message(copy.message).to;
+            !steps.has_crashed(self.locals[addressee])
+        });
+    }
+
+    /// Lets a node restart at the end of its latest step, which must exist.
+    fn restart(&mut self, node: NodeId) -> Result<(), Bound> {
+        let steps = &mut self.tables.steps;
+        let restart = steps.step(self.locals[node], StepAction::Restart, List::EMPTY)?;
+        self.locals[node] = steps[restart].effect.to;
+        self.in_flight.retain(|copy| {
+            steps.message(copy.message).to != node || !steps.cancels(&steps[restart], copy.message)
+        });
+
+        let latest = self.schedule.iter_mut().rfind(|step| step.node == node).ok_or(INFEASIBLE)?;
+        latest.faults.push(Fault::Restart);
+        latest.faults.shared_sort();
+        latest.faults.dedup();
+        Ok(())
     }
 }
 
-/// Replays a run, and returns the part of it that shows what is claimed, if it does.
-pub type Accept<'a> = dyn FnMut(Schedule) -> Option<Schedule> + 'a;
+/// Returns the faults of a variant in the form that a schedule has.
+fn describe_faults(steps: &Steps<'_>, step: StepId, variant: FaultVariant) -> Vec<Fault> {
+    if variant.crashes() {
+        return vec![Fault::Crash(describe_affected(steps, step, variant.lost, None))];
+    }
+
+    // There is one fault for each addressee, so we remove the repetitions afterward.
+    let mut faults = Vec::new();
+    for &message in steps.list(variant.lost) {
+        let to = steps.message(message).to;
+        faults.push(Fault::Omission(to, describe_affected(steps, step, variant.lost, Some(to))));
+    }
+    for &message in steps.list(variant.duplicated) {
+        let to = steps.message(message).to;
+        let affected = describe_affected(steps, step, variant.duplicated, Some(to));
+        faults.push(Fault::Duplication(to, affected));
+    }
+    faults.shared_sort();
+    faults.dedup();
+    faults
+}
+
+/// Says which of the messages that a step sends to `addressee` are `affected`. Without an
+/// addressee, the messages to all other nodes count.
+fn describe_affected(
+    steps: &Steps<'_>,
+    step: StepId,
+    affected: List<MessageId>,
+    addressee: Option<NodeId>,
+) -> Affected {
+    let sender = steps.node(step);
+    let relevant = |messages: List<MessageId>| {
+        let messages = steps.list(messages).iter().map(|&message| steps.message(message));
+        messages.filter(|sent| sent.to != sender && addressee.is_none_or(|to| sent.to == to))
+    };
+    if relevant(affected).count() == relevant(steps[step].effect.sent).count() {
+        return Affected::All;
+    }
+
+    let mut facts: Vec<LocatedFact> = relevant(affected)
+        .map(|message| LocatedFact { node: message.to, fact: steps.fact(message.fact).clone() })
+        .collect();
+    facts.shared_sort();
+    Affected::Only(facts)
+}

@@ -1,274 +1,232 @@
-//! The fair components of the graph of loops, and closed walks in them.
+//! Finds the fair components of the graph of loops.
 //!
-//! The edges that a fair run takes infinitely often are strongly connected, and have no [`Lack`].
-//! We find the maximal such sets as for a Streett automaton (Emerson and Lei, 1987): remove the
-//! edges that need what a component lacks, and split the rest again. We do not compare the rates at
-//! which lasting messages are sent and received, so a component may belong to no real run.
+//! The edges that a fair run takes infinitely often are strongly connected, and have no
+//! [`FairnessDefect`]. We call such a set of edges a *fair component*, and find the maximal ones as
+//! in the emptiness check for Streett automata (Emerson and Lei, *Modalities for model checking*,
+//! 1987, <https://doi.org/10.1016/0167-6423(87)90036-0>): split the graph into strongly connected
+//! components, remove the edges that a defect rules out, and split the rest again.
+//!
+//! # Example
+//!
+//! Node `a` resends `ping` in every step until it gets an `ack` from `b`. The steps before that
+//! form a strongly connected component, in which `ack` is sent but never received. So we remove the
+//! edge in which `b` answers. Now `ping` is sent but never received, so we remove the step of `a`.
+//! What remains has no step of `a`, and so no fair run waits for the `ack` forever.
+//!
+//! We do not compare the rates at which lasting messages are sent and received, so a fair component
+//! may belong to no real run.
 
-use super::cycles::component_numbers;
-use super::ids::MessageId;
-use super::loops::{Edge, Loops, NOTHING_SHOWN};
-use super::steps::Step;
-use super::tables::Tables;
+use super::components::{VertexPair, component_numbers};
+use super::ids::{LoopStateId, MessageId};
+use super::loops::{LoopEdge, LoopGraph};
+use super::tables::FairTables;
 use crate::reduction::Mutation;
+use dedalus::plant_bug;
 use dedalus::program::NodeId;
-use rustc_hash::FxHashMap;
-use search::words::{Slices, number};
+use search::words::number;
 use semantics::budget::Bound;
-use std::collections::VecDeque;
 
-/// What a set of edges needs before a fair run can take exactly these forever.
+/// A reason why no fair run takes exactly the edges of some set infinitely often.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Lack {
-    /// A step of this running node.
-    Step(NodeId),
-    /// This message, timer or `must` step is pending in all states, so it has to be received, or to
-    /// be absent somewhere.
-    Progress(MessageId),
-    /// This message is received, so it has to be sent.
-    Sender(MessageId),
-    /// This lasting message is sent, so it has to be received.
-    Receiver(MessageId),
+pub enum FairnessDefect {
+    /// This running node takes no step.
+    StarvedNode(NodeId),
+    /// This message, timer or `must` offer is pending in all states, but never received.
+    StarvedMessage(MessageId),
+    /// This message is received but never sent, so its copies would run out.
+    NeverSent(MessageId),
+    /// This lasting message is sent, but never received.
+    NeverReceived(MessageId),
 }
 
-impl Tables<'_> {
-    pub fn step_of(&self, edge: &Edge) -> &Step {
-        &self.steps[self.transition(edge.transition).step]
-    }
-
-    pub fn node_of(&self, edge: &Edge) -> NodeId {
-        self.steps.node(self.transition(edge.transition).step)
-    }
-}
-
-/// Returns the edges of a state. `edges` must be sorted by their sources.
-fn edges_from(edges: &[Edge], state: u32) -> &[Edge] {
-    &edges[edges.partition_point(|edge| edge.from < state)
-        ..edges.partition_point(|edge| edge.from <= state)]
-}
-
-/// Returns the edges of each strongly connected component that has any, in their order.
-fn split(edges: &[Edge]) -> Vec<Vec<Edge>> {
-    let mut states: Vec<u32> = edges.iter().map(|edge| edge.from).collect();
-    states.dedup();
-    let index = |state| number(states.binary_search(&state).unwrap_or(states.len()));
-    let ends: Vec<[u32; 2]> = edges.iter().map(|edge| [edge.from, edge.to].map(index)).collect();
-    let component = component_numbers(states.len() + 1, &ends);
-    let mut positions = vec![None; component.len()];
-    let mut parts = Vec::new();
-    for (&edge, [from, to]) in edges.iter().zip(ends) {
-        if component[from as usize] == component[to as usize] {
-            let position = *positions[component[from as usize] as usize].get_or_insert(parts.len());
-            parts.resize(parts.len().max(position + 1), Vec::new());
-            parts[position].push(edge);
+impl FairnessDefect {
+    /// Returns whether no fair subset of the defective set can contain an edge.
+    fn rules_out(self, tables: &FairTables<'_>, edge: &LoopEdge) -> bool {
+        match self {
+            // Every subset has the same defect.
+            Self::StarvedNode(_) | Self::StarvedMessage(_) => true,
+            Self::NeverSent(message) => tables.steps.receives(tables.step_of(edge), message),
+            Self::NeverReceived(message) => tables.steps.sends(tables.step_of(edge), message),
         }
     }
-    parts
 }
 
-/// Appends a shortest path to `walk` whose last edge passes a test. An empty walk starts at the
-/// first state of `part`.
-pub fn extend_walk(part: &[Edge], walk: &mut Vec<Edge>, is_goal: &mut dyn FnMut(&Edge) -> bool) {
-    let start = walk.last().map_or(part[0].from, |edge| edge.to);
-    let mut arrivals: FxHashMap<u32, Edge> = FxHashMap::default();
-    let mut queue = VecDeque::from([start]);
-    while let Some(state) = queue.pop_front() {
-        for edge in edges_from(part, state) {
-            if is_goal(edge) {
-                let first = walk.len();
-                walk.extend(std::iter::successors(Some(edge), |edge| arrivals.get(&edge.from)));
-                return walk[first..].reverse();
-            } else if edge.to != start && !arrivals.contains_key(&edge.to) {
-                arrivals.insert(edge.to, *edge);
-                queue.push_back(edge.to);
-            }
-        }
-    }
-    unreachable!("internal error: a fair component lacks an edge that it needs");
+/// What happens on a set of edges. The lists of messages are sorted sets, and include timers.
+struct Activity {
+    /// For each node, whether it takes a step.
+    takes_step: Vec<bool>,
+    received: Vec<MessageId>,
+    sent: Vec<MessageId>,
+    /// The sent messages that are lasting afterward. No due copy reminds us to deliver these.
+    sent_lasting: Vec<MessageId>,
 }
 
-impl Loops {
-    /// Returns the messages, timers and `must` steps that wait in a state.
-    fn pending(&self, tables: &mut Tables<'_>, state: u32) -> Result<Vec<MessageId>, Bound> {
-        let mut pending = Vec::new();
-        for &configuration in self.nodes(state) {
-            pending.extend(tables.due(configuration).iter().map(|copy| copy.message));
-            pending.extend(tables.obligations(tables[configuration].local)?);
-        }
-        Ok(pending)
-    }
-
-    /// Returns what a nonempty set of edges lacks.
-    fn lacks(&self, tables: &mut Tables<'_>, edges: &[Edge]) -> Result<Vec<Lack>, Bound> {
-        let first = self.nodes(edges[0].from);
-        let mut is_served: Vec<bool> =
-            first.iter().map(|&one| tables.steps.has_crashed(tables[one].local)).collect();
+impl Activity {
+    fn new(graph: &LoopGraph, tables: &FairTables<'_>, edges: &[LoopEdge]) -> Self {
+        let mut takes_step = vec![false; tables.node_count];
         let mut received = Vec::new();
         let mut sent = Vec::new();
-        let mut lasting = Vec::new();
+        let mut sent_lasting = Vec::new();
         for edge in edges {
-            let steps = &tables.steps;
-            let step = tables.transition(edge.transition).step;
-            let lasts = |&id: &MessageId| {
-                steps.contains(tables[self.nodes(edge.to)[steps.message(id).to]].lasting, id)
-            };
-            is_served[steps.node(step)] = true;
-            received.extend(steps.list(steps[step].inbox));
-            sent.extend(steps.posted(step));
-            lasting.extend(steps.posted(step).filter(lasts));
+            let step = tables.step_of(edge);
+            takes_step[tables.steps.node(step)] = true;
+            received.extend(tables.steps.inbox(step));
+            for message in tables.steps.sent_and_timers(step) {
+                sent.push(message);
+                if tables.is_lasting(graph.nodes(edge.to), message) {
+                    sent_lasting.push(message);
+                }
+            }
         }
-        if tables.steps.has_bug(Mutation::LastingMustArrive) {
-            lasting.extend(first.iter().flat_map(|&one| tables.steps.list(tables[one].lasting)));
+        plant_bug!(tables.steps.mutation, Mutation::LastingMustArrive, {
+            for &configuration in graph.nodes(edges[0].from) {
+                sent_lasting.extend(tables.lasting(configuration));
+            }
+        });
+
+        for messages in [&mut received, &mut sent, &mut sent_lasting] {
+            messages.sort_unstable();
+            messages.dedup();
         }
-        for list in [&mut received, &mut sent, &mut lasting] {
-            list.sort_unstable();
-            list.dedup();
-        }
-        let is_ignored = |message: &MessageId| received.binary_search(message).is_err();
-        let mut starved = self.pending(tables, edges[0].from)?;
-        starved.retain(is_ignored);
-        let mut others = edges.chunk_by(|one, other| one.from == other.from).skip(1);
-        while !starved.is_empty()
-            && let Some(of_state) = others.next()
-        {
-            let pending = self.pending(tables, of_state[0].from)?;
-            starved.retain(|message| pending.contains(message));
-        }
-        let is_unsent = |&id: &MessageId| {
-            !tables.steps.message(id).is_offer() && sent.binary_search(&id).is_err()
-        };
-        let mut lacks: Vec<Lack> = starved.into_iter().map(Lack::Progress).collect();
-        lacks.extend(received.iter().copied().filter(is_unsent).map(Lack::Sender));
-        lacks.extend(lasting.into_iter().filter(is_ignored).map(Lack::Receiver));
-        lacks.extend(
-            NodeId::enumerate(is_served)
-                .filter(|(_, is_served)| !is_served)
-                .map(|(node, _)| Lack::Step(node)),
-        );
-        Ok(lacks)
+        Activity { takes_step, received, sent, sent_lasting }
     }
 
-    /// Returns the maximal fair components among edges that are sorted by their sources.
+    fn receives(&self, message: MessageId) -> bool {
+        self.received.binary_search(&message).is_ok()
+    }
+
+    fn sends(&self, message: MessageId) -> bool {
+        self.sent.binary_search(&message).is_ok()
+    }
+}
+
+impl LoopGraph {
+    /// Returns the maximal fair components among some edges. These must be sorted by their sources,
+    /// and so is each component.
     pub fn fair_components(
         &self,
-        tables: &mut Tables<'_>,
-        edges: &[Edge],
-    ) -> Result<Vec<Vec<Edge>>, Bound> {
+        tables: &mut FairTables<'_>,
+        edges: &[LoopEdge],
+    ) -> Result<Vec<Vec<LoopEdge>>, Bound> {
         tables.learned.work += edges.len();
         tables.check_work()?;
         tables.steps.budget.check()?;
+
         let mut fair = Vec::new();
-        let mut open = split(edges);
-        open.reverse();
-        while let Some(mut part) = open.pop() {
-            tables.tick()?;
-            let lacks = self.lacks(tables, &part)?;
-            if lacks.is_empty() {
-                fair.push(part);
+        let mut stack = strongly_connected_components(edges);
+        stack.reverse();
+        while let Some(mut component) = stack.pop() {
+            tables.count_work()?;
+            let defects = self.defects(tables, &component)?;
+            if defects.is_empty() {
+                fair.push(component);
                 continue;
             }
-            let before = part.len();
-            part.retain(|edge| {
-                lacks.iter().all(|&lack| match lack {
-                    Lack::Step(_) | Lack::Progress(_) => false,
-                    Lack::Sender(message) => {
-                        !tables.steps.contains(tables.step_of(edge).inbox, message)
-                    }
-                    Lack::Receiver(message) => {
-                        !tables.steps.contains(tables.step_of(edge).effect.sent, message)
-                    }
-                })
-            });
-            if (1..before).contains(&part.len()) {
-                open.extend(split(&part).into_iter().rev());
+
+            let size_before = component.len();
+            component.retain(|edge| !defects.iter().any(|defect| defect.rules_out(tables, edge)));
+            if !component.is_empty() && component.len() < size_before {
+                stack.extend(strongly_connected_components(&component).into_iter().rev());
             }
         }
         Ok(fair)
     }
 
-    /// Extends a nonempty walk in a fair component until it is closed, and fair by itself.
-    pub fn close_fairly(
+    /// Returns the defects of a nonempty set of edges.
+    pub fn defects(
         &self,
-        tables: &mut Tables<'_>,
-        part: &[Edge],
-        walk: &mut Vec<Edge>,
-    ) -> Result<(), Bound> {
-        loop {
-            tables.steps.budget.check()?;
-            let home = walk[0].from;
-            let lack = self.lacks(tables, walk)?.first().copied();
-            if lack.is_none() && walk[walk.len() - 1].to == home {
-                return Ok(());
-            }
-            extend_walk(part, walk, &mut |edge| match lack {
-                None => edge.to == home,
-                Some(Lack::Step(node)) => tables.node_of(edge) == node,
-                Some(Lack::Sender(id)) => tables
-                    .steps
-                    .posted(tables.transition(edge.transition).step)
-                    .any(|one| one == id),
-                Some(Lack::Receiver(message)) => {
-                    tables.steps.contains(tables.step_of(edge).inbox, message)
-                }
-                Some(Lack::Progress(message)) => {
-                    tables.steps.contains(tables.step_of(edge).inbox, message)
-                        || !self
-                            .pending(tables, edge.from)
-                            .is_ok_and(|pending| pending.contains(&message))
-                }
-            });
+        tables: &mut FairTables<'_>,
+        edges: &[LoopEdge],
+    ) -> Result<Vec<FairnessDefect>, Bound> {
+        let activity = Activity::new(self, tables, edges);
+        let mut defects = Vec::new();
+
+        for message in self.starved_messages(tables, edges, &activity)? {
+            defects.push(FairnessDefect::StarvedMessage(message));
         }
+        for &message in &activity.received {
+            if !tables.steps.message(message).is_offer() && !activity.sends(message) {
+                defects.push(FairnessDefect::NeverSent(message));
+            }
+        }
+        for &message in &activity.sent_lasting {
+            if !activity.receives(message) {
+                defects.push(FairnessDefect::NeverReceived(message));
+            }
+        }
+        for (node, &configuration) in NodeId::enumerate(self.nodes(edges[0].from)) {
+            if !activity.takes_step[node] && !tables.has_crashed(configuration) {
+                defects.push(FairnessDefect::StarvedNode(node));
+            }
+        }
+        Ok(defects)
     }
 
-    /// Returns the properties that a run in a fair component can contradict again and again, each
-    /// with a walk that ends with such a snapshot. We pair states with snapshots, starting where
-    /// every node has taken a step of the component.
-    pub fn contradictions(
+    /// Returns what is pending at the source of every edge, and received by none.
+    fn starved_messages(
         &self,
-        tables: &mut Tables<'_>,
-        part: &[Edge],
-    ) -> Result<Vec<(u32, Vec<Edge>)>, Bound> {
-        let first = self.state(part[0].from);
-        let mut prefix = Vec::new();
-        for (node, &configuration) in NodeId::enumerate(&first.nodes) {
-            if !tables.steps.has_crashed(tables[configuration].local) {
-                extend_walk(part, &mut prefix, &mut |edge| tables.node_of(edge) == node);
+        tables: &mut FairTables<'_>,
+        edges: &[LoopEdge],
+        activity: &Activity,
+    ) -> Result<Vec<MessageId>, Bound> {
+        let mut starved = self.pending(tables, edges[0].from)?;
+        starved.retain(|&message| !activity.receives(message));
+
+        for same_source in edges.chunk_by(|edge, next| edge.from == next.from).skip(1) {
+            if starved.is_empty() {
+                break;
             }
+            let pending = self.pending(tables, same_source[0].from)?;
+            starved.retain(|message| pending.contains(message));
         }
-        // A pair has the snapshot of each node, and then the state.
-        let follow = |tables: &Tables<'_>, pair: &mut [u32], edge: &Edge| {
-            pair[tables.node_of(edge)] = tables.step_of(edge).effect.snapshot;
-            pair[tables.nodes] = edge.to;
-        };
-        let mut pair = vec![NOTHING_SHOWN; tables.nodes + 1];
-        for edge in prefix.iter() {
-            follow(tables, &mut pair, edge);
-        }
-        let mut pairs = Slices::default();
-        pairs.intern(&pair);
-        let mut arrivals: Vec<Option<(u32, Edge)>> = vec![None];
-        let mut found: Vec<(u32, Vec<Edge>)> = Vec::new();
-        let mut at = 0;
-        while (at as usize) < pairs.len() {
-            tables.check_work()?;
-            for goal in tables.contradicted(&pairs.get(at)[..first.nodes.len()], &first)? {
-                if found.iter().all(|known| known.0 != goal) {
-                    let back = std::iter::successors(arrivals[at as usize], |&(parent, _)| {
-                        arrivals[parent as usize]
-                    });
-                    let back: Vec<Edge> = back.map(|(_, edge)| edge).collect();
-                    found.push((goal, prefix.iter().chain(back.iter().rev()).copied().collect()));
-                }
-            }
-            for edge in edges_from(part, pairs.get(at)[tables.nodes]) {
-                pair.copy_from_slice(pairs.get(at));
-                follow(tables, &mut pair, edge);
-                if pairs.intern(&pair) as usize == arrivals.len() {
-                    arrivals.push(Some((at, *edge)));
-                }
-            }
-            at += 1;
-        }
-        Ok(found)
+        Ok(starved)
     }
+
+    /// Returns the due messages, the timers and the offers of `must` rules in a state.
+    pub fn pending(
+        &self,
+        tables: &mut FairTables<'_>,
+        state: LoopStateId,
+    ) -> Result<Vec<MessageId>, Bound> {
+        let mut pending = Vec::new();
+        for &configuration in self.nodes(state) {
+            pending.extend(tables.due_messages(configuration));
+            let local = tables[configuration].local;
+            pending.extend(tables.steps.obligations(local)?);
+        }
+        Ok(pending)
+    }
+}
+
+/// Returns the edges within each strongly connected component that has any. `edges` must be sorted
+/// by their sources, and keep their order.
+fn strongly_connected_components(edges: &[LoopEdge]) -> Vec<Vec<LoopEdge>> {
+    // Number the sources from 0. All other states lie on no cycle, and share one more vertex.
+    let mut sources: Vec<LoopStateId> = edges.iter().map(|edge| edge.from).collect();
+    sources.dedup();
+    let sink = sources.len();
+    let vertex = |state| number(sources.binary_search(&state).unwrap_or(sink));
+    let pairs: Vec<VertexPair> = edges
+        .iter()
+        .map(|edge| VertexPair { from: vertex(edge.from), to: vertex(edge.to) })
+        .collect();
+    let numbers = component_numbers(sink + 1, &pairs);
+
+    // List the components in the order of their first edges.
+    let mut components = Vec::new();
+    let mut position_by_number = vec![None; numbers.len()];
+    for (&edge, pair) in edges.iter().zip(pairs) {
+        let component = numbers[pair.from as usize];
+        if component != numbers[pair.to as usize] {
+            continue;
+        }
+        match position_by_number[component as usize] {
+            None => {
+                position_by_number[component as usize] = Some(components.len());
+                components.push(vec![edge]);
+            }
+            Some(position) => components[position].push(edge),
+        }
+    }
+    components
 }

@@ -1,23 +1,43 @@
-//! The kinds of numbers in the tables, and typed lists of them.
+//! The identifiers of everything in the tables, and lists and sets of them.
+//!
+//! The search interns whatever it meets, even lists, so that states and memoized answers consist of
+//! a few *words* (`u32`s), and equal things have equal identifiers.
 
 use bytemuck::{Pod, Zeroable};
-use dedalus::program::NodeId;
+use dedalus::program::{Program, RelationId};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
 
 dedalus::define_id! {
-    /// Identifies a node together with a local state, whereas each node has its own
-    /// [`crate::system::local::LocalId`]s.
+    /// Identifies a [`super::steps::LocalStateInfo`]. It is unique across nodes, whereas the
+    /// evaluator's [`crate::system::local::LocalId`] is unique only within one node.
     pub struct LocalRef;
-    /// Identifies a [`super::steps::Message`].
+    /// Identifies a [`super::messages::MessageInfo`].
     pub struct MessageId;
-    /// Identifies a [`super::steps::Step`].
+    /// Identifies a [`super::steps::StepInfo`].
     pub struct StepId;
     /// Identifies a [`super::configurations::Configuration`].
     pub struct ConfigurationId;
+    /// Identifies a [`super::transitions::Transition`].
+    pub struct TransitionId;
+    /// Identifies a state of the [`super::loops::LoopGraph`].
+    pub struct LoopStateId;
+    /// Identifies an outcome in the [`super::outcomes::OutcomeTable`].
+    pub struct OutcomeId;
 }
 
-/// Identifies a list in [`super::steps::Steps::list`]. Sets and multisets are sorted lists.
+/// The number that [`search::cover`] has given to a state of the search for stems.
+pub type StemStateId = u32;
+
+/// An index into [`Program::properties`], or [`super::FAILURE`].
+pub type GoalIndex = u32;
+
+/// The evaluator's number for the facts that a snapshot shows of one node (semantics §3), or 0 if
+/// no snapshot is taken.
+pub type SnapshotWord = u32;
+
+/// Identifies an interned list, whose members [`super::steps::Steps::list`] returns. Sets and
+/// multisets are sorted lists.
 #[derive(
     Debug,
     Clone,
@@ -34,30 +54,65 @@ dedalus::define_id! {
     Deserialize,
 )]
 #[repr(transparent)]
-pub struct List<T = u32>(pub u32, PhantomData<T>);
+pub struct List<T>(pub u32, PhantomData<T>);
 
 impl<T> List<T> {
     pub const EMPTY: Self = Self::from_word(0);
 
-    /// No list has this number.
-    pub const MAX: Self = Self::from_word(u32::MAX);
+    /// Identifies no list. It encodes `None` where an optional list has to fit into one word.
+    pub const NONE: Self = Self::from_word(u32::MAX);
 
     pub const fn from_word(word: u32) -> Self {
         List(word, PhantomData)
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0 == 0
+        self.0 == Self::EMPTY.0
+    }
+
+    /// Decodes [`Self::NONE`].
+    pub fn into_option(self) -> Option<Self> {
+        if self.0 == Self::NONE.0 { None } else { Some(self) }
     }
 }
 
-/// A set of messages with the same addressee.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
-#[repr(C)]
-pub struct MessagesTo {
-    pub to: NodeId,
-    pub messages: List<MessageId>,
+/// Returns the index of a relation in [`Program::relations`].
+pub fn relation_index(relation: RelationId) -> usize {
+    relation.0 as usize
 }
 
-/// Messages that are grouped and sorted by their addressees.
-pub type Mail = List<MessagesTo>;
+/// A subset of the relations of one program.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RelationSubset {
+    is_member: Vec<bool>,
+}
+
+impl RelationSubset {
+    pub fn empty(program: &Program) -> Self {
+        RelationSubset { is_member: vec![false; program.relations.len()] }
+    }
+
+    pub fn full(program: &Program) -> Self {
+        RelationSubset { is_member: vec![true; program.relations.len()] }
+    }
+
+    pub fn contains(&self, relation: RelationId) -> bool {
+        self.is_member[relation_index(relation)]
+    }
+
+    pub fn insert(&mut self, relation: RelationId) {
+        self.is_member[relation_index(relation)] = true;
+    }
+
+    pub fn remove(&mut self, relation: RelationId) {
+        self.is_member[relation_index(relation)] = false;
+    }
+
+    pub fn len(&self) -> usize {
+        self.is_member.iter().filter(|&&is_member| is_member).count()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        !self.is_member.contains(&true)
+    }
+}

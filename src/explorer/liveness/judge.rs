@@ -1,140 +1,185 @@
-//! Judges the loops of the states that the search for stems has found so far.
+//! The second phase of the search: builds the graph of loops for the stems so far, and reads the
+//! answers from its fair components.
+//!
+//! The search has more runs than the program. So a property holds if nothing in a complete search
+//! contradicts it, but it is violated only if a counterexample replays. Otherwise it stays open.
 
 use super::comparison::Comparison;
-use super::loops::Loops;
-use super::outcomes::{Ending, Outcomes, Replayer};
-use super::plan::Paths;
-use super::tables::Tables;
-use super::witness::{lasso, violating};
-use super::{FETCHED_AT_ONCE, Options};
+use super::contradictions::LoopContradiction;
+use super::ids::GoalIndex;
+use super::loops::{LoopEdge, LoopGraph};
+use super::outcomes::{OutcomeReplayer, OutcomeTable};
+use super::stems::StoredStems;
+use super::tables::FairTables;
+use super::witness::{confirm_violation, lasso_run};
+use super::{FAILURE, Options, needs_reference_search};
 use dedalus::program::Feature;
 use dedalus::schedule::Schedule;
 use search::words::number;
 use semantics::budget::Bound;
-use semantics::simulate::Simulation;
 use std::collections::BTreeMap;
 
-/// The number of components that contradict one property in which we look for a run.
-const MAX_COMPONENTS: usize = 16;
+/// For each property, we look for a run in at most this many of the components that contradict it.
+const MAX_REPLAYED_COMPONENTS: usize = 16;
 
-/// With `choice` or inputs, the outcomes of facts that flicker are listed up to this number.
-const MAX_GROUPED_MODELS: usize = 1 << 16;
+/// However few outcomes the caller wants listed, it takes two to show a difference.
+const MIN_OUTCOMES: usize = 2;
 
-/// What a search has found. All runs are runs of the program.
+/// Outcomes that are grouped by choices or inputs can only be shown to agree if all are known, so
+/// we then enumerate up to this many.
+const MIN_GROUPED_OUTCOMES: usize = 1 << 16;
+
+/// How far the search for stems has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StemCoverage {
+    /// States may be missing, and guesses may be wrong. The loops can refute, but not prove.
+    Partial,
+    /// The search has ended, and all its guesses are confirmed.
+    Complete,
+}
+
+/// The result of [`Findings::judge`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JudgingResult {
+    Judged,
+    /// The loops of a complete search have made more steps known. Nothing was judged, because the
+    /// guesses need another confirmation first.
+    FoundNewSteps,
+}
+
+/// What a search for fair runs has found. All runs in it are runs of the program.
 #[derive(Debug, Clone, Default)]
+// RENAME: FairFindings
 pub struct Findings {
-    /// A run for each violated property, by its index. The run for [`super::FAILURE`] ends with a
-    /// runtime error.
-    pub violations: BTreeMap<u32, Schedule>,
+    /// A run for each violated property, by its index. The run for [`FAILURE`] ends with a runtime
+    /// error.
+    pub violations: BTreeMap<GoalIndex, Schedule>,
     /// The indices of the properties that hold.
-    pub proved: Vec<u32>,
+    pub proved: Vec<GoalIndex>,
     /// What is known about outcomes.
     pub comparison: Comparison,
-    /// Whether the comparison covers all runs.
+    /// Whether the comparison comes from a complete search, and so covers all runs.
     pub is_final: bool,
     /// The number of states in the latest graph of loops.
     pub loop_states: usize,
-    /// The number of its maximal fair components.
+    /// The number of maximal fair components in that graph.
     pub components: usize,
 }
 
-fn graph(tables: &mut Tables<'_>, paths: &mut Paths<'_>) -> Result<Loops, Bound> {
-    let mut loops = Loops::default();
-    let states: Vec<u32> = (0..number(paths.cover.states())).collect();
-    for chunk in states.chunks(FETCHED_AT_ONCE) {
-        tables.steps.budget.check()?;
-        for (at, state) in paths.uncovered(chunk)? {
-            loops.add_starts(tables, chunk[at], &state)?;
-        }
-    }
-    loops.complete(tables)?;
-    Ok(loops)
-}
-
 impl Findings {
-    /// Adds what the loops show. With `is_final`, the search for stems must be complete, and all
-    /// its guesses confirmed. If the loops then have a new step, this adds nothing and returns
-    /// `false`, because the guesses need another confirmation.
+    /// Adds what the loops show.
     pub(super) fn judge(
         &mut self,
-        tables: &mut Tables<'_>,
-        mut paths: Paths<'_>,
+        tables: &mut FairTables<'_>,
+        mut stems: StoredStems<'_>,
         options: &Options,
-        is_final: bool,
-    ) -> Result<bool, Bound> {
+        coverage: StemCoverage,
+    ) -> Result<JudgingResult, Bound> {
         let program = tables.steps.program;
-        let budget = tables.steps.budget.clone();
-        let observes = program.has(Feature::Finally)
-            || program.has(Feature::GlobalNever) && !tables.tests_snapshots;
-        let loops = if observes || !program.outputs.is_empty() {
-            graph(tables, &mut paths)?
+        let has_outputs = !program.outputs.is_empty();
+        let has_loop_properties = program.has(Feature::Finally)
+            || (program.has(Feature::GlobalNever) && !tables.tests_every_snapshot);
+
+        let graph = if has_outputs || has_loop_properties {
+            LoopGraph::build(tables, &mut stems)?
         } else {
-            Loops::default()
+            LoopGraph::default()
         };
-        if is_final && tables.has_new_steps() {
-            return Ok(false);
+        if coverage == StemCoverage::Complete && tables.has_new_steps() {
+            tracing::debug!("the graph of loops has new steps, so all guesses are tested again");
+            return Ok(JudgingResult::FoundNewSteps);
         }
-        let components = loops.fair_components(tables, &loops.edges)?;
-        self.loop_states = loops.origins.len();
+
+        let components = graph.fair_components(tables, &graph.edges)?;
+        self.loop_states = graph.state_count();
         self.components = components.len();
-        let max_models =
-            options.max_models.max(options.choices.as_ref().map_or(2, |_| MAX_GROUPED_MODELS));
-        // This must follow the graph, in which a message may become lasting for the first time.
-        let mut outcomes = Outcomes::new(tables, is_final);
-        // For each goal, the number of components that contradict it.
-        let mut alarms: BTreeMap<u32, usize> = BTreeMap::new();
-        for part in components {
-            for (goal, mut walk) in
-                if observes { loops.contradictions(tables, &part)? } else { Vec::new() }
-            {
-                let count = alarms.entry(goal).or_default();
-                *count += 1;
-                if *count <= MAX_COMPONENTS && !self.violations.contains_key(&goal) {
-                    loops.close_fairly(tables, &part, &mut walk)?;
-                    let run = lasso(tables, &mut paths, &loops, &walk, &mut |run| {
-                        violating(program, goal, run, &budget)
-                    })?;
-                    self.violations.extend(run.map(|run| (goal, run)));
+        tracing::debug!(
+            ?coverage,
+            states = self.loop_states,
+            fair_components = self.components,
+            "judging the graph of loops"
+        );
+
+        // This must come after the graph, in which a message may become lasting for the first time.
+        let mut outcomes = OutcomeTable::new(tables, coverage, outcome_limit(options));
+        // For each contradicted goal, the number of components that contradict it.
+        let mut contradicted = BTreeMap::new();
+        for component in components {
+            if has_loop_properties {
+                self.check_properties(tables, &mut stems, &graph, &component, &mut contradicted)?;
+            }
+            if has_outputs {
+                outcomes.add_maximal_component(tables, &graph, component)?;
+            }
+        }
+
+        if contradicted.contains_key(&FAILURE) {
+            return Err(needs_reference_search("an observer rule fails in a loop"));
+        }
+        if coverage == StemCoverage::Complete {
+            for goal in 0..number(program.properties.len()) {
+                if !contradicted.contains_key(&goal) && !stems.cover.violations.contains_key(&goal)
+                {
+                    self.proved.push(goal);
                 }
             }
-            if !program.outputs.is_empty() {
-                outcomes.add(tables, &loops, part, max_models)?;
-            }
         }
-        if alarms.contains_key(&super::FAILURE) {
-            return Err(Bound::Copies);
-        }
-        let is_proved =
-            |goal: &u32| !alarms.contains_key(goal) && !paths.cover.violations.contains_key(goal);
-        self.proved
-            .extend((0..number(program.properties.len())).filter(|_| is_final).filter(is_proved));
-        outcomes.add_images(tables)?;
-        let comparison = if program.outputs.is_empty() {
-            let endings = vec![Ending::default()];
-            let is_sufficient = options.wanted.is_none();
-            Comparison {
-                endings,
-                real: 1,
-                has_all: is_final,
-                agrees: is_final,
-                is_sufficient,
-                ..Comparison::default()
-            }
+
+        let comparison = if has_outputs {
+            outcomes.add_images(tables)?;
+            let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), &graph, outcomes);
+            replayer.judge_outcomes(options, coverage)?
         } else {
-            let simulation = Simulation::remembering(program, &budget);
-            let paths = Paths { cover: paths.cover, store: &mut *paths.store };
-            Replayer { tables, paths, loops: &loops, simulation }.compare(
-                &mut outcomes,
-                options,
-                is_final,
-            )?
+            Comparison::without_outputs(options, coverage)
         };
-        let is_refuted = comparison.divergence.is_some();
-        let was_refuted = self.comparison.divergence.is_some();
-        if (is_refuted, is_final) >= (was_refuted, self.is_final) {
-            self.comparison = comparison;
+        self.keep_better_comparison(comparison, coverage);
+        Ok(JudgingResult::Judged)
+    }
+
+    /// Counts the goals that a fair component contradicts, and looks for runs that violate them.
+    fn check_properties(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        stems: &mut StoredStems<'_>,
+        graph: &LoopGraph,
+        component: &[LoopEdge],
+        contradicted: &mut BTreeMap<GoalIndex, usize>,
+    ) -> Result<(), Bound> {
+        for LoopContradiction { goal, mut walk } in graph.contradictions(tables, component)? {
+            let components = contradicted.entry(goal).or_default();
+            *components += 1;
+            if *components > MAX_REPLAYED_COMPONENTS || self.violations.contains_key(&goal) {
+                continue;
+            }
+
+            graph.close_fairly(tables, component, &mut walk)?;
+            let program = tables.steps.program;
+            let budget = tables.steps.budget.clone();
+            let mut confirm = |run| confirm_violation(program, goal, run, &budget);
+            if let Some(run) = lasso_run(tables, stems, graph, &walk, &mut confirm)? {
+                self.violations.insert(goal, run);
+            }
+        }
+        Ok(())
+    }
+
+    /// Prefers a comparison with a divergence, then one from a complete search, then the newer one.
+    fn keep_better_comparison(&mut self, new: Comparison, coverage: StemCoverage) {
+        let is_final = coverage == StemCoverage::Complete;
+        let is_new_better = match (&self.comparison.divergence, &new.divergence) {
+            (None, Some(_)) => true,
+            (Some(_), None) => false,
+            _ => is_final || !self.is_final,
+        };
+        if is_new_better {
+            self.comparison = new;
             self.is_final = is_final;
         }
-        Ok(true)
     }
+}
+
+/// Returns the number of outcomes at which we stop enumerating combinations of flickering facts.
+fn outcome_limit(options: &Options) -> usize {
+    let needed = if options.choices.is_some() { MIN_GROUPED_OUTCOMES } else { MIN_OUTCOMES };
+    options.max_models.max(needed)
 }

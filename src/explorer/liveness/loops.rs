@@ -1,374 +1,243 @@
-//! The graph of loops: the states in which every node is at rest, and the cyclic steps between
-//! them.
+//! The graph of loops: the global states in which every node is [at rest](super::rest), and the
+//! [cyclic](super::cycles) steps between them.
 //!
-//! A stem can end anywhere in the part of a fair run that repeats, and the search for stems then
-//! has a state from which silent paths lead to configurations that stand for this end. So we
-//! combine the configurations at rest on these paths. From there, the run is a path of this graph,
-//! and the edges that it takes infinitely often lie in a fair component ([`super::fairness`]).
+//! Take a fair run, and end its stem anywhere in the part that repeats. The search for stems has a
+//! state from which silent paths lead to configurations that represent this end, and [`starts`]
+//! adds them to the graph. From there on, the run is a path of the graph, and the edges that it
+//! takes infinitely often lie in a fair component ([`super::fairness`]).
 //!
-//! Since we can choose the end of the stem, two kinds of program need fewer starts. Without
-//! outputs, a loop matters only if it passes a bad snapshot, so it may as well start there. And if
-//! `timely` lets timers fire in quiet states only, it may as well start in one. Nothing is in
-//! flight there and the system is quiet again after finitely many steps, so we count copies
-//! exactly. For other programs we ignore `timely`, which only adds runs.
+//! An edge is a single transition without a fault. Unlike the search for stems, the graph does not
+//! merge silent steps, reorder steps, or rename and cover states.
+//!
+//! # Timely programs
+//!
+//! If `timely` lets timers fire in quiet states only, a loop may as well start in a quiet state.
+//! Nothing is in flight there, and the system is quiet again after finitely many steps, so we count
+//! all copies exactly. For other programs we ignore `timely`, which only adds runs.
 
-use super::configurations::{Configuration, Sending};
-use super::cycles::{Rest, fires_timer};
-use super::ids::{ConfigurationId, List, LocalRef, MessagesTo};
-use super::states::State;
-use super::stems::combinations;
-use super::tables::{Access, Query, Tables};
+mod starts;
+
+use super::configurations::SendMode;
+use super::ids::{ConfigurationId, List, LoopStateId, StemStateId, StepId, TransitionId};
+use super::states::GlobalState;
+use super::stems::StoredStems;
+use super::tables::{FairTables, TableAccess};
+use super::transitions::Transition;
 use bytemuck::{Pod, cast_slice};
+use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::words::{Slices, growth_of, number};
+use search::words::{Slices, growth_of};
 use semantics::budget::Bound;
-use std::collections::BTreeMap;
 
-/// If a start can have more snapshots, we do not test whether one of them is bad.
-const MAX_SNAPSHOTS: usize = 1 << 8;
+/// The number of new states between two checks of time and memory.
+const STATES_PER_BUDGET_CHECK: usize = 256;
 
-/// The snapshot word of a node that has crashed: it shows nothing.
-pub const NOTHING_SHOWN: u32 = 1;
+/// The edges count this many times against the limit on memory, which leaves room for the copies
+/// that finding components makes.
+const EDGE_MEMORY_FACTOR: usize = 4;
 
 /// A transition between two states of the graph.
 #[derive(Debug, Clone, Copy)]
-pub struct Edge {
-    pub from: u32,
-    pub to: u32,
-    pub transition: u32,
+pub struct LoopEdge {
+    pub from: LoopStateId,
+    pub to: LoopStateId,
+    pub transition: TransitionId,
 }
 
 /// How a state of the graph was first reached.
 #[derive(Debug, Clone, Copy)]
-pub enum Origin {
-    /// By silent paths from a state of the search for stems to this list of configurations.
-    Stem {
-        state: u32,
-        rests: List<ConfigurationId>,
-    },
-    Edge(Edge),
+pub enum LoopOrigin {
+    /// From a state of the search for stems, by a silent path of each node to its rest point.
+    Stem { state: StemStateId, rest_points: List<ConfigurationId> },
+    /// From another state of the graph.
+    Edge(LoopEdge),
 }
 
-/// The graph of loops.
+/// The states and transitions that fair runs may pass infinitely often.
 #[derive(Debug, Default)]
-pub struct Loops {
+pub struct LoopGraph {
+    /// Each state as the [`state_key`] of its configurations.
     states: Slices,
-    pub origins: Vec<Origin>,
+    /// The origin of each state.
+    pub origins: Vec<LoopOrigin>,
     /// The edges, sorted by their sources.
-    pub edges: Vec<Edge>,
-    /// The combinations of [`Query::Rests`] that were tried.
-    tried: Slices,
+    pub edges: Vec<LoopEdge>,
+    /// Memoizes [`FairTables::is_at_rest`].
     is_at_rest: FxHashMap<ConfigurationId, bool>,
-    /// For each local state, the set of snapshots after the cyclic steps that lead to it.
-    snapshots: FxHashMap<LocalRef, List>,
-    /// For such a set of each node, with the history and the adversary, whether some combination is
-    /// bad.
-    may_be_bad: FxHashMap<Vec<u32>, bool>,
 }
 
-fn with_shared<T: Pod>(own: &[T], state: &State) -> Vec<u32> {
-    [cast_slice(own), &[state.history, state.adversary]].concat()
+/// Returns one word for each node, followed by the history and the adversary of `state`.
+fn state_key<T: Pod>(node_words: &[T], state: &GlobalState) -> Vec<u32> {
+    [cast_slice(node_words), &[state.history, state.adversary]].concat()
 }
 
-/// Returns whether only those loops matter that start with a bad snapshot.
-fn needs_bad_start(tables: &Tables<'_>) -> bool {
-    !tables.learned.cycles.fires_when_quiet && tables.steps.program.outputs.is_empty()
-}
+impl FairTables<'_> {
+    pub fn step_of(&self, edge: &LoopEdge) -> StepId {
+        self.transition(edge.transition).step
+    }
 
-/// Returns whether the last of the `chosen` rests and those before it can receive what the others
-/// are certain to send them.
-fn fits(tables: &mut Tables<'_>, chosen: &[Rest]) -> Result<bool, Bound> {
-    let last = chosen.len() - 1;
-    for (sender, &Rest { mail, .. }) in chosen.iter().enumerate() {
-        for index in 0..tables.steps.list(mail).len() {
-            let MessagesTo { to, messages } = tables.steps.list(mail)[index];
-            if sender.max(to.index()) == last {
-                let Configuration { local, counters, .. } = tables[chosen[to].configuration];
-                if !Access::Write(tables).holds(Query::Accepts { local, counters, messages })? {
-                    return Ok(false);
-                }
+    pub fn node_of(&self, edge: &LoopEdge) -> NodeId {
+        self.steps.node(self.step_of(edge))
+    }
+
+    /// Returns whether `timely`, as far as we respect it, lets timers fire in a state.
+    fn may_fire_timers(&mut self, state: &GlobalState) -> Result<bool, Bound> {
+        if !self.learned.cycles.timers_wait_for_quiet {
+            return Ok(true);
+        }
+        for &configuration in &state.nodes {
+            if !self.is_quiet(configuration)? {
+                return Ok(false);
             }
         }
+        Ok(true)
     }
-    Ok(true)
 }
 
-impl Loops {
+impl LoopGraph {
+    /// Builds the graph for the states that the search for stems has found so far.
+    pub fn build(tables: &mut FairTables<'_>, stems: &mut StoredStems<'_>) -> Result<Self, Bound> {
+        let mut graph = starts::graph_of_starts(tables, stems)?;
+
+        // New states join the end, so this is a breadth-first search.
+        let mut expanded = 0;
+        while expanded < graph.state_count() {
+            tables.check_work()?;
+            graph.add_edges_from(tables, LoopStateId::new(expanded))?;
+            expanded += 1;
+        }
+        Ok(graph)
+    }
+
+    pub fn state_count(&self) -> usize {
+        self.origins.len()
+    }
+
     /// The configuration of each node in a state.
-    pub fn nodes(&self, state: u32) -> &[ConfigurationId] {
-        let words = self.states.get(state);
-        cast_slice(&words[..words.len() - 2])
+    pub fn nodes(&self, state: LoopStateId) -> &[ConfigurationId] {
+        let [nodes @ .., _history, _adversary] = self.states.get(state.0) else {
+            unreachable!("internal error: a state without its shared words");
+        };
+        cast_slice(nodes)
     }
 
-    pub fn state(&self, state: u32) -> State {
-        let nodes = self.nodes(state).to_vec();
-        let shared = &self.states.get(state)[nodes.len()..];
-        State { nodes, history: shared[0], adversary: shared[1] }
+    pub fn state(&self, state: LoopStateId) -> GlobalState {
+        let &[.., history, adversary] = self.states.get(state.0) else {
+            unreachable!("internal error: a state without its shared words");
+        };
+        GlobalState { nodes: self.nodes(state).to_vec(), history, adversary }
     }
 
-    fn add(&mut self, tables: &Tables<'_>, state: &State, origin: Origin) -> Result<u32, Bound> {
-        let id = self.states.intern(&with_shared(&state.nodes, state));
-        if id as usize == self.origins.len() {
+    /// Returns the identifier of a state. If it is new, it gets this origin.
+    fn intern_state(
+        &mut self,
+        tables: &FairTables<'_>,
+        state: &GlobalState,
+        origin: LoopOrigin,
+    ) -> Result<LoopStateId, Bound> {
+        let budget = &tables.steps.budget;
+        let id = LoopStateId(self.states.intern(&state_key(&state.nodes, state)));
+        let is_new = id.index() == self.state_count();
+        if is_new {
             self.origins.push(origin);
-            if id.is_multiple_of(256) {
-                tables
-                    .steps
-                    .budget
-                    .check_growth(self.states.growth() + 4 * growth_of(&self.edges))?;
+            if id.index().is_multiple_of(STATES_PER_BUDGET_CHECK) {
+                let edge_growth = EDGE_MEMORY_FACTOR * growth_of(&self.edges);
+                budget.check_growth(self.states.growth() + edge_growth)?;
             }
         }
-        if self.origins.len() > tables.steps.budget.max_states {
-            Err(Bound::States)
-        } else {
-            Ok(id)
+
+        if self.state_count() > budget.max_states {
+            return Err(Bound::States);
         }
+        Ok(id)
     }
 
-    /// Adds the states at rest that silent paths lead to from a state of the search for stems.
-    pub fn add_starts(
+    fn add_edges_from(
         &mut self,
-        tables: &mut Tables<'_>,
-        id: u32,
-        stem: &State,
+        tables: &mut FairTables<'_>,
+        from: LoopStateId,
     ) -> Result<(), Bound> {
-        let mut rests: Vec<List<Rest>> = Vec::new();
-        for &configuration in &stem.nodes {
-            match tables.ask(Query::Rests { configuration })? {
-                List::EMPTY => return Ok(()),
-                list => rests.push(list),
-            }
-        }
-        let known = self.tried.len();
-        if (self.tried.intern(&with_shared(&rests, stem)) as usize) < known {
-            return Ok(());
-        }
-        if !needs_bad_start(tables) {
-            return self.combine(tables, id, stem, &rests);
-        }
-        // If many rests look alike to observers, it is cheaper to choose bad snapshots first.
-        let mut groups = Vec::new();
-        for &list in &rests {
-            let (sets, parts) = self.by_snapshots(tables, list);
-            let pairs = tables.steps.list(sets).iter().zip(tables.steps.list(parts));
-            groups.push(pairs.map(|(&set, &part)| (set, part)).collect());
-        }
-        let of_rests =
-            rests.iter().map(|&list| tables.steps.list(list).len()).fold(1, usize::saturating_mul);
-        if combinations(&groups).len() > MAX_SNAPSHOTS.min(of_rests / 2) {
-            return self.combine(tables, id, stem, &rests);
-        }
-        for chosen in combinations(&groups) {
-            let (sets, rests): (Vec<List>, Vec<List<Rest>>) = chosen.into_iter().unzip();
-            if self.may_be_bad(tables, &sets, stem)? {
-                self.combine(tables, id, stem, &rests)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Divides a list of rests by their sets of snapshots. Returns the list of these sets, and that
-    /// of the parts.
-    fn by_snapshots(
-        &mut self,
-        tables: &mut Tables<'_>,
-        rests: List<Rest>,
-    ) -> (List<List>, List<List<Rest>>) {
-        let mut parts: BTreeMap<List, Vec<Rest>> = BTreeMap::new();
-        for rest in tables.steps.list(rests).to_vec() {
-            parts.entry(self.snapshots(tables, rest.configuration)).or_default().push(rest);
-        }
-        let lists: Vec<List<Rest>> = parts.values().map(|part| tables.steps.intern(part)).collect();
-        let sets = tables.steps.intern(&Vec::from_iter(parts.into_keys()));
-        (sets, tables.steps.intern(&lists))
-    }
-
-    /// Adds a start for each way to choose one of the rests of each node, if these fit together.
-    fn combine(
-        &mut self,
-        tables: &mut Tables<'_>,
-        id: u32,
-        stem: &State,
-        rests: &[List<Rest>],
-    ) -> Result<(), Bound> {
-        // Backtracks over the nodes. `next` has the index of the next rest to try, for the chosen
-        // nodes and one more.
-        let mut chosen: Vec<Rest> = Vec::new();
-        let mut next = vec![0];
-        while let Some(index) = next.pop() {
-            chosen.truncate(next.len());
-            let Some(&rest) = tables.steps.list(rests[chosen.len()]).get(index) else { continue };
-            next.push(index + 1);
-            chosen.push(rest);
-            tables.tick()?;
-            tables.check_work()?;
-            match fits(tables, &chosen)? {
-                true if chosen.len() < rests.len() => next.push(0),
-                true => self.add_start(
-                    tables,
-                    id,
-                    State {
-                        nodes: chosen.iter().map(|rest| rest.configuration).collect(),
-                        ..*stem
-                    },
-                )?,
-                false => {}
-            }
-        }
-        Ok(())
-    }
-
-    fn add_start(
-        &mut self,
-        tables: &mut Tables<'_>,
-        stem: u32,
-        mut start: State,
-    ) -> Result<(), Bound> {
-        let is_exact = tables.learned.cycles.fires_when_quiet;
-        if needs_bad_start(tables) {
-            let sets: Vec<List> =
-                start.nodes.iter().map(|&one| self.snapshots(tables, one)).collect();
-            if !self.may_be_bad(tables, &sets, &start)? {
-                return Ok(());
-            }
-        }
-        let before = start.nodes.clone();
-        if !is_exact {
-            Access::Write(tables).saturate(&mut start, &mut Vec::new(), None)?;
-        }
-        if before
-            .iter()
-            .zip(&start.nodes)
-            .all(|(&old, &new)| tables[old].local == tables[new].local)
-        {
-            let rests = tables.steps.intern(&before);
-            self.add(tables, &start, Origin::Stem { state: stem, rests })?;
-        }
-        Ok(())
-    }
-
-    /// Returns the set of snapshots that cyclic steps can leave in a configuration.
-    fn snapshots(&mut self, tables: &mut Tables<'_>, configuration: ConfigurationId) -> List {
-        let local = tables[configuration].local;
-        if !self.snapshots.contains_key(&local) {
-            let crashed = tables.steps.has_crashed(local).then_some(NOTHING_SHOWN);
-            let mut shown = BTreeMap::from([(local, Vec::from_iter(crashed))]);
-            for effect in tables
-                .learned
-                .cycles
-                .steps_around(local)
-                .iter()
-                .map(|&step| tables.steps[step].effect)
-            {
-                shown.entry(effect.to).or_default().push(effect.snapshot);
-            }
-            self.snapshots
-                .extend(shown.into_iter().map(|(local, all)| (local, tables.steps.set(all))));
-        }
-        self.snapshots[&local]
-    }
-
-    /// Returns whether some choice among a set of snapshots for each node contradicts a property,
-    /// with the history of `state`.
-    fn may_be_bad(
-        &mut self,
-        tables: &mut Tables<'_>,
-        sets: &[List],
-        state: &State,
-    ) -> Result<bool, Bound> {
-        let key = with_shared(sets, state);
-        if let Some(&known) = self.may_be_bad.get(&key) {
-            return Ok(known);
-        }
-        let shown: Vec<Vec<u32>> =
-            sets.iter().map(|&set| tables.steps.list(set).to_vec()).collect();
-        let mut all = combinations(&shown);
-        let mut is_bad = all.len() > MAX_SNAPSHOTS;
-        while !is_bad && let Some(snapshots) = all.next() {
-            is_bad = !tables.contradicted(&snapshots, state)?.is_empty();
-        }
-        self.may_be_bad.insert(key, is_bad);
-        Ok(is_bad)
-    }
-
-    /// Adds all edges, and the states that they lead to.
-    pub fn complete(&mut self, tables: &mut Tables<'_>) -> Result<(), Bound> {
-        let mut from = 0;
-        while from < number(self.origins.len()) {
-            tables.check_work()?;
-            let state = self.state(from);
-            let mut may_fire = true;
-            for &configuration in &state.nodes {
-                may_fire = may_fire
-                    && (!tables.learned.cycles.fires_when_quiet
-                        || tables.is_quiet(configuration)?);
-            }
-            for &configuration in &state.nodes {
-                for transition in tables.transitions(configuration)? {
-                    let step = tables.transition(transition).step;
-                    let cyclic = tables.learned.cycles.steps_around(tables[configuration].local);
-                    if cyclic.binary_search(&step).is_ok()
-                        && (may_fire || !fires_timer(&tables.steps, step))
-                    {
-                        self.add_edge(tables, &state, from, transition)?;
-                    }
+        let state = self.state(from);
+        let may_fire_timers = tables.may_fire_timers(&state)?;
+        for &configuration in &state.nodes {
+            for transition in tables.transitions(configuration)? {
+                let step = tables.transition(transition).step;
+                let is_cyclic = tables.learned.cycles.is_cyclic(&tables.steps, step);
+                if is_cyclic && (may_fire_timers || !tables.steps.fires_timer(step)) {
+                    self.add_edge(tables, from, &state, transition)?;
                 }
             }
-            from += 1;
         }
         Ok(())
     }
 
+    /// Adds the edge for a cyclic transition from `state`, unless no loop can contain it.
     fn add_edge(
         &mut self,
-        tables: &mut Tables<'_>,
-        state: &State,
-        from: u32,
-        transition: u32,
+        tables: &mut FairTables<'_>,
+        from: LoopStateId,
+        state: &GlobalState,
+        transition: TransitionId,
     ) -> Result<(), Bound> {
-        tables.tick()?;
-        let taken = tables.transition(transition);
-        let is_exact = tables.learned.cycles.fires_when_quiet;
-        let mut access = Access::Write(tables);
+        tables.count_work()?;
+        let counts_exactly = tables.learned.cycles.timers_wait_for_quiet;
+        let sending = if counts_exactly { SendMode::Exact } else { SendMode::InLoop };
         let mut next = state.clone();
-        let variant = access.variant(state, taken.step, 0)?.unwrap_or_default();
-        access.take(
-            &mut next,
-            transition,
-            variant,
-            if is_exact { Sending::Exact } else { Sending::InLoop },
-        )?;
-        if next == *state && tables[taken.to].local == tables[taken.from].local {
-            self.edges.push(Edge { from, to: from, transition });
+        TableAccess::Write(tables).take_without_faults(&mut next, transition, sending)?;
+
+        let taken = tables.transition(transition);
+        let is_self_loop = next == *state && !tables.steps[taken.step].changes_local_state();
+        if is_self_loop {
+            self.edges.push(LoopEdge { from, to: from, transition });
             return Ok(());
         }
-        if !is_exact {
-            Access::Write(tables).saturate(&mut next, &mut state.nodes.clone(), None)?;
+
+        if !counts_exactly {
+            TableAccess::Write(tables).saturate(&mut next, &mut state.nodes.clone())?;
         }
-        // History and early facts only grow, so they do not change in a loop.
-        let mut can_repeat = next.history == state.history;
-        for (&old, &new) in state.nodes.iter().zip(&next.nodes).filter(|(old, new)| old != new) {
-            let expected = if old == taken.from { taken.to } else { old };
-            can_repeat = can_repeat
-                && tables[new].local == tables[expected].local
-                && self.is_at_rest(tables, new)?;
-        }
-        if can_repeat {
-            let edge = Edge { from, to: number(self.origins.len()), transition };
-            let to = self.add(tables, &next, Origin::Edge(edge))?;
-            self.edges.push(Edge { to, ..edge });
+        if self.may_lie_on_loop(tables, state, taken, &next)? {
+            let id_if_new = LoopStateId::new(self.state_count());
+            let origin = LoopOrigin::Edge(LoopEdge { from, to: id_if_new, transition });
+            let to = self.intern_state(tables, &next, origin)?;
+            self.edges.push(LoopEdge { from, to, transition });
         }
         Ok(())
+    }
+
+    /// Returns whether a transition leaves all nodes at rest, and adds neither history nor early
+    /// facts. These two only grow, so they do not change in a loop.
+    fn may_lie_on_loop(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        before: &GlobalState,
+        taken: Transition,
+        after: &GlobalState,
+    ) -> Result<bool, Bound> {
+        if after.history != before.history {
+            return Ok(false);
+        }
+        for (&old, &new) in before.nodes.iter().zip(&after.nodes) {
+            if old == new {
+                continue;
+            }
+            let before_mail = if old == taken.from { taken.to } else { old };
+            let got_early_facts = tables[new].local != tables[before_mail].local;
+            if got_early_facts || !self.is_at_rest(tables, new)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn is_at_rest(
         &mut self,
-        tables: &mut Tables<'_>,
+        tables: &mut FairTables<'_>,
         configuration: ConfigurationId,
     ) -> Result<bool, Bound> {
-        if let Some(&known) = self.is_at_rest.get(&configuration) {
-            return Ok(known);
+        if let Some(&is_at_rest) = self.is_at_rest.get(&configuration) {
+            return Ok(is_at_rest);
         }
-        let is_at_rest = tables.sent_at_rest(configuration)?.is_some();
+        let is_at_rest = tables.is_at_rest(configuration)?;
         self.is_at_rest.insert(configuration, is_at_rest);
         Ok(is_at_rest)
     }

@@ -1,37 +1,45 @@
-//! The outcomes of the fair components, and which of them are real.
+//! Collects the outcomes of the [fair components](super::fairness).
 //!
-//! A run that takes all edges of a component has the facts that hold in all steps of their node. If
-//! some fact flickers, other runs avoid the steps without it, so we also judge the fair components
-//! among the remaining edges, as [`search::ultimate`] explains.
+//! A run that takes all edges of a component forever ends with the output facts that hold in all
+//! steps of their node. A fact *flickers* if it holds in only some of them. Other runs may avoid
+//! the steps without it, so we also judge the fair components among the remaining edges, as
+//! [`search::ultimate`] explains.
+//!
+//! For example, let `a` send `ping` in every step, and let `b` have the output
+//! `alive() :- ping();`. The whole component includes the idle step of `b`, so its outcome lacks
+//! `alive`. Without that step it is still fair, which gives a second outcome with `alive`.
+//!
+//! The search has more runs than the program, so an outcome need not be *real*. It is if the search
+//! is [exact](has_exact_paths), or if [`replay`] finds a run for it.
 
-use super::fairness::extend_walk;
-use super::ids::List;
-use super::loops::{Edge, Loops};
-use super::plan::Paths;
-use super::tables::{Query, Tables};
-use super::witness::lasso;
+mod replay;
+
+pub use replay::OutcomeReplayer;
+
+use super::ids::{List, OutcomeId};
+use super::judge::StemCoverage;
+use super::loops::{LoopEdge, LoopGraph};
+use super::tables::{FairTables, TableQuery};
 use crate::eval::store::FactId;
 use crate::reduction::Mutation;
-use crate::reduction::names::Names;
 use crate::system::network::Addressed;
 use bytemuck::cast_slice;
+use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
-use rustc_hash::FxHashSet;
-use search::sorting::InsertAll;
 use search::words::Slices;
 use semantics::budget::Bound;
-use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
 
-/// Stands for the output facts of a node that has crashed.
-pub const CRASHED: List<FactId> = List::MAX;
+/// Takes the place of the output facts of a node that has crashed.
+pub const CRASHED: List<FactId> = List::NONE;
 
-/// The number of components with the same outcome in which we look for a run.
-const MAX_COMPONENTS: usize = 4;
+/// For each outcome, we look for a run in at most this many of the components that have it.
+const MAX_REPLAYED_COMPONENTS: usize = 4;
 
-/// How some fair runs end.
+/// How a fair run ends: its outcome, and the crashes and inputs on the way.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: RunEnding
 pub struct Ending {
     /// The nodes that crash.
     pub crashed: BTreeSet<NodeId>,
@@ -42,172 +50,257 @@ pub struct Ending {
     pub model: BTreeSet<LocatedFact>,
 }
 
-/// Where an outcome occurs.
-#[derive(Debug, Default)]
-struct Evidence {
-    /// A state of the adversary with its inputs.
-    adversary: u32,
-    components: Vec<Vec<Edge>>,
-    /// If it has no component, an earlier outcome and the permutation that renames that to it.
-    original: Option<(usize, u32)>,
-    /// Whether it is real even without a replay.
-    is_exact: bool,
-    /// The result of looking for a run, once we have.
-    run: Option<Option<Box<Schedule>>>,
+/// The interned form of a [`LocatedFact`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LocatedFactId {
+    pub node: NodeId,
+    pub fact: FactId,
 }
 
-/// All outcomes of a search, in the order in which it found them.
+impl LocatedFactId {
+    pub fn resolve(self, tables: &FairTables<'_>) -> LocatedFact {
+        LocatedFact { node: self.node, fact: tables.steps.fact(self.fact).clone() }
+    }
+}
+
+/// The output facts that hold in a step.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct StepOutputs {
+    node: NodeId,
+    facts: List<FactId>,
+}
+
+impl StepOutputs {
+    fn of_edge(tables: &FairTables<'_>, edge: &LoopEdge) -> Self {
+        let step = tables.step_of(edge);
+        StepOutputs { node: tables.steps.node(step), facts: tables.steps[step].effect.outputs }
+    }
+
+    /// Returns the distinct outputs of some edges, sorted by node.
+    fn distinct(tables: &FairTables<'_>, edges: &[LoopEdge]) -> Vec<Self> {
+        let mut outputs: Vec<Self> = edges.iter().map(|edge| Self::of_edge(tables, edge)).collect();
+        outputs.sort_unstable();
+        outputs.dedup();
+        outputs
+    }
+}
+
+/// Where an outcome occurs.
+#[derive(Debug, Default)]
+struct Provenance {
+    /// A state of the adversary that has the inputs of the outcome.
+    adversary: u32,
+    /// The first fair components with the outcome.
+    components: Vec<Vec<LoopEdge>>,
+    /// Set instead of `components` if the outcome was only found by symmetry.
+    renamed_from: Option<Preimage>,
+    /// Whether the outcome is known to be real even without a replay.
+    is_exact: bool,
+    replay: ReplayStatus,
+}
+
+/// An earlier outcome, and the permutation that turns it into a later one.
+#[derive(Debug, Clone, Copy)]
+struct Preimage {
+    outcome: OutcomeId,
+    swap: u32,
+}
+
+#[derive(Debug, Default)]
+enum ReplayStatus {
+    #[default]
+    NotTried,
+    Failed,
+    Confirmed(Box<Schedule>),
+}
+
+/// The outcomes of a search, in the order in which it found them.
 #[derive(Debug)]
-pub struct Outcomes {
+pub struct OutcomeTable {
     /// Each row has the set of output facts of each node, and then the list of inputs.
     rows: Slices,
-    evidence: Vec<Evidence>,
-    /// Whether these are all. Otherwise, each fact that some run has or lacks is still in one of
-    /// them, or missing from one, where a value that merges counts as its parts.
+    provenance: Vec<Provenance>,
+    /// From this many outcomes on, we no longer try to make several flickering facts permanent
+    /// together, but still try each by itself.
+    limit: usize,
+    /// Whether `limit` has cut off nothing. Even if it has, each fact that some run ends with is in
+    /// one of the outcomes, and each that some run lacks is missing from one. (The value of a
+    /// lattice counts as its parts here.)
     pub is_complete: bool,
     has_exact_paths: bool,
 }
 
-/// Returns whether each path of the search is a run of the program in which the dead messages stay
-/// in flight. Until the search `is_final`, a message that it has dropped may not be dead at all.
-fn has_exact_paths(tables: &Tables<'_>, is_final: bool) -> bool {
+/// Returns whether each path of the search is a run of the program, in which the dead messages stay
+/// in flight.
+fn has_exact_paths(tables: &FairTables<'_>, coverage: StemCoverage) -> bool {
     let program = tables.steps.program;
-    // A step with an input receives nothing else, and a dead message holds up those behind it.
-    let stages = tables.steps.table.messages.iter().any(|message| message.staged.is_some());
-    !(tables.learned.has_lasted.contains(&true) && !tables.steps.has_bug(Mutation::Unreplayed)
-        || program.is_timely()
-        || stages && !program.environment.inputs.is_empty()
-        || (program.has(Feature::Fifo) || !is_final) && tables.learned.dead.count() > 0)
+    let has_lasting_messages = !tables.learned.lasting_relations.is_empty();
+    plant_bug!(tables.steps.mutation, Mutation::Unreplayed, has_lasting_messages = false);
+    if has_lasting_messages || program.is_timely() {
+        return false;
+    }
+
+    // A staged message really arrives in the next step, but a step with an input receives nothing.
+    let has_staging = tables.steps.table.messages.iter().any(|message| message.is_staged());
+    if has_staging && !program.environment.inputs.is_empty() {
+        return false;
+    }
+
+    // On an ordered channel, a dead message holds up those behind it. And until the search is
+    // complete, a dropped message may not be dead at all.
+    let is_dropping_exact = !program.has(Feature::Fifo) && coverage == StemCoverage::Complete;
+    is_dropping_exact || tables.learned.dead.dropped_count() == 0
 }
 
-/// Returns the distinct pairs of a node and the output facts of one of its steps, sorted.
-fn outputs_of(tables: &Tables<'_>, edges: &[Edge]) -> Vec<(NodeId, List<FactId>)> {
-    let mut pairs: Vec<_> = edges
-        .iter()
-        .map(|edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs))
-        .collect();
-    pairs.sort_unstable();
-    pairs.dedup();
-    pairs
+/// Returns the edges of a component, except for the steps of its node in which a fact is missing.
+fn edges_preserving(
+    tables: &FairTables<'_>,
+    component: &[LoopEdge],
+    wanted: LocatedFactId,
+) -> Vec<LoopEdge> {
+    let steps = &tables.steps;
+    // A greater value of a lattice implies a smaller one.
+    let implies_wanted = |&fact: &FactId| {
+        fact == wanted.fact
+            || steps.program.is_implied_output(steps.fact(wanted.fact), steps.fact(fact))
+    };
+
+    let mut edges = Vec::new();
+    for edge in component {
+        let outputs = StepOutputs::of_edge(tables, edge);
+        if outputs.node != wanted.node || steps.list(outputs.facts).iter().any(implies_wanted) {
+            edges.push(*edge);
+        }
+    }
+    edges
 }
 
-impl Outcomes {
-    pub fn new(tables: &Tables<'_>, is_final: bool) -> Self {
-        Outcomes {
+/// Given the distinct outputs of the steps of one node, returns the facts that hold in all of them,
+/// and appends the others to `flickering`.
+fn permanent_facts(
+    tables: &mut FairTables<'_>,
+    outputs: &[StepOutputs],
+    flickering: &mut Vec<LocatedFactId>,
+) -> List<FactId> {
+    if let [only] = outputs {
+        return only.facts;
+    }
+
+    let node = outputs[0].node;
+    let sets: Vec<Vec<FactId>> =
+        outputs.iter().map(|of_step| tables.steps.list(of_step.facts).to_vec()).collect();
+    let [intersection, union] = tables.steps.system.steps.common_facts(node, &sets);
+    for fact in union {
+        if !intersection.contains(&fact) {
+            flickering.push(LocatedFactId { node, fact });
+        }
+    }
+    tables.steps.intern(&intersection)
+}
+
+fn has_idle_step(tables: &FairTables<'_>, component: &[LoopEdge], node: NodeId) -> bool {
+    let mut steps = component.iter().map(|edge| tables.step_of(edge));
+    steps.any(|step| tables.steps.node(step) == node && tables.steps[step].inbox.is_empty())
+}
+
+impl OutcomeTable {
+    pub fn new(tables: &FairTables<'_>, coverage: StemCoverage, limit: usize) -> Self {
+        OutcomeTable {
             rows: Slices::default(),
-            evidence: Vec::new(),
+            provenance: Vec::new(),
+            limit,
             is_complete: true,
-            has_exact_paths: has_exact_paths(tables, is_final),
+            has_exact_paths: has_exact_paths(tables, coverage),
         }
     }
 
     pub fn count(&self) -> usize {
-        self.evidence.len()
+        self.provenance.len()
     }
 
-    /// Returns the output facts of each node in an outcome, and its inputs.
-    pub fn row(&self, outcome: usize) -> (&[List<FactId>], List<Addressed>) {
-        let row = self.rows.get(outcome as u32);
-        (cast_slice(&row[..row.len() - 1]), List::from_word(row[row.len() - 1]))
+    /// Returns for each node its facts in an outcome, or [`CRASHED`].
+    pub fn outputs(&self, outcome: OutcomeId) -> &[List<FactId>] {
+        let row = self.rows.get(outcome.0);
+        cast_slice(&row[..row.len() - 1])
     }
 
-    fn insert(
-        &mut self,
-        tables: &mut Tables<'_>,
-        outputs: Vec<List<FactId>>,
-        new: Evidence,
-    ) -> Result<&mut Evidence, Bound> {
-        tables.tick()?;
-        tables.check_work()?;
-        let inputs: List<Addressed> = tables.ask(Query::Inputs { adversary: new.adversary })?;
-        let index = self.rows.intern(&[cast_slice(&outputs), &[inputs.0]].concat()) as usize;
-        self.evidence.extend((index == self.count()).then_some(new));
-        Ok(&mut self.evidence[index])
+    pub fn inputs(&self, outcome: OutcomeId) -> List<Addressed> {
+        let row = self.rows.get(outcome.0);
+        List::from_word(row[row.len() - 1])
     }
 
-    /// Adds the outcome of a run that takes all edges of a fair component. Returns the nodes and
-    /// facts that flicker in it.
-    fn add_whole(
-        &mut self,
-        tables: &mut Tables<'_>,
-        loops: &Loops,
-        part: &[Edge],
-    ) -> Result<Vec<(NodeId, FactId)>, Bound> {
-        let mut row = vec![CRASHED; tables.nodes];
-        let mut flickering = Vec::new();
-        let mut is_exact = self.has_exact_paths;
-        for of_node in outputs_of(tables, part).chunk_by(|one, other| one.0 == other.0) {
-            let (node, mut common) = of_node[0];
-            if of_node.len() > 1 {
-                let sets: Vec<Vec<FactId>> =
-                    of_node.iter().map(|&(_, set)| tables.steps.list(set).to_vec()).collect();
-                let [always, sometimes] = tables.steps.system.steps.common_facts(node, &sets);
-                flickering.extend(
-                    sometimes
-                        .into_iter()
-                        .filter(|fact| !always.contains(fact))
-                        .map(|fact| (node, fact)),
-                );
-                common = tables.steps.intern(&always);
+    /// Returns whether an outcome is known to be real without a replay.
+    pub fn is_exact(&self, outcome: OutcomeId) -> bool {
+        self.provenance[outcome].is_exact
+    }
+
+    pub fn ending(&self, tables: &FairTables<'_>, outcome: OutcomeId) -> Ending {
+        let mut ending = Ending::default();
+        for &Addressed { to: node, fact } in tables.steps.list(self.inputs(outcome)) {
+            ending.inputs.push(LocatedFactId { node, fact }.resolve(tables));
+        }
+        for (node, &facts) in NodeId::enumerate(self.outputs(outcome)) {
+            if facts == CRASHED {
+                ending.crashed.insert(node);
+                continue;
             }
-            row[node] = common;
-            // Dead messages can arrive in place of idle steps.
-            is_exact &= part
-                .iter()
-                .any(|edge| tables.node_of(edge) == node && tables.step_of(edge).inbox.is_empty());
+            for &fact in tables.steps.list(facts) {
+                ending.model.insert(LocatedFactId { node, fact }.resolve(tables));
+            }
         }
-        let evidence = self.insert(
-            tables,
-            row,
-            Evidence { adversary: loops.state(part[0].from).adversary, ..Evidence::default() },
-        )?;
-        evidence.is_exact |= is_exact;
-        if evidence.components.len() < MAX_COMPONENTS {
-            evidence.components.push(part.to_vec());
-        }
-        Ok(flickering)
+        ending
     }
 
-    /// Adds the outcomes of a maximal fair component. Restrictions by several facts are tried only
-    /// up to `max_models`.
-    pub fn add(
+    /// Returns the identifier of an outcome. If it is new, it gets this provenance.
+    fn intern(
         &mut self,
-        tables: &mut Tables<'_>,
-        loops: &Loops,
-        whole: Vec<Edge>,
-        max_models: usize,
+        tables: &mut FairTables<'_>,
+        outputs: &[List<FactId>],
+        provenance: Provenance,
+    ) -> Result<OutcomeId, Bound> {
+        tables.count_work()?;
+        tables.check_work()?;
+
+        let inputs: List<Addressed> =
+            tables.ask(TableQuery::InputsTaken { adversary: provenance.adversary })?;
+        let id = OutcomeId(self.rows.intern(&[cast_slice(outputs), &[inputs.0]].concat()));
+        if id.index() == self.count() {
+            self.provenance.push(provenance);
+        }
+        Ok(id)
+    }
+
+    /// Adds the outcomes of all fair runs within a maximal fair component.
+    pub fn add_maximal_component(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        graph: &LoopGraph,
+        maximal: Vec<LoopEdge>,
     ) -> Result<(), Bound> {
-        let flickering = self.add_whole(tables, loops, &whole)?;
-        if flickering.is_empty() || tables.steps.has_bug(Mutation::Steady) {
+        let flickering = self.add_outcome_of(tables, graph, &maximal)?;
+        plant_bug!(tables.steps.mutation, Mutation::Steady, return Ok(()));
+        if flickering.is_empty() {
             return Ok(());
         }
-        let mut seen = Slices::default();
-        let mut open = vec![(whole, flickering)];
-        while let Some((part, flickering)) = open.pop() {
-            for (node, fact) in flickering {
-                let steps = &tables.steps;
-                let is_above = |&other: &FactId| {
-                    other == fact
-                        || steps.program.is_implied_output(steps.fact(fact), steps.fact(other))
-                };
-                let keeps = |edge: &Edge| {
-                    steps.list(tables.step_of(edge).effect.outputs).iter().any(is_above)
-                };
-                let edges: Vec<Edge> = part
-                    .iter()
-                    .copied()
-                    .filter(|edge| tables.node_of(edge) != node || keeps(edge))
-                    .collect();
-                for inner in loops.fair_components(tables, &edges)? {
-                    let words: Vec<u32> =
-                        inner.iter().flat_map(|edge| [edge.from, edge.transition]).collect();
-                    if seen.len() == seen.intern(&words) as usize {
-                        let flickering = self.add_whole(tables, loops, &inner)?;
-                        open.extend((!flickering.is_empty()).then_some((inner, flickering)));
+
+        // Make each flickering fact permanent in turn, and go on with what still flickers then.
+        let mut seen = SeenComponents::default();
+        let mut stack = vec![(maximal, flickering)];
+        while let Some((component, flickering)) = stack.pop() {
+            for fact in flickering {
+                let edges = edges_preserving(tables, &component, fact);
+                for smaller in graph.fair_components(tables, &edges)? {
+                    if !seen.insert(&smaller) {
+                        continue;
+                    }
+                    let still_flickering = self.add_outcome_of(tables, graph, &smaller)?;
+                    if !still_flickering.is_empty() {
+                        stack.push((smaller, still_flickering));
                     }
                 }
             }
-            if self.count() >= max_models && !open.is_empty() {
+
+            if self.count() >= self.limit && !stack.is_empty() {
                 self.is_complete = false;
                 break;
             }
@@ -215,130 +308,88 @@ impl Outcomes {
         Ok(())
     }
 
-    /// Adds the images of all outcomes under the symmetries.
-    pub fn add_images(&mut self, tables: &mut Tables<'_>) -> Result<(), Bound> {
+    /// Adds the outcome of a run that takes all edges of a fair component forever. Returns the
+    /// facts that flicker in it.
+    fn add_outcome_of(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        graph: &LoopGraph,
+        component: &[LoopEdge],
+    ) -> Result<Vec<LocatedFactId>, Bound> {
+        // In a fair component, only a crashed node has no step.
+        let mut outputs = vec![CRASHED; tables.node_count];
+        let mut flickering = Vec::new();
+        let mut is_exact = self.has_exact_paths;
+        let step_outputs = StepOutputs::distinct(tables, component);
+        for of_node in step_outputs.chunk_by(|step, next| step.node == next.node) {
+            let node = of_node[0].node;
+            outputs[node] = permanent_facts(tables, of_node, &mut flickering);
+            // A real run has to deliver the dead messages, which it can do in place of idle steps.
+            if !has_idle_step(tables, component, node) {
+                is_exact = false;
+            }
+        }
+
+        let adversary = graph.state(component[0].from).adversary;
+        let id =
+            self.intern(tables, &outputs, Provenance { adversary, ..Provenance::default() })?;
+        let provenance = &mut self.provenance[id];
+        if is_exact {
+            provenance.is_exact = true;
+        }
+        if provenance.components.len() < MAX_REPLAYED_COMPONENTS {
+            provenance.components.push(component.to_vec());
+        }
+        Ok(flickering)
+    }
+
+    /// Adds the images of all outcomes under the [symmetries](super::symmetry).
+    pub fn add_images(&mut self, tables: &mut FairTables<'_>) -> Result<(), Bound> {
+        plant_bug!(tables.steps.mutation, Mutation::OutcomeImages, return Ok(()));
+
+        // New images join the end of the table, so they are swapped in turn.
         let mut index = 0;
-        while index < self.count() && !tables.steps.has_bug(Mutation::OutcomeImages) {
+        while index < self.count() {
             for swap in tables.swaps() {
-                let mut row = vec![CRASHED; tables.nodes];
-                for (node, &facts) in
-                    NodeId::enumerate(self.row(index).0).filter(|&(_, &facts)| facts != CRASHED)
-                {
-                    let image = tables
-                        .renaming
-                        .as_ref()
-                        .map_or(node, |renaming| renaming.nodes(swap)[node]);
-                    row[image] = tables.renamed_facts(swap, facts);
-                }
-                let Evidence { adversary, is_exact, .. } = self.evidence[index];
-                let adversary = tables.renamed_adversary(swap, adversary);
-                self.insert(
-                    tables,
-                    row,
-                    Evidence {
-                        adversary,
-                        original: Some((index, swap)),
-                        is_exact,
-                        ..Evidence::default()
-                    },
-                )?;
+                self.add_image(tables, Preimage { outcome: OutcomeId::new(index), swap })?;
             }
             index += 1;
         }
         Ok(())
     }
 
-    pub fn ending(&self, tables: &Tables<'_>, outcome: usize) -> Ending {
-        let (outputs, inputs) = self.row(outcome);
-        let located = |node, fact| LocatedFact { node, fact: tables.steps.fact(fact).clone() };
-        let mut ending = Ending::default();
-        ending
-            .inputs
-            .extend(tables.steps.list(inputs).iter().map(|input| located(input.to, input.fact)));
-        for (node, &facts) in NodeId::enumerate(outputs) {
-            if facts == CRASHED {
-                ending.crashed.insert(node);
-            } else {
-                ending
-                    .model
-                    .extend(tables.steps.list(facts).iter().map(|&fact| located(node, fact)));
+    fn add_image(&mut self, tables: &mut FairTables<'_>, preimage: Preimage) -> Result<(), Bound> {
+        let Preimage { outcome, swap } = preimage;
+        let mut outputs = vec![CRASHED; tables.node_count];
+        for (node, &facts) in NodeId::enumerate(self.outputs(outcome)) {
+            if facts != CRASHED {
+                outputs[tables.renamed_node(swap, node)] = tables.renamed_facts(swap, facts);
             }
         }
-        ending
-    }
 
-    /// Returns whether the argument for exact searches shows that a run has this outcome.
-    pub fn is_exact(&self, outcome: usize) -> bool {
-        self.evidence[outcome].is_exact
-    }
-
-    /// Returns a run of the program with an outcome, if we find one.
-    pub fn run(
-        &mut self,
-        replayer: &mut Replayer<'_, '_>,
-        mut outcome: usize,
-    ) -> Result<Option<Schedule>, Bound> {
-        let mut swaps = Vec::new();
-        while let Some((original, swap)) = self.evidence[outcome].original {
-            swaps.push(swap);
-            outcome = original;
-        }
-        if self.evidence[outcome].run.is_none() {
-            let ending = self.ending(replayer.tables, outcome);
-            let mut runs =
-                self.evidence[outcome].components.iter().map(|part| replayer.run_in(part, &ending));
-            self.evidence[outcome].run =
-                Some(runs.find_map(Result::transpose).transpose()?.map(Box::new));
-        }
-        let Some(Some(mut run)) = self.evidence[outcome].run.clone() else { return Ok(None) };
-        if let Some(renaming) = &replayer.tables.renaming {
-            let image = |&value| {
-                (value, swaps.iter().rfold(value, |value, &swap| renaming.value(swap, value)))
-            };
-            let names = Names {
-                program: replayer.tables.steps.program,
-                images: renaming.values().iter().map(image).insert_all(),
-            };
-            for step in run.stem.iter_mut().chain(&mut run.cycle) {
-                *step = names.step(step.clone());
-            }
-        }
-        Ok(Some(*run))
+        let original = &self.provenance[outcome];
+        let provenance = Provenance {
+            adversary: tables.renamed_adversary(swap, original.adversary),
+            renamed_from: Some(preimage),
+            is_exact: original.is_exact,
+            ..Provenance::default()
+        };
+        self.intern(tables, &outputs, provenance)?;
+        Ok(())
     }
 }
 
-/// What it takes to find and replay the run of a fair component.
-pub struct Replayer<'a, 'p> {
-    pub tables: &'a mut Tables<'p>,
-    pub paths: Paths<'a>,
-    pub loops: &'a Loops,
-    pub simulation: Simulation<'p>,
-}
+/// A set of components.
+#[derive(Default)]
+struct SeenComponents(Slices);
 
-impl Replayer<'_, '_> {
-    /// Returns a run in a fair component that has the ending of the whole component.
-    fn run_in(&mut self, part: &[Edge], ending: &Ending) -> Result<Option<Schedule>, Bound> {
-        let Replayer { tables, paths, loops, simulation } = self;
-        let mut walk = Vec::new();
-        // Each set of output facts has to occur, or a fact that flickers could seem permanent.
-        let shown = |edge: &Edge| (tables.node_of(edge), tables.step_of(edge).effect.outputs);
-        let mut seen = FxHashSet::default();
-        for pair in outputs_of(tables, part) {
-            if !seen.contains(&pair) {
-                tables.steps.budget.check()?;
-                let length = walk.len();
-                extend_walk(part, &mut walk, &mut |edge| shown(edge) == pair);
-                seen.extend(walk[length..].iter().map(shown));
-            }
-        }
-        loops.close_fairly(tables, part, &mut walk)?;
-        let program = tables.steps.program;
-        lasso(tables, paths, loops, &walk, &mut |schedule| {
-            let run = semantics::replay::lasso(simulation, &schedule).ok()?;
-            let inputs = if program.compares_inputs() { run.inputs(program) } else { Vec::new() };
-            (Ending { crashed: run.crashed(), inputs, model: run.ultimate_model(program) }
-                == *ending)
-                .then_some(schedule)
-        })
+impl SeenComponents {
+    /// Adds a component, and returns whether it is new.
+    fn insert(&mut self, component: &[LoopEdge]) -> bool {
+        let words: Vec<u32> =
+            component.iter().flat_map(|edge| [edge.from.0, edge.transition.0]).collect();
+        let count_before = self.0.len();
+        self.0.intern(&words);
+        self.0.len() > count_before
     }
 }

@@ -1,292 +1,321 @@
 //! Turns a path of the search into a *plan*: the steps that a run of the program should take.
 //!
-//! Moves are written out, and a free step is repeated once for each copy of a lasting message that
-//! a later step needs from it. A message may have become lasting by a join or by pumping, and have
-//! no such step. Then the plan fails when it is executed.
+//! Planning undoes three reductions. It writes out the silent path of each move, applies the
+//! renamings of symmetry to the steps before them, and decides how often each [free
+//! step](super::free_steps) is taken. If `a` retries `ping`, and the path lets `b` receive that
+//! lasting message three times, then the plan repeats the retry three times.
+//!
+//! A message may also have become lasting by a join or by pumping, and then no free step supplies
+//! its copies. Such a plan can fail when it is [executed](super::execution).
 
-use super::configurations::Sending;
-use super::ids::{ConfigurationId, List, MessageId, StepId};
-use super::loops::{Loops, Origin};
-use super::moves::{Kind, Transition};
-use super::states::{FreeSteps, State, Variant};
-use super::stems::{Move, unpack};
-use super::steps::{Source, Steps};
-use super::tables::{Access, Tables};
+use super::configurations::SendMode;
+use super::faults::FaultVariant;
+use super::free_steps::SaturationStep;
+use super::ids::{
+    ConfigurationId, List, LoopStateId, MessageId, StemStateId, StepId, TransitionId,
+};
+use super::loops::{LoopGraph, LoopOrigin};
+use super::messages::MessageSource;
+use super::states::GlobalState;
+use super::stems::{StemMove, StoredStems};
+use super::steps::Steps;
+use super::symmetry::IDENTITY;
+use super::tables::{FairTables, TableAccess};
+use super::transitions::{Transition, TransitionKind};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::cover::{Cover, Store};
 use semantics::budget::Bound;
+
+/// The error with which finishing or executing a plan says that it finds no run for it.
+pub const INFEASIBLE: Bound = Bound::Copies;
 
 /// Each repetition of a free step can need several of an earlier one, so we give up after this
 /// many.
 const MAX_REPETITIONS: usize = 1 << 16;
 
-/// Planning takes quadratic time, so beyond this many steps it checks the limits. A shorter plan is
-/// finished even after a timeout.
-const LONG: usize = 1 << 10;
+/// Planning takes quadratic time, so from this many steps on it checks the limits. A shorter plan
+/// is finished even after a timeout.
+const LONG_PLAN: usize = 1 << 10;
 
 /// A step of a plan.
 #[derive(Debug, Clone, Copy)]
-pub struct Planned {
+pub struct PlannedStep {
     pub step: StepId,
     /// The multiset of messages that it receives.
     pub received: List<MessageId>,
-    pub variant: Variant,
-    /// Whether it can be repeated, and how often it is taken.
-    is_free: bool,
-    pub times: u32,
-}
-
-/// The states of the search for stems.
-pub struct Paths<'a> {
-    pub cover: &'a Cover,
-    pub store: &'a mut dyn Store,
-}
-
-impl Paths<'_> {
-    /// Returns the states from the initial one to `state`, each with the move that leads to it.
-    pub fn to(&mut self, state: u32) -> Result<Vec<(State, Move)>, Bound> {
-        let path: Vec<u32> = self.cover.path(state).collect();
-        let words = self.cover.fetch(self.store, &path)?.words;
-        Ok(words.chunks_exact(words.len() / path.len()).rev().map(unpack).collect())
-    }
-
-    /// Returns those of some states that nothing covers, each with its index in `states`.
-    pub fn uncovered(&mut self, states: &[u32]) -> Result<Vec<(usize, State)>, Bound> {
-        let fetched = self.cover.fetch(self.store, states)?;
-        let rows = fetched.words.chunks_exact(fetched.words.len() / states.len()).enumerate();
-        Ok(rows
-            .filter(|&(at, _)| !fetched.is_covered[at])
-            .map(|(at, words)| (at, unpack(words).0))
-            .collect())
-    }
+    pub variant: FaultVariant,
+    /// Whether it can be taken several times in a row.
+    is_repeatable: bool,
+    /// Whether it has to be taken even if no later step needs its messages.
+    is_required: bool,
+    /// How often it is taken, which may be never. [`RunPlanner::finish`] decides this.
+    pub repetitions: u32,
 }
 
 /// A plan under construction.
-pub struct Planner<'t, 'p> {
-    pub tables: &'t mut Tables<'p>,
-    plan: Vec<Planned>,
-    /// The last state of the search for stems.
-    pub state: State,
+pub struct RunPlanner<'t, 'p> {
+    pub tables: &'t mut FairTables<'p>,
+    plan: Vec<PlannedStep>,
+    /// The last state of the search for stems that the plan has reached.
+    pub state: GlobalState,
 }
 
-impl<'t, 'p> Planner<'t, 'p> {
+impl<'t, 'p> RunPlanner<'t, 'p> {
     /// Plans the path to a state of the search for stems.
-    pub fn to_state(
-        tables: &'t mut Tables<'p>,
-        paths: &mut Paths<'_>,
-        end: u32,
+    pub fn to_stem_state(
+        tables: &'t mut FairTables<'p>,
+        stems: &mut StoredStems<'_>,
+        end: StemStateId,
     ) -> Result<Self, Bound> {
         let mut initial = tables.initial_state()?;
-        let mut planner = Planner { tables, plan: Vec::new(), state: initial.clone() };
-        planner.add_free_steps(&mut initial, Vec::new())?;
-        planner.state = initial;
-        for (state, Move { transition, variant }) in paths.to(end)?.into_iter().skip(1) {
-            let step = planner.tables.transition(transition).step;
-            let variant = Access::Write(planner.tables)
-                .variant(&planner.state, step, variant)?
-                .unwrap_or_default();
-            planner.add_move(transition, variant)?;
-            let mut next = planner.state.clone();
-            Access::Write(planner.tables).take(&mut next, transition, variant, Sending::Once)?;
-            planner.add_free_steps(&mut next, planner.state.nodes.clone())?;
-            let permutation = Access::Write(planner.tables).represent(&mut next, step)?;
-            if planner.plan.len() >= LONG {
-                planner.tables.steps.budget.check()?;
-            }
-            planner.rename(permutation)?;
-            planner.state = state;
+        let plan = plan_saturation(tables, &mut initial, Vec::new())?;
+        let mut planner = RunPlanner { tables, plan, state: initial };
+
+        for entry in stems.path_to(end)?.into_iter().skip(1) {
+            planner.retrace(entry.last_move)?;
+            // After a join, the stored state has more lasting messages than the result of the move.
+            planner.state = entry.state;
         }
         Ok(planner)
     }
 
     /// Plans the path to a state of the graph of loops.
-    pub fn to_loop(
-        tables: &'t mut Tables<'p>,
-        paths: &mut Paths<'_>,
-        loops: &Loops,
-        mut end: u32,
+    pub fn to_loop_state(
+        tables: &'t mut FairTables<'p>,
+        stems: &mut StoredStems<'_>,
+        graph: &LoopGraph,
+        end: LoopStateId,
     ) -> Result<Self, Bound> {
-        let mut edges = Vec::new();
-        let (state, rests) = loop {
-            match loops.origins[end as usize] {
-                Origin::Stem { state, rests } => break (state, rests),
-                Origin::Edge(edge) => edges.push(edge),
+        let mut edges_backward = Vec::new();
+        let mut current = end;
+        let (stem_state, rest_points) = loop {
+            match graph.origins[current] {
+                LoopOrigin::Stem { state, rest_points } => break (state, rest_points),
+                LoopOrigin::Edge(edge) => {
+                    edges_backward.push(edge);
+                    current = edge.from;
+                }
             }
-            end = edges[edges.len() - 1].from;
         };
-        let mut planner = Planner::to_state(tables, paths, state)?;
-        for (node, rest) in NodeId::enumerate(planner.tables.steps.list(rests).to_vec()) {
-            planner.add_silent_path(node, &|tables, configuration| {
-                tables.at_loop_start(configuration) == rest
-            })?;
+
+        let mut planner = RunPlanner::to_stem_state(tables, stems, stem_state)?;
+        let rest_points = planner.tables.steps.list(rest_points).to_vec();
+        for (node, rest_point) in NodeId::enumerate(rest_points) {
+            planner
+                .add_silent_path(node, &|tables, end| tables.at_loop_start(end) == rest_point)?;
         }
-        for edge in edges.into_iter().rev() {
-            planner.add_free_steps(&mut loops.state(edge.from), Vec::new())?;
-            planner.add(edge.transition, Variant::default(), 1);
+
+        for edge in edges_backward.into_iter().rev() {
+            let mut source = graph.state(edge.from);
+            planner.plan.extend(plan_saturation(planner.tables, &mut source, Vec::new())?);
+            planner.plan.push(planner.required_step(edge.transition, FaultVariant::default()));
         }
         Ok(planner)
     }
 
-    fn add(&mut self, transition: u32, variant: Variant, times: u32) {
-        let Transition { step, received, kind, .. } = self.tables.transition(transition);
-        self.plan.push(Planned {
-            step,
-            received,
+    /// Repeats what [`TableAccess::expand`] did for one move from the current state, and adds its
+    /// steps.
+    fn retrace(&mut self, StemMove { transition, variant_index }: StemMove) -> Result<(), Bound> {
+        let step = self.tables.transition(transition).step;
+        let variant = TableAccess::Write(self.tables).variant(&self.state, step, variant_index)?;
+        let variant = variant.unwrap_or_default();
+        self.add_move(transition, variant)?;
+
+        let mut next = self.state.clone();
+        TableAccess::Write(self.tables).take_transition(
+            &mut next,
+            transition,
             variant,
-            is_free: kind == Kind::Free && !variant.crashes,
-            times,
-        });
+            SendMode::InStem,
+        )?;
+        self.plan.extend(plan_saturation(self.tables, &mut next, self.state.nodes.clone())?);
+
+        let permutation = TableAccess::Write(self.tables).canonicalize(&mut next, step)?;
+        if self.plan.len() >= LONG_PLAN {
+            self.tables.steps.budget.check()?;
+        }
+        self.rename(permutation)
     }
 
-    /// Adds a silent path and a transition. A free one is taken only as often as needed, unless it
-    /// has some other effect.
-    pub fn add_move(&mut self, transition: u32, variant: Variant) -> Result<(), Bound> {
-        let Transition { from, step, kind, .. } = self.tables.transition(transition);
-        self.add_silent_path(self.tables.steps.node(step), &|_, configuration| {
-            configuration == from
-        })?;
+    fn required_step(&self, transition: TransitionId, variant: FaultVariant) -> PlannedStep {
+        let Transition { step, received, kind, .. } = self.tables.transition(transition);
+        let is_repeatable = kind == TransitionKind::Free && !variant.crashes();
+        PlannedStep { step, received, variant, is_repeatable, is_required: true, repetitions: 0 }
+    }
+
+    /// Adds a transition, after the silent path that leads to it from the current state.
+    pub fn add_move(
+        &mut self,
+        transition: TransitionId,
+        variant: FaultVariant,
+    ) -> Result<(), Bound> {
+        let Transition { from, step, .. } = self.tables.transition(transition);
+        let node = self.tables.steps.node(step);
+        self.add_silent_path(node, &|_, end| end == from)?;
+
+        // A free step that only fills buffers is taken just as often as its messages are needed.
         let steps = &self.tables.steps;
-        let is_noticed = steps[step].effect.recorded.is_some()
-            || !steps.list(steps[step].effect.violated).is_empty()
-            || steps.posted(step).any(|message| steps.message(message).is_early);
-        self.add(transition, variant, (kind != Kind::Free || variant.crashes || is_noticed).into());
+        let has_other_effect = steps[step].effect.recorded.is_some()
+            || !steps[step].effect.violated.is_empty()
+            || steps.sent_and_timers(step).any(|message| steps.message(message).is_early);
+        let mut planned = self.required_step(transition, variant);
+        if planned.is_repeatable && !has_other_effect {
+            planned.is_required = false;
+        }
+        self.plan.push(planned);
         Ok(())
     }
 
-    /// Adds a shortest silent path of a node to a configuration that passes a test.
+    /// Adds a shortest silent path of a node, from the current state to a configuration that passes
+    /// a test. There must be one.
     pub fn add_silent_path(
         &mut self,
         node: NodeId,
-        is_end: &dyn Fn(&mut Tables<'_>, ConfigurationId) -> bool,
+        is_end: &dyn Fn(&mut FairTables<'_>, ConfigurationId) -> bool,
     ) -> Result<(), Bound> {
         let start = self.state.nodes[node];
         if is_end(self.tables, start) {
             return Ok(());
         }
-        let visits = self.tables.closure(start)?;
-        let end = visits.iter().find(|visit| is_end(self.tables, visit.0));
-        let mut wanted = end.expect("internal error: a move without its silent path").0;
-        let first = self.plan.len();
-        for (configuration, arrival) in visits.into_iter().rev() {
-            if let Some(transition) = arrival.filter(|_| configuration == wanted) {
-                self.add(transition, Variant::default(), 1);
-                wanted = self.tables.transition(transition).from;
+        let closure = self.tables.silent_closure(start)?;
+        let end = closure.iter().find(|member| is_end(self.tables, member.configuration));
+        let end = end.expect("internal error: a move without its silent path");
+
+        // Each member comes after its predecessor, so one backward pass finds the whole path.
+        let mut path_backward = Vec::new();
+        let mut current = end.configuration;
+        for member in closure.iter().rev() {
+            if member.configuration == current
+                && let Some(transition) = member.reached_by
+            {
+                path_backward.push(self.required_step(transition, FaultVariant::default()));
+                current = self.tables.transition(transition).from;
             }
         }
-        self.plan[first..].reverse();
-        Ok(())
-    }
-
-    fn add_free_steps(
-        &mut self,
-        state: &mut State,
-        mut done: Vec<ConfigurationId>,
-    ) -> Result<(), Bound> {
-        let mut free = FreeSteps::new();
-        Access::Write(self.tables).saturate(state, &mut done, Some(&mut free))?;
-        for (step, is_needed) in free {
-            let received = self.tables.steps[step].inbox;
-            self.plan.push(Planned {
-                step,
-                received,
-                variant: Variant::default(),
-                is_free: true,
-                times: is_needed.into(),
-            });
-        }
+        self.plan.extend(path_backward.into_iter().rev());
         Ok(())
     }
 
     /// Renames the steps so far. They still start in the initial state, which is its own image.
     fn rename(&mut self, permutation: u32) -> Result<(), Bound> {
-        for Planned { step, received, variant, .. } in
-            self.plan.iter_mut().filter(|_| permutation != 0)
-        {
+        if permutation == IDENTITY {
+            return Ok(());
+        }
+        for PlannedStep { step, received, variant, .. } in &mut self.plan {
             *step = self.tables.renamed_step(permutation, *step)?;
-            for messages in [received, &mut variant.lost, &mut variant.doubled] {
-                *messages = self.tables.renamed_messages(permutation, *messages);
-            }
+            *received = self.tables.renamed_messages(permutation, *received);
+            variant.lost = self.tables.renamed_messages(permutation, variant.lost);
+            variant.duplicated = self.tables.renamed_messages(permutation, variant.duplicated);
         }
         Ok(())
     }
 
-    /// Returns the plan, with enough repetitions of free steps. `also_needed` has copies that
-    /// should be left at its end. Fails with [`Bound::Copies`] if that takes too many.
-    pub fn finish(self, also_needed: &[MessageId]) -> Result<Vec<Planned>, Bound> {
-        let left = self.plan.len() + MAX_REPETITIONS;
+    /// Returns the plan, with enough repetitions of free steps for all that it receives, and to
+    /// leave the copies of `stock` in flight. Fails with [`INFEASIBLE`] if that takes too many.
+    pub fn finish(self, stock: &[MessageId]) -> Result<Vec<PlannedStep>, Bound> {
+        let end = self.plan.len();
         let mut supply = Supply {
             steps: &self.tables.steps,
             plan: self.plan,
-            left,
-            unused: FxHashMap::default(),
+            repetitions_left: end + MAX_REPETITIONS,
+            unclaimed: FxHashMap::default(),
         };
-        for at in 0..supply.plan.len() {
-            if std::mem::take(&mut supply.plan[at].times) > 0 {
-                supply.take(at)?;
+
+        for position in 0..end {
+            if supply.plan[position].is_required {
+                supply.add_repetition(position)?;
             }
         }
-        for &message in also_needed {
-            supply
-                .consume(message, supply.plan.len())
-                .into_iter()
-                .try_for_each(|free| supply.take(free))?;
+        for &message in stock {
+            if let Some(sender) = supply.claim_copy(message, end) {
+                supply.add_repetition(sender)?;
+            }
         }
         Ok(supply.plan)
     }
 }
 
+/// Calls [`TableAccess::saturate`], and returns the steps that it takes.
+fn plan_saturation(
+    tables: &mut FairTables<'_>,
+    state: &mut GlobalState,
+    mut saturated: Vec<ConfigurationId>,
+) -> Result<Vec<PlannedStep>, Bound> {
+    let mut trace = Vec::new();
+    TableAccess::Write(tables).saturate_with_trace(state, &mut saturated, Some(&mut trace))?;
+
+    let planned = trace.into_iter().map(|SaturationStep { step, adds_early_facts }| PlannedStep {
+        step,
+        received: tables.steps[step].inbox,
+        variant: FaultVariant::default(),
+        is_repeatable: true,
+        is_required: adds_early_facts,
+        repetitions: 0,
+    });
+    Ok(planned.collect())
+}
+
 /// Matches each copy that a plan receives with an earlier step that sends it.
 struct Supply<'s, 'p> {
     steps: &'s Steps<'p>,
-    plan: Vec<Planned>,
-    /// The number of steps that may still be taken.
-    left: usize,
+    plan: Vec<PlannedStep>,
+    repetitions_left: usize,
     /// For each message and position in the plan, the copies that are sent there minus those that
-    /// are matched with them.
-    unused: FxHashMap<(MessageId, usize), i32>,
+    /// are claimed. It is negative while a repetition is still to be added.
+    unclaimed: FxHashMap<(MessageId, usize), i32>,
 }
 
 impl Supply<'_, '_> {
-    /// Takes the step at a position once more, and the free steps that it needs.
-    fn take(&mut self, position: usize) -> Result<(), Bound> {
+    /// Takes the step at a position once more, and likewise the free steps that this needs.
+    fn add_repetition(&mut self, position: usize) -> Result<(), Bound> {
         let steps = self.steps;
-        let mut open = vec![position];
-        while let Some(at) = open.pop() {
-            if at >= LONG {
+        let mut stack = vec![position];
+        while let Some(position) = stack.pop() {
+            if position >= LONG_PLAN {
                 steps.budget.check()?;
             }
-            self.left = self.left.checked_sub(1).ok_or(Bound::Copies)?;
-            let Planned { step, received, variant, .. } = self.plan[at];
-            self.plan[at].times += 1;
-            let sent = steps
-                .list(steps[step].effect.sent)
-                .iter()
-                .filter(|&&sent| !steps.contains(variant.lost, sent));
-            for &message in sent.chain(steps.list(variant.doubled)) {
-                *self.unused.entry((message, at)).or_default() += 1;
+            if self.repetitions_left == 0 {
+                return Err(INFEASIBLE);
             }
-            open.extend(
-                steps.list(received).iter().filter_map(|&message| self.consume(message, at)),
-            );
+            self.repetitions_left -= 1;
+            self.plan[position].repetitions += 1;
+
+            let PlannedStep { step, received, variant, .. } = self.plan[position];
+            let arriving = steps.sent(step).iter().filter(|&&id| !steps.contains(variant.lost, id));
+            for &message in arriving.chain(steps.list(variant.duplicated)) {
+                *self.unclaimed.entry((message, position)).or_default() += 1;
+            }
+
+            for &message in steps.list(received) {
+                if let Some(sender) = self.claim_copy(message, position) {
+                    stack.push(sender);
+                }
+            }
         }
         Ok(())
     }
 
-    /// Matches a copy that is needed at a position. Returns the position of a free step if that has
-    /// to be repeated for it.
-    fn consume(&mut self, message: MessageId, position: usize) -> Option<usize> {
-        let steps = self.steps;
-        if steps.message(message).source != Source::Network {
+    /// Claims a copy for the step at the position `receiver`. If none is left but a free step can
+    /// send another, returns the position of that step, which the caller has to repeat.
+    fn claim_copy(&mut self, message: MessageId, receiver: usize) -> Option<usize> {
+        let Supply { steps, plan, unclaimed, .. } = self;
+        if steps.message(message).source != MessageSource::Network {
             return None;
         }
-        let mut senders = (0..position)
-            .filter(|&at| steps.contains(steps[self.plan[at].step].effect.sent, message));
-        let spare = senders
-            .clone()
-            .find(|&at| self.unused.get(&(message, at)).is_some_and(|&copies| copies > 0));
-        let sender = spare.or_else(|| senders.find(|&at| self.plan[at].is_free))?;
-        *self.unused.entry((message, sender)).or_default() -= 1;
-        spare.is_none().then_some(sender)
+
+        let mut senders =
+            (0..receiver).filter(|&position| steps.sends(plan[position].step, message));
+        for sender in senders.clone() {
+            if let Some(copies) = unclaimed.get_mut(&(message, sender))
+                && *copies > 0
+            {
+                *copies -= 1;
+                return None;
+            }
+        }
+
+        let sender = senders.find(|&position| plan[position].is_repeatable)?;
+        *unclaimed.entry((message, sender)).or_default() -= 1;
+        Some(sender)
     }
 }

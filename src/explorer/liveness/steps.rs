@@ -1,230 +1,220 @@
 //! The table of local steps. Each step is evaluated once, and everything else in the search refers
-//! to it by number.
+//! to it by its identifier.
+//!
+//! A *local state* is what a node carries from one step to the next. Rules are deterministic, so a
+//! step depends only on its local state and its *inbox*, the set of messages that it receives. With
+//! an empty inbox the step is *idle*, and an inbox with several messages is a *batch*.
 //!
 //! A step is *known* once the search has found it possible. Other steps in the table were evaluated
 //! only to compare them with a known one, so they may occur in no run.
 
+mod evaluation;
+
 use super::Options;
-use super::ids::{List, LocalRef, Mail, MessageId, MessagesTo, StepId};
-use super::monotonicity::{Treatment, is_additive, treatments};
+use super::counters::CounterSet;
+use super::ids::{GoalIndex, List, LocalRef, MessageId, SnapshotWord, StepId, relation_index};
+use super::messages::{IncomingChannel, Mail, MessageInfo, MessageSource};
+use super::monotonicity::{RelationTreatment, is_additive, treatments};
 use crate::eval::store::FactId;
 use crate::reduction::Mutation;
 use crate::system::asynchronous::{Asynchronous, Counting};
 use crate::system::local::LocalId;
-use crate::system::network::Addressed;
 use bytemuck::{Pod, cast_slice};
-use dedalus::mutation::is_planted;
+use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program};
 use rustc_hash::FxHashMap;
-use search::system::Stop;
 use search::words::{Slices, growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
 
-/// Stands for a runtime error, or a limit on one step, among the goals that a step violates.
-pub const FAILURE: u32 = u32::MAX;
+/// Takes the place of the index of a violated property if a step fails, because it has a runtime
+/// error or exceeds a limit such as `--max-facts`.
+pub const FAILURE: GoalIndex = u32::MAX;
 
-/// A set of counters as bits: this one for restarts, and the following ones for the `may` rules
-/// with a limit.
-pub const RESTARTS: u32 = 1;
-
-/// Stands for the evaluator's local state of a node that has crashed.
+/// Takes the place of the evaluator's local state for a node that has crashed.
 const CRASHED: LocalId = LocalId(u32::MAX);
 
-/// How a fact reaches a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Source {
-    Network,
-    Timer,
-    /// A `may` rule offers it, and uses these counters.
-    Input(u32),
-    /// A `must` rule offers it.
-    Obligation,
-}
+/// The number of new steps between two checks of time and memory.
+const STEPS_PER_BUDGET_CHECK: usize = 64;
 
-/// One of the ordered channels to a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Channel {
-    pub connection: u32,
-    pub sender: NodeId,
-}
-
-/// Anything that a step can receive.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Message {
-    pub to: NodeId,
-    pub fact: FactId,
-    /// The channel, if the message is ordered.
-    pub channel: Option<Channel>,
-    pub source: Source,
-    /// The fact that staging adds to the local state, if the message is staged.
-    pub staged: Option<FactId>,
-    /// Whether that fact is kept forever.
-    pub is_absorbed: bool,
-    /// Whether it is staged as soon as it is sent.
-    pub is_early: bool,
-    /// Whether some loop was seen to add copies of it.
-    pub is_pumped: bool,
-    /// The greatest number of copies that were due at once.
-    pub max_copies: u32,
-}
-
-impl Message {
-    pub fn addressed(&self) -> Addressed {
-        Addressed { to: self.to, fact: self.fact }
-    }
-
-    /// Whether a node can take it although nobody has sent it.
-    pub fn is_offer(&self) -> bool {
-        matches!(self.source, Source::Input(_) | Source::Obligation)
-    }
-}
-
-/// A local state of a node.
+/// A local state of a node, and what the search knows about it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Local {
+pub struct LocalStateInfo {
     pub node: NodeId,
-    /// Its number in the evaluator.
+    /// The identifier of the state in the evaluator.
     pub id: LocalId,
-    /// The number of its next step while given events are still to come. Without restarts, it never
-    /// decreases.
+    /// The number of the node's next step, as long as given events such as `start()@3` are still to
+    /// come. Without restarts, it never decreases.
     pub clock: u32,
     /// The known steps that start here.
-    pub known: Vec<StepId>,
-    /// About the length of the longest path to it, with cycles contracted. It only orders the
-    /// queue.
+    pub known_steps: Vec<StepId>,
+    /// About the length of the longest path to this state, with cycles contracted, or 0 if no known
+    /// step leads here. It only orders the queue.
     pub height: u32,
 }
 
-/// Staging and restarts are parts of a step in the semantics. Splitting them off lets many steps
-/// share them.
+/// What a step in the table does. In the semantics, staging and restarts are parts of an ordinary
+/// step. Splitting them off lets many steps share them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Action {
+pub enum StepAction {
+    /// Receive the inbox and apply the rules.
     #[default]
     Evaluate,
+    /// Add the one message of the inbox to the local state, without applying any rule.
     Stage,
+    /// Lose everything that is not durable.
     Restart,
 }
 
 /// Everything about a step that another step, a property or an outcome can notice.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Effect {
+pub struct LocalEffect {
     /// The next local state.
     pub to: LocalRef,
     /// The messages for the network, including those to the node itself.
     pub sent: List<MessageId>,
-    /// The same as [`Steps::mail`] returns them.
+    /// `sent`, grouped by addressee.
     pub mail: Mail,
-    /// The timers that it sets, as messages.
+    /// The timers that the step sets.
     pub timers: List<MessageId>,
-    /// The facts of its `delete` rules.
+    /// The facts of its `delete` rules for timers. Each cancels the timers that match it.
     pub cancellations: List<FactId>,
-    /// Its output facts.
+    /// The output facts that hold in the step.
     pub outputs: List<FactId>,
-    /// The snapshot word after it, or 0.
-    pub snapshot: u32,
-    /// What history rules read, if one of them may apply.
+    /// What a snapshot shows of the node after the step.
+    pub snapshot: SnapshotWord,
+    /// The evaluator's number for the facts that history rules read, if one of them may apply.
     pub recorded: Option<u32>,
-    /// The indices of the `never` properties that it violates, or only [`FAILURE`].
-    pub violated: List,
+    /// The `never` properties that the step violates, or only [`FAILURE`].
+    pub violated: List<GoalIndex>,
 }
 
-/// A transition between local states.
+impl LocalEffect {
+    /// Whether the step sets or cancels a timer.
+    pub fn touches_timers(&self) -> bool {
+        !self.timers.is_empty() || !self.cancellations.is_empty()
+    }
+}
+
+/// A step from one local state to the next. The first three fields identify it.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub struct Step {
+pub struct StepInfo {
     pub from: LocalRef,
-    pub action: Action,
-    /// The set of messages that it receives.
+    pub action: StepAction,
     pub inbox: List<MessageId>,
-    /// The counters that it uses.
-    pub uses: u32,
-    /// If it is idle, the messages that `may` and `must` rules offer.
+    /// The counter that the step decrements, if it is a restart or takes a limited input.
+    pub used_counters: CounterSet,
+    /// What `may` and `must` rules offer in `from`. Only the idle step lists this.
     pub offers: List<MessageId>,
-    pub effect: Effect,
+    pub effect: LocalEffect,
     pub is_known: bool,
+}
+
+impl StepInfo {
+    /// Whether the step receives or sends anything.
+    pub fn communicates(&self) -> bool {
+        !self.inbox.is_empty() || !self.effect.sent.is_empty()
+    }
+
+    pub fn changes_local_state(&self) -> bool {
+        self.effect.to != self.from
+    }
 }
 
 /// The part of [`Steps`] that a checkpoint saves.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Table {
+pub struct StepTable {
     lists: Slices,
-    pub messages: Vec<Message>,
-    message_numbers: FxHashMap<(NodeId, FactId, Option<Channel>), MessageId>,
-    pub locals: Vec<Local>,
-    local_numbers: FxHashMap<(NodeId, LocalId), LocalRef>,
-    steps: Vec<Step>,
-    step_numbers: FxHashMap<(LocalRef, Action, List<MessageId>), StepId>,
+    pub messages: Vec<MessageInfo>,
+    pub message_ids: FxHashMap<(NodeId, FactId, Option<IncomingChannel>), MessageId>,
+    pub locals: Vec<LocalStateInfo>,
+    local_ids: FxHashMap<(NodeId, LocalId), LocalRef>,
+    steps: Vec<StepInfo>,
+    step_ids: FxHashMap<(LocalRef, StepAction, List<MessageId>), StepId>,
     /// Whether a step has reached the limit on facts, so that replaying a failure might never end.
     pub has_huge_step: bool,
     /// The known steps, in the order in which they became known.
     pub known: Vec<StepId>,
 }
 
-/// The local steps of a program.
+/// The local steps of a program, which are evaluated on demand.
+///
+/// Asking for a step fails only if time or memory runs out, or after an interrupt. A runtime error
+/// is an effect like any other (see [`FAILURE`]), because its step may occur in no run.
 #[derive(Debug)]
 pub struct Steps<'p> {
     pub program: &'p Program,
     /// Evaluates steps, history rules and observers, and counts faults.
     pub system: Asynchronous<'p>,
-    pub table: Table,
+    pub table: StepTable,
     pub budget: Budget,
+    /// The deliberate bug that a test has switched on.
+    pub mutation: Option<Mutation>,
     /// See [`is_additive`].
     is_additive: bool,
-    treatments: Vec<Treatment>,
-    mutation: Option<Mutation>,
+    treatments: Vec<RelationTreatment>,
 }
 
 impl std::ops::Index<StepId> for Steps<'_> {
-    type Output = Step;
+    type Output = StepInfo;
 
-    fn index(&self, step: StepId) -> &Step {
+    fn index(&self, step: StepId) -> &StepInfo {
         &self.table.steps[step]
     }
 }
 
-/// Returns the counter of an input rule, or 0 if it has no limit. Rules beyond the last bit share
-/// it.
-pub fn counter(program: &Program, rule: usize) -> u32 {
-    program.environment.inputs[rule].limit.map_or(0, |_| 2 << rule.min(30))
-}
-
 impl<'p> Steps<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
-        let mut table = Table::default();
+        let mutation = options.reductions.mutation;
+        let is_additive = is_additive(program);
+        plant_bug!(mutation, Mutation::DeadInBatch, is_additive = true);
+
+        let mut table = StepTable::default();
+        // The first list gets the number of `List::EMPTY`.
         table.lists.intern(&[]);
         Steps {
             program,
             system: Asynchronous::new(program, budget, &Counting::default()),
             table,
             budget: budget.clone(),
+            mutation,
+            is_additive,
             treatments: treatments(program, options.reductions, options.can_fail),
-            is_additive: is_additive(program)
-                || is_planted(options.reductions.mutation, Mutation::DeadInBatch),
-            mutation: options.reductions.mutation,
         }
     }
 
-    pub fn has_bug(&self, bug: Mutation) -> bool {
-        is_planted(self.mutation, bug)
-    }
-
+    /// The number of bytes that the table may allocate at its next growth.
     pub fn growth(&self) -> usize {
-        let Table { lists, locals, steps, step_numbers, .. } = &self.table;
+        let StepTable { lists, locals, steps, step_ids, .. } = &self.table;
         self.system.steps.growth()
             + lists.growth()
             + growth_of(locals)
             + growth_of(steps)
-            + map_growth(step_numbers)
+            + map_growth(step_ids)
     }
 
+    pub fn fact(&self, fact: FactId) -> &Fact {
+        self.system.steps.fact(fact)
+    }
+
+    pub fn treatment(&self, fact: FactId) -> RelationTreatment {
+        self.treatments[relation_index(self.fact(fact).relation)]
+    }
+}
+
+/// Interned lists.
+impl Steps<'_> {
+    /// Returns the members of a list.
     pub fn list<T: Pod>(&self, list: List<T>) -> &[T] {
         cast_slice(self.table.lists.get(list.0))
     }
 
+    /// Returns whether a sorted list has a member.
     pub fn contains<T: Pod + Ord>(&self, set: List<T>, member: T) -> bool {
         self.list(set).binary_search(&member).is_ok()
     }
 
+    /// Interns a list as it is.
     pub fn intern<T: Pod>(&mut self, members: &[T]) -> List<T> {
         if members.is_empty() {
             List::EMPTY
@@ -233,110 +223,142 @@ impl<'p> Steps<'p> {
         }
     }
 
-    pub fn set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
+    /// Interns a list after sorting it and removing duplicates.
+    pub fn intern_set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
         members.sort_unstable();
         members.dedup();
         self.intern(&members)
     }
 
-    /// Groups messages by their addressees.
-    pub fn mail(&mut self, messages: &[MessageId]) -> Mail {
-        let mut addressed: Vec<_> = messages.iter().map(|&id| (self.message(id).to, id)).collect();
-        addressed.sort_unstable();
-        let mut mail = Vec::new();
-        for part in addressed.chunk_by(|one, other| one.0 == other.0) {
-            mail.push(MessagesTo {
-                to: part[0].0,
-                messages: self.set(part.iter().map(|&(_, id)| id).collect()),
-            });
-        }
-        self.intern(&mail)
+    pub fn union<T: Pod + Ord>(&mut self, left: List<T>, right: List<T>) -> List<T> {
+        self.intern_set([self.list(left), self.list(right)].concat())
     }
+}
 
-    pub fn fact(&self, fact: FactId) -> &Fact {
-        self.system.steps.fact(fact)
-    }
-
-    pub fn treatment(&self, fact: FactId) -> Treatment {
-        self.treatments[self.fact(fact).relation.0 as usize]
-    }
-
-    pub fn message(&self, message: MessageId) -> &Message {
-        &self.table.messages[message]
-    }
-
-    pub fn number_message(&mut self, from: NodeId, to: NodeId, fact: FactId) -> MessageId {
-        let program = self.program;
-        let relation = self.fact(fact).relation;
-        let channel =
-            program.connection(relation).map(|connection| Channel { connection, sender: from });
-        if let Some(&known) = self.table.message_numbers.get(&(to, fact, channel)) {
-            return known;
-        }
-        let source = match program.input_rule(relation) {
-            Some(_) if program.is_obligation(relation) => Source::Obligation,
-            Some(rule) => Source::Input(counter(program, rule)),
-            None if program.is_timer(relation) => Source::Timer,
-            None => Source::Network,
-        };
-        let Treatment { staged_as, is_absorbed, is_early, .. } = self.treatment(fact);
-        let staged = staged_as.filter(|_| !program.is_serial(to)).map(|relation| {
-            let copy = Fact { relation, values: self.fact(fact).values.clone() };
-            self.system.steps.fact_id(&copy)
-        });
-        let new = MessageId::new(self.table.messages.len());
-        let is_absorbed = is_absorbed && staged.is_some();
-        let message = Message {
-            to,
-            fact,
-            channel,
-            source,
-            staged,
-            is_absorbed,
-            is_early,
-            is_pumped: false,
-            max_copies: 1,
-        };
-        self.table.messages.push(message);
-        self.table.message_numbers.insert((to, fact, channel), new);
-        new
-    }
-
-    pub fn local(&self, local: LocalRef) -> &Local {
+/// Local states.
+impl Steps<'_> {
+    pub fn local(&self, local: LocalRef) -> &LocalStateInfo {
         &self.table.locals[local]
     }
 
-    pub fn number_local(&mut self, node: NodeId, id: LocalId) -> LocalRef {
-        let Table { locals, local_numbers, .. } = &mut self.table;
-        *local_numbers.entry((node, id)).or_insert_with(|| {
+    pub fn intern_local(&mut self, node: NodeId, id: LocalId) -> LocalRef {
+        let StepTable { locals, local_ids, .. } = &mut self.table;
+        *local_ids.entry((node, id)).or_insert_with(|| {
             let clock = if id == CRASHED { 0 } else { self.system.steps.clock(node, id) };
-            locals.push(Local { node, id, clock, known: Vec::new(), height: 0 });
+            locals.push(LocalStateInfo { node, id, clock, known_steps: Vec::new(), height: 0 });
             LocalRef::new(locals.len() - 1)
         })
     }
 
-    pub fn initial(&mut self, node: NodeId) -> LocalRef {
+    pub fn initial_local(&mut self, node: NodeId) -> LocalRef {
         let id = self.system.steps.initial(node);
-        self.number_local(node, id)
+        self.intern_local(node, id)
     }
 
     /// Returns the local state of a node after its crash. It has no steps.
-    pub fn crashed(&mut self, node: NodeId) -> LocalRef {
-        self.number_local(node, CRASHED)
+    pub fn crashed_local(&mut self, node: NodeId) -> LocalRef {
+        self.intern_local(node, CRASHED)
     }
 
     pub fn has_crashed(&self, local: LocalRef) -> bool {
         self.local(local).id == CRASHED
     }
 
+    /// Returns whether the node of a local state receives at most one message in a step.
     pub fn is_serial(&self, local: LocalRef) -> bool {
         self.program.is_serial(self.local(local).node)
     }
 
-    /// Returns whether a message that has no effect by itself in a local state has none in any step
-    /// from there.
+    /// Returns whether a message can be judged without looking at batches: if it has no effect when
+    /// it arrives alone, then it has none in any step from the same local state.
     pub fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
-        self.is_serial(local) || self.is_additive && self.message(message).staged.is_none()
+        self.is_serial(local) || (self.is_additive && !self.message(message).is_staged())
+    }
+
+    /// Returns the offers that a node can take in a local state if these counters are left.
+    pub fn offers(
+        &mut self,
+        local: LocalRef,
+        counters: CounterSet,
+    ) -> Result<Vec<MessageId>, Bound> {
+        let idle = self.idle_step(local)?;
+        let is_allowed = |&offer: &MessageId| match self.message(offer).source {
+            MessageSource::MayRule(needed) => counters.includes(needed),
+            _ => true,
+        };
+        Ok(self.list(self[idle].offers).iter().copied().filter(is_allowed).collect())
+    }
+
+    /// Returns the offers of `must` rules in a local state.
+    pub fn obligations(&mut self, local: LocalRef) -> Result<Vec<MessageId>, Bound> {
+        if self.program.environment.inputs.is_empty() || self.has_crashed(local) {
+            return Ok(Vec::new());
+        }
+        let mut offers = self.offers(local, CounterSet::EMPTY)?;
+        offers.retain(|&offer| self.message(offer).source == MessageSource::MustRule);
+        Ok(offers)
+    }
+}
+
+/// Local steps.
+impl Steps<'_> {
+    /// Returns the identifier of a step, and evaluates the step if it is new. That does not make it
+    /// known.
+    pub fn step(
+        &mut self,
+        from: LocalRef,
+        action: StepAction,
+        inbox: List<MessageId>,
+    ) -> Result<StepId, Bound> {
+        if let Some(&id) = self.table.step_ids.get(&(from, action, inbox)) {
+            return Ok(id);
+        }
+
+        let id = StepId::new(self.table.steps.len());
+        if id.index().is_multiple_of(STEPS_PER_BUDGET_CHECK) {
+            self.budget.check_growth(self.growth())?;
+        }
+        let step = self.compute_step(from, action, inbox)?;
+        self.table.steps.push(step);
+        self.table.step_ids.insert((from, action, inbox), id);
+        Ok(id)
+    }
+
+    pub fn idle_step(&mut self, local: LocalRef) -> Result<StepId, Bound> {
+        self.step(local, StepAction::Evaluate, List::EMPTY)
+    }
+
+    /// Returns the action and the inbox with which a node takes a single message.
+    pub fn reception(&mut self, message: MessageId) -> (StepAction, List<MessageId>) {
+        let is_staged = self.message(message).is_staged();
+        let action = if is_staged { StepAction::Stage } else { StepAction::Evaluate };
+        (action, self.intern(&[message]))
+    }
+
+    /// Returns the step that stages or receives a single message.
+    pub fn receiving_step(&mut self, local: LocalRef, message: MessageId) -> Result<StepId, Bound> {
+        let (action, inbox) = self.reception(message);
+        self.step(local, action, inbox)
+    }
+
+    /// Makes a step known.
+    pub fn learn(&mut self, id: StepId) {
+        let StepTable { steps, locals, known, .. } = &mut self.table;
+        let step = &mut steps[id];
+        if step.is_known {
+            return;
+        }
+
+        step.is_known = true;
+        known.push(id);
+        locals[step.from].known_steps.push(id);
+        if locals[step.effect.to].height == 0 {
+            locals[step.effect.to].height = locals[step.from].height + 1;
+        }
+    }
+
+    pub fn is_known(&self, from: LocalRef, action: StepAction, inbox: List<MessageId>) -> bool {
+        self.table.step_ids.get(&(from, action, inbox)).is_some_and(|&step| self[step].is_known)
     }
 
     /// Returns the node that takes a step.
@@ -344,206 +366,58 @@ impl<'p> Steps<'p> {
         self.local(self[step].from).node
     }
 
-    /// Iterates over the messages that a step sends and the timers that it sets.
-    pub fn posted(&self, step: StepId) -> impl Iterator<Item = MessageId> {
-        let Effect { sent, timers, .. } = self[step].effect;
-        self.list(sent).iter().chain(self.list(timers)).copied()
+    /// Returns the messages that a step receives.
+    pub fn inbox(&self, step: StepId) -> &[MessageId] {
+        self.list(self[step].inbox)
     }
 
-    /// Returns whether a message is a timer that a step cancels.
-    pub fn cancels(&self, step: &Step, message: MessageId) -> bool {
-        let &Message { source: Source::Timer, fact, .. } = self.message(message) else {
+    /// Returns the messages that a step sends over the network.
+    pub fn sent(&self, step: StepId) -> &[MessageId] {
+        self.list(self[step].effect.sent)
+    }
+
+    /// Iterates over the messages that a step sends and the timers that it sets.
+    pub fn sent_and_timers(&self, step: StepId) -> impl Iterator<Item = MessageId> {
+        self.sent(step).iter().chain(self.list(self[step].effect.timers)).copied()
+    }
+
+    pub fn receives(&self, step: StepId, message: MessageId) -> bool {
+        self.contains(self[step].inbox, message)
+    }
+
+    pub fn sends(&self, step: StepId, message: MessageId) -> bool {
+        self.contains(self[step].effect.sent, message)
+    }
+
+    pub fn fires_timer(&self, step: StepId) -> bool {
+        self.inbox(step).iter().any(|&message| self.message(message).is_timer())
+    }
+
+    /// Returns whether a message is a timer that a step cancels, with a `delete` rule or by
+    /// restarting.
+    pub fn cancels(&self, step: &StepInfo, message: MessageId) -> bool {
+        let message = self.message(message);
+        if !message.is_timer() {
             return false;
-        };
-        let matches = |&helper: &FactId| self.program.cancels(self.fact(helper), self.fact(fact));
-        step.action == Action::Restart && !self.program.is_durable(self.fact(fact).relation)
-            || self.list(step.effect.cancellations).iter().any(matches)
+        }
+
+        let timer = self.fact(message.fact);
+        if step.action == StepAction::Restart && !self.program.is_durable(timer.relation) {
+            return true;
+        }
+        self.list(step.effect.cancellations)
+            .iter()
+            .any(|&cancellation| self.program.cancels(self.fact(cancellation), timer))
     }
 
     /// Returns whether a step leaves its local state and the timers alone, and sends nothing.
-    pub fn is_inert(&self, step: StepId) -> bool {
-        let Effect { to, sent, timers, cancellations, .. } = self[step].effect;
-        to == self[step].from && sent.is_empty() && timers.is_empty() && cancellations.is_empty()
+    pub fn is_no_op(&self, step: StepId) -> bool {
+        let step = &self[step];
+        !step.changes_local_state() && step.effect.sent.is_empty() && !step.effect.touches_timers()
     }
 
+    /// See [`FAILURE`].
     pub fn fails(&self, step: StepId) -> bool {
         self.list(self[step].effect.violated) == [FAILURE]
-    }
-
-    /// Makes a step known.
-    pub fn learn(&mut self, id: StepId) {
-        let Table { steps, locals, known, .. } = &mut self.table;
-        let step = &mut steps[id];
-        if !std::mem::replace(&mut step.is_known, true) {
-            known.push(id);
-            locals[step.from].known.push(id);
-            if locals[step.effect.to].height == 0 {
-                locals[step.effect.to].height = locals[step.from].height + 1;
-            }
-        }
-    }
-
-    pub fn is_known(&self, from: LocalRef, action: Action, inbox: List<MessageId>) -> bool {
-        self.table.step_numbers.get(&(from, action, inbox)).is_some_and(|&step| self[step].is_known)
-    }
-
-    pub fn idle(&mut self, local: LocalRef) -> Result<StepId, Bound> {
-        self.step(local, Action::Evaluate, List::EMPTY)
-    }
-
-    /// Returns the action and the inbox with which a node takes a single message.
-    pub fn reception(&mut self, message: MessageId) -> (Action, List<MessageId>) {
-        let action =
-            if self.message(message).staged.is_some() { Action::Stage } else { Action::Evaluate };
-        (action, self.intern(&[message]))
-    }
-
-    /// Returns the step that stages or receives a single message.
-    pub fn receive(&mut self, local: LocalRef, message: MessageId) -> Result<StepId, Bound> {
-        let (action, inbox) = self.reception(message);
-        self.step(local, action, inbox)
-    }
-
-    /// Returns the number of a step, and computes it if it is new.
-    pub fn step(
-        &mut self,
-        from: LocalRef,
-        action: Action,
-        inbox: List<MessageId>,
-    ) -> Result<StepId, Bound> {
-        if let Some(&known) = self.table.step_numbers.get(&(from, action, inbox)) {
-            return Ok(known);
-        }
-        let new = StepId::new(self.table.steps.len());
-        if new.index().is_multiple_of(64) {
-            self.budget.check_growth(self.growth())?;
-        }
-        let mut step = Step { from, action, inbox, ..Step::default() };
-        let computed = match action {
-            Action::Evaluate => self.evaluate(&mut step),
-            Action::Stage => self.stage(&mut step),
-            Action::Restart => self.restart(&mut step),
-        };
-        match computed {
-            Ok(()) => {}
-            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
-                return Err(bound);
-            }
-            Err(stop) => {
-                self.table.has_huge_step |= matches!(stop, Stop::Bound(Bound::Facts));
-                step.effect =
-                    Effect { to: from, violated: self.intern(&[FAILURE]), ..Effect::default() };
-            }
-        }
-        self.table.steps.push(step);
-        self.table.step_numbers.insert((from, action, inbox), new);
-        Ok(new)
-    }
-
-    fn evaluate(&mut self, step: &mut Step) -> Result<(), Stop> {
-        let &Local { node, id, .. } = self.local(step.from);
-        let mut facts = Vec::new();
-        for message in self.list(step.inbox).iter().map(|&message| self.message(message)) {
-            facts.push(message.fact);
-            if let Source::Input(counter) = message.source {
-                step.uses = counter;
-            }
-        }
-        facts.sort_unstable();
-        facts.dedup();
-        let moved = self.system.steps.moved_anew(node, id, &facts)?;
-        step.effect.to = self.number_local(node, moved.next);
-        step.effect.snapshot = moved.snapshot;
-        step.effect.outputs = List::from_word(
-            self.table.lists.intern(cast_slice(self.system.steps.latest_outputs())),
-        );
-        step.effect.recorded =
-            Some(moved.recorded).filter(|&facts| self.system.may_record(node, facts));
-        if moved.violates_invariant {
-            let violated = self.system.own_violated_invariants(node, id, &facts)?;
-            step.effect.violated = self.intern(&violated);
-        }
-        if moved.sent != 0 {
-            self.sort_out(step, moved.sent);
-        }
-        Ok(())
-    }
-
-    /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and
-    /// offers.
-    fn sort_out(&mut self, step: &mut Step, derived: u32) {
-        let node = self.local(step.from).node;
-        let mut sent = Vec::new();
-        let mut timers = Vec::new();
-        let mut cancellations = Vec::new();
-        let mut offers = Vec::new();
-        for Addressed { to, fact } in self.system.steps.sent(derived).to_vec() {
-            if self.program.cancellation(self.fact(fact).relation).is_some() {
-                cancellations.push(fact);
-                continue;
-            }
-            let message = self.number_message(node, to, fact);
-            match self.message(message).source {
-                Source::Network => sent.push(message),
-                Source::Timer => timers.push(message),
-                Source::Input(_) | Source::Obligation => {
-                    offers.extend((step.inbox.is_empty()).then_some(message))
-                }
-            }
-        }
-        step.effect.cancellations = self.set(cancellations);
-        timers.retain(|&timer| !self.cancels(step, timer));
-        step.effect.timers = self.set(timers);
-        step.effect.mail = self.mail(&sent);
-        step.effect.sent = self.set(sent);
-        step.offers = self.set(offers);
-    }
-
-    fn stage(&mut self, step: &mut Step) -> Result<(), Stop> {
-        let &Local { node, id, .. } = self.local(step.from);
-        let staged = self.message(self.list(step.inbox)[0]).staged;
-        let mut added = staged.expect("internal error: a message that cannot be staged");
-        let (clock, mut carried) = self.system.steps.carried(node, id);
-        let Fact { relation, values } = self.fact(added);
-        if let (Some(lattice), Some((&value, cell))) =
-            (&self.program.relation(*relation).lattice, values.split_last())
-        {
-            let is_same_cell =
-                |other: &Fact| other.relation == *relation && other.values.starts_with(cell);
-            if let Some(at) = carried.iter().position(|&other| is_same_cell(self.fact(other))) {
-                let old = self.fact(carried.swap_remove(at)).values[cell.len()];
-                let joined = lattice.join(old, value).map_err(|_| Bound::Value)?;
-                let fact = Fact {
-                    relation: *relation,
-                    values: cell.iter().copied().chain([joined]).collect(),
-                };
-                added = self.system.steps.fact_id(&fact);
-            }
-        }
-        if !carried.contains(&added) {
-            carried.push(added);
-        }
-        let next = self.system.steps.local_with(node, clock, &carried);
-        step.effect.to = self.number_local(node, next);
-        Ok(())
-    }
-
-    fn restart(&mut self, step: &mut Step) -> Result<(), Stop> {
-        let &Local { node, id, .. } = self.local(step.from);
-        step.uses = RESTARTS;
-        // A restart ends a step, so there is none before the first one. A node without a clock has
-        // nothing to lose then.
-        let has_started = self.local(step.from).clock != 1;
-        let next = if has_started { self.system.steps.restarted(node, id) } else { id };
-        step.effect.to = self.number_local(node, next);
-        step.effect.snapshot = self.idle_snapshot(step.effect.to)?;
-        Ok(())
-    }
-
-    /// Returns the snapshot word of a node before its first step or after a restart, or 0 if there
-    /// are no observers.
-    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<u32, Stop> {
-        let &Local { node, id, .. } = self.local(local);
-        if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
     }
 }

@@ -1,22 +1,35 @@
-//! Symmetry for fair runs.
+//! Symmetry reduction: stores one representative of the states that differ only in names.
 //!
-//! A renaming of symmetric values maps fair runs to fair runs ([`crate::reduction::symmetry`]), so
-//! the search for stems may go on from any image of a state. Loops are never renamed, which keeps
-//! fairness simple. The search then finds an image of each step and of each outcome, so we close
-//! both under the swaps that generate all renamings.
+//! The method is that of Ip and Dill (*Better verification through symmetry*, 1996,
+//! <https://doi.org/10.1007/BF00625968>), except that [`crate::reduction::symmetry`] finds the
+//! interchangeable nodes and values without declarations. Renaming something by a permutation of
+//! them gives its *image*. The *swaps* are a few permutations that generate all others.
 //!
-//! **Orbits.** A node that collects 16 votes has 2¹⁶ local states in only 17 orbits, so its silent
-//! paths and the images of its steps are the whole cost. If the known steps show that all runs fall
-//! silent, we can do without both. Each reception becomes a move, and the search guesses neither
-//! dead messages nor a partial order. What remains in need of images are the cyclic steps. But in
-//! such a program these neither receive nor send, and we do not rename after a step of this kind,
-//! so all cycles through a stored state are known as they are.
+//! # Example
+//!
+//! Nodes `a` and `b` run the same election, with the same facts. The state in which only `a` has
+//! asked for votes is an image of that in which only `b` has, so the search stores one of them. It
+//! may then find only the outcome in which `a` wins. To see that the program is not confluent, we
+//! have to add the image of that outcome, in which `b` wins.
+//!
+//! # Why it is sound
+//!
+//! A renaming maps fair runs to fair runs, so the search for stems may go on from any image of a
+//! state. Renaming within a loop would obscure whether every node takes steps, so the graph of
+//! loops never renames. The search thus finds some image of each step and of each outcome, and we
+//! close both under the swaps: the steps because other reductions guess from them, and the outcomes
+//! to compare them. If the images of all steps are too many, [`orbits`] does without them.
 
-use super::configurations::{Buffer, Configuration, Pending};
+pub(super) mod orbits;
+
+pub use orbits::orbits_support;
+
+use super::configurations::{BufferDraft, Configuration};
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
-use super::states::State;
-use super::steps::{Local, Message, Step, Steps};
-use super::tables::{Access, Tables};
+use super::messages::MessageInfo;
+use super::states::GlobalState;
+use super::steps::{LocalStateInfo, StepInfo, Steps};
+use super::tables::{FairTables, TableAccess};
 use crate::Inline;
 use crate::eval::store::FactId;
 use crate::reduction::Mutation;
@@ -24,86 +37,128 @@ use crate::reduction::renaming::{Renaming, Scratch};
 use crate::system::asynchronous::parts::{Item, Part, Parts};
 use crate::system::local::LocalId;
 use bytemuck::Pod;
-use dedalus::program::{Fact, Feature, NodeId, Program, Value};
+use dedalus::plant_bug;
+use dedalus::program::{Fact, NodeId, Program, Value};
+use search::words::number;
 use semantics::budget::Bound;
 
-/// Returns whether the argument for orbits covers programs with a feature.
-pub fn orbits_support(feature: Feature) -> bool {
-    use Feature::*;
-    match feature {
-        // Outcomes are closed under renaming afterwards, and a renaming preserves each property.
-        Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices => true,
-        // A renaming covers the channels, the history and the faults so far.
-        Serial | Fifo | History | Omissions | Duplications | Restarts | Crashes | SeenCrashes => {
-            true
-        }
-        // Timers and inputs are messages here, so a run that gets them forever does not fall
-        // silent.
-        Timers | Timely | Inputs | Must => true,
-        // No step is silent.
-        Drift => false,
-    }
-}
+/// The number of the permutation that renames nothing.
+pub const IDENTITY: u32 = 0;
 
-/// A renaming: the image of each node, and of each fact.
+/// Applies one permutation to the entries of the tables.
 #[derive(Clone, Copy)]
-struct Image<'r> {
-    nodes: &'r [NodeId],
-    fact: &'r dyn Fn(&Fact) -> Fact,
+struct Renamer<'r> {
+    node_images: &'r [NodeId],
+    fact_image: &'r dyn Fn(&Fact) -> Fact,
 }
 
-impl Image<'_> {
+impl Renamer<'_> {
     fn fact(self, steps: &mut Steps<'_>, fact: FactId) -> FactId {
-        let image = (self.fact)(steps.fact(fact));
+        let image = (self.fact_image)(steps.fact(fact));
         steps.system.steps.fact_id(&image)
     }
 
     fn message(self, steps: &mut Steps<'_>, message: MessageId) -> MessageId {
-        let Message { to, fact, channel, .. } = *steps.message(message);
-        let from = channel.map_or(to, |channel| channel.sender);
+        let MessageInfo { to, fact, channel, .. } = *steps.message(message);
+        // Without a channel, any sender will do.
+        let sender = channel.map_or(to, |channel| channel.sender);
         let fact = self.fact(steps, fact);
-        steps.number_message(self.nodes[from], self.nodes[to], fact)
+        steps.intern_message(self.node_images[sender], self.node_images[to], fact)
+    }
+
+    /// Renames a word that belongs to the underlying system.
+    fn system_word(self, steps: &mut Steps<'_>, part: Part, word: u32) -> u32 {
+        steps.system.renamed(part, word, self.node_images, self.fact_image)
     }
 
     fn local(self, steps: &mut Steps<'_>, local: LocalRef) -> LocalRef {
-        let &Local { node, id, .. } = steps.local(local);
-        let id = if steps.has_crashed(local) {
-            id
-        } else {
-            LocalId(steps.system.renamed(Part::Local(node), id.0, self.nodes, self.fact))
+        let &LocalStateInfo { node, id, .. } = steps.local(local);
+        if steps.has_crashed(local) {
+            return steps.crashed_local(self.node_images[node]);
+        }
+        let image = LocalId(self.system_word(steps, Part::Local(node), id.0));
+        steps.intern_local(self.node_images[node], image)
+    }
+
+    fn configuration(
+        self,
+        tables: &mut FairTables<'_>,
+        node: NodeId,
+        configuration: ConfigurationId,
+    ) -> ConfigurationId {
+        let Configuration { local, counters, snapshot, .. } = tables[configuration];
+        let BufferDraft { mut due, mut lasting } = tables.buffer(configuration);
+        let steps = &mut tables.steps;
+        for copy in &mut due {
+            copy.message = self.message(steps, copy.message);
+        }
+        due.sort_unstable();
+        for message in &mut lasting {
+            *message = self.message(steps, *message);
+        }
+
+        let image = Configuration {
+            local: self.local(steps, local),
+            counters,
+            snapshot: self.system_word(steps, Part::Snapshot(node), snapshot),
+            due: steps.intern(&due),
+            lasting: steps.intern_set(lasting),
         };
-        steps.number_local(self.nodes[node], id)
+        tables.intern_configuration(image)
     }
 }
 
-/// The parts are the local state and the configuration of each node. Lasting messages have no
-/// color, so that states that can be joined get the same renaming.
-impl Parts for Tables<'_> {
+// A `Renaming` sees a state as one word for each part: the local state and the configuration of
+// each node in turn, and then the history and the adversary. These functions give their positions.
+
+fn local_position(node: NodeId) -> usize {
+    2 * node.index()
+}
+
+fn configuration_position(node: NodeId) -> usize {
+    2 * node.index() + 1
+}
+
+fn history_position(node_count: usize) -> usize {
+    2 * node_count
+}
+
+fn adversary_position(node_count: usize) -> usize {
+    2 * node_count + 1
+}
+
+/// The word of a [`Part::Local`] is a [`LocalRef`], and that of a [`Part::Buffer`] is a
+/// [`ConfigurationId`].
+impl Parts for FairTables<'_> {
     fn program(&self) -> &Program {
         self.steps.program
     }
 
     fn parts(&self) -> Vec<Part> {
-        let own =
-            NodeId::range(self.nodes).flat_map(|node| [Part::Local(node), Part::Buffer(node)]);
-        own.chain([Part::History, Part::Adversary]).collect()
+        NodeId::range(self.node_count)
+            .flat_map(|node| [Part::Local(node), Part::Buffer(node)])
+            .chain([Part::History, Part::Adversary])
+            .collect()
     }
 
     fn visit(&self, part: Part, word: u32, each: &mut dyn FnMut(Item<'_>)) {
         match part {
-            Part::Local(_) if self.steps.has_crashed(LocalRef(word)) => {}
             Part::Local(_) => {
-                self.steps.system.visit(part, self.steps.local(LocalRef(word)).id.0, each)
+                let local = LocalRef(word);
+                if !self.steps.has_crashed(local) {
+                    self.steps.system.visit(part, self.steps.local(local).id.0, each);
+                }
             }
+            // The visited items decide which permutation a state gets. We leave out the lasting
+            // messages, so that states that can be joined get the same one.
             Part::Buffer(node) => {
-                for &Pending { message, rank: amount } in self.due(ConfigurationId(word)) {
-                    let Message { fact, channel, .. } = *self.steps.message(message);
-                    let sender = channel.map(|channel| channel.sender);
+                for copy in self.due(ConfigurationId(word)) {
+                    let message = self.steps.message(copy.message);
                     each(Item {
                         node: Some(node),
-                        sender,
-                        fact: Some(self.steps.fact(fact)),
-                        amount,
+                        sender: message.channel.map(|channel| channel.sender),
+                        fact: Some(self.steps.fact(message.fact)),
+                        amount: copy.rank,
                     });
                 }
             }
@@ -115,36 +170,26 @@ impl Parts for Tables<'_> {
         &mut self,
         part: Part,
         word: u32,
-        nodes: &[NodeId],
-        fact: &dyn Fn(&Fact) -> Fact,
+        node_images: &[NodeId],
+        fact_image: &dyn Fn(&Fact) -> Fact,
     ) -> u32 {
-        let image = Image { nodes, fact };
+        let renamer = Renamer { node_images, fact_image };
         match part {
-            Part::Local(_) => image.local(&mut self.steps, LocalRef(word)).0,
-            Part::Buffer(node) => {
-                let Configuration { local, counters, snapshot, .. } = self[ConfigurationId(word)];
-                let Buffer { mut due, mut lasting } = self.buffer(ConfigurationId(word));
-                let steps = &mut self.steps;
-                for message in due.iter_mut().map(|copy| &mut copy.message).chain(&mut lasting) {
-                    *message = image.message(steps, *message);
-                }
-                due.sort_unstable();
-                let renamed = Configuration {
-                    local: image.local(steps, local),
-                    counters,
-                    snapshot: steps.system.renamed(Part::Snapshot(node), snapshot, nodes, fact),
-                    due: steps.intern(&due),
-                    lasting: steps.set(lasting),
-                };
-                self.number(renamed).0
-            }
-            _ => self.steps.system.renamed(part, word, nodes, fact),
+            Part::Local(_) => renamer.local(&mut self.steps, LocalRef(word)).0,
+            Part::Buffer(node) => renamer.configuration(self, node, ConfigurationId(word)).0,
+            _ => renamer.system_word(&mut self.steps, part, word),
         }
     }
 }
 
-impl Tables<'_> {
-    /// Calls `work` with the symmetries, which must be in use.
+impl FairTables<'_> {
+    /// Returns the symmetries of the program, or `None` if it has none.
+    pub fn find_symmetries(&self) -> Option<Renaming> {
+        let classes = crate::reduction::symmetry::classes(self.steps.program, self.steps.mutation);
+        Renaming::new(self, &classes)
+    }
+
+    /// Lets `work` borrow both the tables and their renaming mutably. Symmetry must be on.
     fn with_renaming<T>(&mut self, work: impl FnOnce(&mut Self, &mut Renaming) -> T) -> T {
         let mut renaming =
             self.renaming.take().expect("internal error: a renaming without symmetry");
@@ -153,30 +198,36 @@ impl Tables<'_> {
         result
     }
 
-    /// Returns the numbers of the permutations that generate all others.
+    /// Returns the numbers of the permutations that generate all others, if symmetry is on.
     pub fn swaps(&self) -> std::ops::Range<u32> {
         self.renaming.as_ref().map_or(0..0, Renaming::swaps)
     }
 
-    /// The values that are renamed.
+    /// The nodes and other values that are renamed, if symmetry is on.
     pub fn symmetric_values(&self) -> &[Value] {
         self.renaming.as_ref().map_or(&[], Renaming::values)
     }
 
+    pub fn renamed_node(&self, permutation: u32, node: NodeId) -> NodeId {
+        self.renaming.as_ref().map_or(node, |renaming| renaming.nodes(permutation)[node])
+    }
+
+    /// Returns the images of the members of a list, sorted.
     fn renamed_list<T: Pod + Ord>(
         &mut self,
         permutation: u32,
         list: List<T>,
-        member: fn(Image<'_>, &mut Steps<'_>, T) -> T,
+        rename_member: fn(Renamer<'_>, &mut Steps<'_>, T) -> T,
     ) -> List<T> {
         let Some(renaming) = &self.renaming else { return list };
-        let image = Image {
-            nodes: renaming.nodes(permutation),
-            fact: &|fact| renaming.fact(permutation, fact),
+        let renamer = Renamer {
+            node_images: renaming.nodes(permutation),
+            fact_image: &|fact| renaming.fact(permutation, fact),
         };
+
         let mut members = self.steps.list(list).to_vec();
-        for one in members.iter_mut() {
-            *one = member(image, &mut self.steps, *one);
+        for member in &mut members {
+            *member = rename_member(renamer, &mut self.steps, *member);
         }
         members.sort_unstable();
         self.steps.intern(&members)
@@ -187,81 +238,94 @@ impl Tables<'_> {
         permutation: u32,
         messages: List<MessageId>,
     ) -> List<MessageId> {
-        self.renamed_list(permutation, messages, |image, steps, message| {
-            image.message(steps, message)
-        })
+        self.renamed_list(permutation, messages, |renamer, steps, id| renamer.message(steps, id))
     }
 
     pub fn renamed_facts(&mut self, permutation: u32, facts: List<FactId>) -> List<FactId> {
-        self.renamed_list(permutation, facts, |image, steps, fact| image.fact(steps, fact))
+        self.renamed_list(permutation, facts, |renamer, steps, id| renamer.fact(steps, id))
     }
 
-    pub fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
-        let last = 2 * self.nodes as u32 + 1;
+    /// Returns the image of the word at a position of a state.
+    fn renamed_word(&mut self, permutation: u32, position: usize, word: u32) -> u32 {
         self.with_renaming(|tables, renaming| {
-            renaming.image(tables, [permutation, last, adversary])
+            renaming.image(tables, [permutation, number(position), word])
         })
     }
 
+    pub fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
+        self.renamed_word(permutation, adversary_position(self.node_count), adversary)
+    }
+
     pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, Bound> {
-        let Step { from, action, inbox, .. } = self.steps[step];
-        let at = 2 * self.steps.node(step).0;
-        let from = self.with_renaming(|tables, renaming| {
-            LocalRef(renaming.image(tables, [permutation, at, from.0]))
-        });
+        let StepInfo { from, action, inbox, .. } = self.steps[step];
+        let position = local_position(self.steps.node(step));
+        let from = LocalRef(self.renamed_word(permutation, position, from.0));
         let inbox = self.renamed_messages(permutation, inbox);
         self.steps.step(from, action, inbox)
     }
 
-    /// Makes all images of the known steps known, except for the first `done` steps, whose images
-    /// are.
-    pub fn learn_images(&mut self, done: &mut usize) -> Result<(), Bound> {
-        let is_needed = self.renaming.is_some()
-            && !self.learned.counts_orbits
-            && !self.steps.has_bug(Mutation::DeadImages);
-        while let Some(&step) = self.steps.table.known.get(*done).filter(|_| is_needed) {
+    /// Makes all images of the known steps known, unless the search uses orbits.
+    pub fn learn_images(&mut self) -> Result<(), Bound> {
+        if self.renaming.is_none() || self.learned.uses_orbits {
+            return Ok(());
+        }
+        plant_bug!(self.steps.mutation, Mutation::DeadImages, return Ok(()));
+
+        // New images join the end of the list, so they are swapped in turn.
+        while let Some(&step) = self.steps.table.known.get(self.learned.renamed_steps) {
             self.check_work()?;
-            self.tick()?;
+            self.count_work()?;
             for swap in self.swaps() {
                 let image = self.renamed_step(swap, step)?;
-                let [old, new] = [step, image].map(|step| self.steps[step].from);
-                let locals = &mut self.steps.table.locals;
-                locals[new].height = locals[new].height.max(locals[old].height);
+                self.inherit_height(self.steps[image].from, self.steps[step].from);
                 self.steps.learn(image);
             }
-            *done += 1;
+            self.learned.renamed_steps += 1;
         }
         Ok(())
     }
+
+    /// Raises the [`LocalStateInfo::height`] of an image to that of its original.
+    fn inherit_height(&mut self, image: LocalRef, original: LocalRef) {
+        let locals = &mut self.steps.table.locals;
+        locals[image].height = locals[image].height.max(locals[original].height);
+    }
 }
 
-impl Access<'_, '_> {
-    /// Replaces the state after a step by the image that the search stores, and returns the number
-    /// of the permutation. The identity has 0.
-    pub fn represent(&mut self, state: &mut State, step: StepId) -> Result<u32, Bound> {
-        if self.learned.counts_orbits
-            && [self.steps[step].inbox, self.steps[step].effect.sent] == [List::EMPTY; 2]
-        {
-            return Ok(0);
+impl TableAccess<'_, '_> {
+    /// Replaces the state after `last_step` by the image that the search stores, and returns the
+    /// number of the permutation.
+    pub fn canonicalize(
+        &mut self,
+        state: &mut GlobalState,
+        last_step: StepId,
+    ) -> Result<u32, Bound> {
+        // Such a step may be cyclic, and orbits need to know cycles without renamings in them.
+        if self.learned.uses_orbits && !self.steps[last_step].communicates() {
+            return Ok(IDENTITY);
         }
-        while let Some(renaming) = &self.renaming {
+
+        // The renaming only uses memoized results. If one is missing, we compute it and try again.
+        loop {
+            let Some(renaming) = &self.renaming else { return Ok(IDENTITY) };
             let mut words = Inline::new();
-            words.extend(state.nodes.iter().flat_map(|&one| [self[one].local.0, one.0]));
+            words.extend(state.nodes.iter().flat_map(|&id| [self[id].local.0, id.0]));
             words.extend([state.history, state.adversary]);
+
             match renaming.represent(&mut words, &mut Scratch::default()) {
                 Ok(permutation) => {
-                    for (own, pair) in state.nodes.iter_mut().zip(words.chunks(2)) {
-                        *own = ConfigurationId(pair[1]);
+                    for (node, configuration) in NodeId::enumerate(&mut state.nodes) {
+                        *configuration = ConfigurationId(words[configuration_position(node)]);
                     }
-                    state.history = words[2 * self.nodes];
-                    state.adversary = words[2 * self.nodes + 1];
+                    state.history = words[history_position(self.node_count)];
+                    state.adversary = words[adversary_position(self.node_count)];
                     return Ok(permutation);
                 }
-                Err(missing) => self
-                    .write()?
-                    .with_renaming(|tables, renaming| renaming.compute(tables, missing)),
+                Err(missing) => {
+                    let tables = self.write()?;
+                    tables.with_renaming(|tables, renaming| renaming.compute(tables, missing));
+                }
             }
         }
-        Ok(0)
     }
 }

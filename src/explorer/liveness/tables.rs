@@ -1,148 +1,152 @@
 //! Everything that the search remembers apart from its states.
 //!
-//! Expanding a state takes only a few [`Query`]s, most of which were asked before. Threads expand
-//! states as far as the remembered answers go, and one thread then computes the missing ones in the
-//! order of the states, so no number depends on the threads. [`Access`] lets both do so with the
-//! same code.
+//! Expanding a state takes only a few memoized [queries](TableQuery), most of which were asked
+//! before. So threads first expand states in parallel, as far as the memoized answers go. One
+//! thread then computes the missing answers in the order of the states, which keeps all identifiers
+//! independent of the number of threads. [`TableAccess`] lets both passes share their code.
 
-use super::configurations::{Configuration, Sending};
-use super::cycles::Cycles;
-use super::dead::Dead;
-use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
+use super::Options;
+use super::configurations::{Configuration, ConfigurationEntry, Precision, SendMode};
+use super::counters::CounterSet;
+use super::cycles::CycleAnalysis;
+use super::dead::DeadGuesses;
+use super::ids::{ConfigurationId, List, LocalRef, MessageId, RelationSubset, StepId};
 use super::monotonicity::needs_every_snapshot;
-use super::moves::Transition;
-use super::partial_order::Commutation;
+use super::partial_order::{self, Commutation};
 use super::steps::Steps;
-use super::{Options, Precision};
+use super::transitions::Transition;
 use crate::reduction::Reductions;
 use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
-use dedalus::program::{NodeId, Program};
+use dedalus::program::{NodeId, Program, RelationId};
 use rustc_hash::FxHashMap;
 use search::words::{growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
-use std::ops::Range;
 
-/// A question whose answer is one word. [`Tables::compute`] leads to the function that describes
-/// each of them.
+/// The units of work between two checks of time and memory.
+const WORK_PER_BUDGET_CHECK: usize = 256;
+
+/// A memoized call. Each variant has the name and the arguments of a method of [`FairTables`] or
+/// [`Steps`], which documents it: `MustMove` calls [`FairTables::must_move`], for example.
+///
+/// Every answer is stored as one word. A `bool` is 0 or 1, `None` is [`List::NONE`], and a struct
+/// is interned as a list with one member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Query {
-    Summary { configuration: ConfigurationId },
-    Free { configuration: ConfigurationId },
-    Receive { configuration: ConfigurationId, messages: List<MessageId>, sending: Sending },
-    WithCounters { configuration: ConfigurationId, counters: u32 },
-    Crashed { configuration: ConfigurationId },
-    Variants { adversary: u32, step: StepId },
-    Inputs { adversary: u32 },
-    Record { step: StepId, history: u32, adversary: u32 },
-    Available { configuration: ConfigurationId, without: Option<MessageId> },
+pub enum TableQuery {
+    ClosureSummary { configuration: ConfigurationId },
+    Saturation { configuration: ConfigurationId },
+    WithMessages { configuration: ConfigurationId, messages: List<MessageId>, sending: SendMode },
+    WithCounters { configuration: ConfigurationId, counters: CounterSet },
+    AfterCrash { configuration: ConfigurationId },
+    FaultVariants { adversary: u32, step: StepId },
+    InputsTaken { adversary: u32 },
+    HistoryAfter { step: StepId, history: u32, adversary: u32 },
+    AvailableMessages { configuration: ConfigurationId, withheld: Option<MessageId> },
     Union(List<MessageId>, List<MessageId>),
-    // The answers from here on depend on the known steps.
+
     MustMove { configuration: ConfigurationId },
-    Rests { configuration: ConfigurationId },
-    Consequences { component: u32, message: Option<MessageId> },
-    Accepts { local: LocalRef, counters: u32, messages: List<MessageId> },
-    MaySend { local: LocalRef, counters: u32, available: List<MessageId> },
-    EverSends { node: NodeId, clock: u32 },
-    Matters { configuration: ConfigurationId, messages: List<MessageId> },
-    Candidates { configuration: ConfigurationId },
-    Commutes(Commutation),
+    RestPoints { configuration: ConfigurationId },
+    CertainlySent { component: u32, consumed: Option<MessageId> },
+    LoopCanConsume { local: LocalRef, counters: CounterSet, messages: List<MessageId> },
+    PossibleMail { local: LocalRef, counters: CounterSet, available: List<MessageId> },
+    AllKnownMail { node: NodeId, clock: u32 },
+    IsAffectedBy { configuration: ConfigurationId, messages: List<MessageId> },
+    EagerCandidates { configuration: ConfigurationId },
+    MailIfCommuting(Commutation),
 }
 
-impl Query {
+impl TableQuery {
+    /// Returns whether the answer has to be computed again when more steps are known.
     fn is_guess(&self) -> bool {
-        use Query::*;
         match self {
-            Summary { .. }
-            | Free { .. }
-            | Receive { .. }
-            | WithCounters { .. }
-            | Crashed { .. } => false,
-            Variants { .. } | Inputs { .. } | Record { .. } | Available { .. } | Union(..) => false,
-            MustMove { .. }
-            | Rests { .. }
-            | Consequences { .. }
-            | Accepts { .. }
-            | MaySend { .. } => true,
-            EverSends { .. } | Matters { .. } | Candidates { .. } | Commutes(_) => true,
+            Self::ClosureSummary { .. }
+            | Self::Saturation { .. }
+            | Self::WithMessages { .. }
+            | Self::WithCounters { .. }
+            | Self::AfterCrash { .. }
+            | Self::FaultVariants { .. }
+            | Self::InputsTaken { .. }
+            | Self::HistoryAfter { .. }
+            | Self::AvailableMessages { .. }
+            | Self::Union(..) => false,
+            Self::MustMove { .. }
+            | Self::RestPoints { .. }
+            | Self::CertainlySent { .. }
+            | Self::LoopCanConsume { .. }
+            | Self::PossibleMail { .. }
+            | Self::AllKnownMail { .. }
+            | Self::IsAffectedBy { .. }
+            | Self::EagerCandidates { .. }
+            | Self::MailIfCommuting(_) => true,
         }
     }
 }
 
-/// A configuration, and what was computed about it.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Entry {
-    pub configuration: Configuration,
-    /// The part of it that a covering configuration must share, and the multiset of its other due
-    /// messages.
-    pub class: List,
-    pub owed: List<MessageId>,
-    /// Whether some message is due more than once.
-    pub has_copies: bool,
-    /// The indices of its transitions.
-    pub transitions: Option<Range<u32>>,
-    pub summary: Option<u32>,
-    pub free: Option<u32>,
-    /// The latest traversal that has visited it.
-    pub visit: u32,
-}
-
-/// What is forgotten when the search starts over.
+/// The configurations and the memoized answers, which the search forgets when it starts over.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Cache {
-    pub entries: Vec<Entry>,
-    pub numbers: FxHashMap<Configuration, ConfigurationId>,
+pub struct ConfigurationCache {
+    pub entries: Vec<ConfigurationEntry>,
+    pub configuration_ids: FxHashMap<Configuration, ConfigurationId>,
     pub transitions: Vec<Transition>,
-    pub visits: u32,
-    answers: FxHashMap<Query, u32>,
-    /// These answers are also forgotten when the known steps are analyzed again.
-    pub guesses: FxHashMap<Query, u32>,
-    /// Whether a relation has got its first lasting message, which changes the classes of states.
-    pub is_outdated: bool,
+    /// Numbers the traversals of silent paths. See [`ConfigurationEntry::last_traversal`].
+    pub current_traversal: u32,
+    answers: FxHashMap<TableQuery, u32>,
+    /// The answers that [`FairTables::analyze_known_steps`] forgets.
+    guesses: FxHashMap<TableQuery, u32>,
+    /// A relation that has got its first lasting message since the last start. That invalidates
+    /// [`ConfigurationEntry::class`], so the search has to start over.
+    pub newly_lasting: Option<RelationId>,
 }
 
 /// What the search keeps when it starts over, in addition to the steps.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct Learned {
+pub struct SearchMemory {
     pub precision: Precision,
-    /// Whether the search relies on symmetry instead of guesses, so that it need not know the
-    /// images of its steps.
-    pub counts_orbits: bool,
-    pub dead: Dead,
-    pub cycles: Cycles,
-    /// For each relation, whether one of its messages has been lasting.
-    pub has_lasted: Vec<bool>,
+    /// See [`super::symmetry::orbits`].
+    pub uses_orbits: bool,
+    /// The number of known steps that [`FairTables::learn_images`] has dealt with.
+    pub renamed_steps: usize,
+    pub dead: DeadGuesses,
+    pub cycles: CycleAnalysis,
+    /// For each message, whether no run sends it twice. Empty until eager steps need it.
+    pub is_unique: Vec<bool>,
+    /// The relations of which some message has been lasting.
+    pub lasting_relations: RelationSubset,
     /// For each node, whether it has got an early fact.
     pub has_early_facts: Vec<bool>,
-    /// For each node, the number of steps that became known by commuting.
-    pub commuted: Vec<usize>,
-    /// The number of transitions between configurations that were computed, and similar units of
-    /// work.
+    /// For each node, the number of steps that [`FairTables::mail_if_commuting`] has made known.
+    pub commuted_steps: Vec<usize>,
+    /// The work so far, which counts against `--max-transitions`. A unit is the computation of one
+    /// [`Transition`], or something of similar cost.
     pub work: usize,
 }
 
-/// The tables of a search.
+/// The tables of a search for fair runs. Most files of the search add methods to this type, which
+/// fail with a [`Bound`] if they reach a limit.
 #[derive(Debug)]
-pub struct Tables<'p> {
+pub struct FairTables<'p> {
     pub steps: Steps<'p>,
-    pub cache: Cache,
-    pub learned: Learned,
+    pub cache: ConfigurationCache,
+    pub learned: SearchMemory,
+    /// The symmetries of the program, while symmetry reduction is on.
     pub renaming: Option<Renaming>,
     pub reductions: Reductions,
-    /// Whether the program allows partial-order reduction.
+    /// Whether partial-order reduction is sound for the program.
     pub may_reorder: bool,
-    pub nodes: usize,
-    /// Whether configurations include snapshots, because all of these are tested.
-    pub tests_snapshots: bool,
-    /// Whether random runs are filling the table. They drop no messages, and take no batches.
+    pub node_count: usize,
+    /// Whether the snapshots of stems are tested, and not only those of loops. See
+    /// [`needs_every_snapshot`].
+    pub tests_every_snapshot: bool,
+    /// Whether the random runs of [`super::warm_up`] are under way. They guess no dead messages,
+    /// and take no batches.
     pub is_warming_up: bool,
-    /// The work at which a computation ends with [`Bound::Transitions`]. What it has remembered
-    /// stays valid.
+    /// Beyond this value of [`SearchMemory::work`], computations end with [`Bound::Transitions`].
+    /// What they have memoized stays valid, so a caller can lower the limit to get a pause.
     pub max_work: usize,
 }
 
-impl std::ops::Index<ConfigurationId> for Tables<'_> {
+impl std::ops::Index<ConfigurationId> for FairTables<'_> {
     type Output = Configuration;
 
     fn index(&self, configuration: ConfigurationId) -> &Configuration {
@@ -150,174 +154,216 @@ impl std::ops::Index<ConfigurationId> for Tables<'_> {
     }
 }
 
-impl<'p> Tables<'p> {
+impl<'p> FairTables<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: &Options) -> Self {
-        let nodes = program.nodes.len();
-        let tests_snapshots = needs_every_snapshot(program);
-        let learned = Learned {
-            has_lasted: vec![false; program.relations.len()],
-            has_early_facts: vec![false; nodes],
-            commuted: vec![0; nodes],
-            ..Learned::default()
+        let node_count = program.nodes.len();
+        let tests_every_snapshot = needs_every_snapshot(program);
+        let learned = SearchMemory {
+            lasting_relations: RelationSubset::empty(program),
+            has_early_facts: vec![false; node_count],
+            commuted_steps: vec![0; node_count],
+            ..SearchMemory::default()
         };
-        Tables {
+        FairTables {
             steps: Steps::new(program, budget, options),
-            cache: Cache::default(),
+            cache: ConfigurationCache::default(),
             learned,
             renaming: None,
             reductions: options.reductions,
-            may_reorder: !tests_snapshots && program.is_within(super::partial_order::supports),
-            nodes,
-            tests_snapshots,
+            may_reorder: !tests_every_snapshot && program.is_within(partial_order::supports),
+            node_count,
+            tests_every_snapshot,
             is_warming_up: false,
             max_work: usize::MAX,
         }
     }
 
-    pub fn entry(&self, configuration: ConfigurationId) -> &Entry {
+    pub fn entry(&self, configuration: ConfigurationId) -> &ConfigurationEntry {
         &self.cache.entries[configuration]
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
     pub fn next_growth(&self) -> usize {
-        let Cache { entries, numbers, transitions, answers, guesses, .. } = &self.cache;
-        let maps = map_growth(numbers)
-            + map_growth(answers)
-            + map_growth(guesses)
-            + self.learned.dead.growth();
-        let renaming = self.renaming.as_ref().map_or(0, Renaming::growth);
-        self.steps.growth() + growth_of(entries) + growth_of(transitions) + maps + renaming
+        self.steps.growth()
+            + growth_of(&self.cache.entries)
+            + growth_of(&self.cache.transitions)
+            + map_growth(&self.cache.configuration_ids)
+            + map_growth(&self.cache.answers)
+            + map_growth(&self.cache.guesses)
+            + self.learned.dead.growth()
+            + self.renaming.as_ref().map_or(0, Renaming::growth)
     }
 
-    /// Counts a unit of work, and checks the limits now and then.
-    pub fn tick(&mut self) -> Result<(), Bound> {
+    /// Counts a unit of work, and checks time and memory now and then.
+    pub fn count_work(&mut self) -> Result<(), Bound> {
         self.learned.work += 1;
-        if self.learned.work.is_multiple_of(256) {
-            self.steps.budget.check_growth(self.next_growth())
-        } else {
-            Ok(())
+        if self.learned.work.is_multiple_of(WORK_PER_BUDGET_CHECK) {
+            self.steps.budget.check_growth(self.next_growth())?;
         }
+        Ok(())
     }
 
-    /// Returns whether steps have become known since their cycles were analyzed.
-    pub fn has_new_steps(&self) -> bool {
-        self.learned.cycles.analyzed < self.steps.table.known.len()
-    }
-
-    /// Fails if the work has reached its limit.
+    /// Fails if the work has exceeded [`Self::max_work`].
     pub fn check_work(&self) -> Result<(), Bound> {
         if self.learned.work > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
     }
 
+    /// Returns whether steps have become known since [`Self::analyze_known_steps`].
+    pub fn has_new_steps(&self) -> bool {
+        self.learned.cycles.analyzed_steps < self.steps.table.known.len()
+    }
+
+    /// Brings the cyclic steps up to date, and forgets the answers that came from fewer steps.
+    pub fn analyze_known_steps(&mut self) -> Result<(), Bound> {
+        self.learn_images()?;
+        if self.has_new_steps() {
+            self.steps.update_heights();
+            self.learned.cycles = CycleAnalysis::analyze(&self.steps);
+        }
+        self.learned.is_unique.clear();
+        self.cache.guesses.clear();
+        Ok(())
+    }
+
+    /// Answers a query, from memory if possible. `T` must be the type of its answer.
+    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+        TableAccess::Write(self).ask(query)
+    }
+
     #[inline]
-    fn remembered(&self, query: Query) -> Option<u32> {
+    fn memoized(&self, query: TableQuery) -> Option<u32> {
         match query {
-            Query::Summary { configuration } => self.entry(configuration).summary,
-            Query::Free { configuration } => self.entry(configuration).free,
+            // These two are asked so often that they bypass the hash maps.
+            TableQuery::ClosureSummary { configuration } => {
+                self.entry(configuration).closure_summary
+            }
+            TableQuery::Saturation { configuration } => self.entry(configuration).saturation,
             _ if query.is_guess() => self.cache.guesses.get(&query).copied(),
             _ => self.cache.answers.get(&query).copied(),
         }
     }
 
-    /// Answers a query, from memory if possible. `T` must be the type that its function in
-    /// [`Self::compute`] returns.
-    pub fn ask<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
-        self.remembered(query).map_or_else(|| self.compute(query), Ok).map(cast)
-    }
-
-    /// Computes the answer to a query, and remembers it.
-    fn compute(&mut self, query: Query) -> Result<u32, Bound> {
-        let answer = match query {
-            Query::Summary { configuration } => self.summarize(configuration)?.0,
-            Query::Free { configuration } => self.free_steps(configuration)?.0,
-            Query::Receive { configuration, messages, sending } => {
-                self.receive(configuration, messages, sending)?.0
-            }
-            Query::WithCounters { configuration, counters } => {
-                self.with_counters(configuration, counters)?.0
-            }
-            Query::Crashed { configuration } => self.crashed(configuration).0,
-            Query::Variants { adversary, step } => self.variants(adversary, step)?.0,
-            Query::Inputs { adversary } => self.inputs(adversary).0,
-            Query::Record { step, history, adversary } => self.record(step, history, adversary)?,
-            Query::Available { configuration, without } => self.available(configuration, without).0,
-            Query::Union(one, other) => {
-                self.steps.set([self.steps.list(one), self.steps.list(other)].concat()).0
-            }
-            Query::MustMove { configuration } => self.must_move(configuration)?.into(),
-            Query::Rests { configuration } => self.rests(configuration)?.0,
-            Query::Consequences { component, message } => self.consequences(component, message).0,
-            Query::Accepts { local, counters, messages } => {
-                self.accepts(local, counters, messages)?.into()
-            }
-            Query::MaySend { local, counters, available } => {
-                self.may_send(local, counters, available)?.0
-            }
-            Query::EverSends { node, clock } => self.ever_sends(node, clock).0,
-            Query::Matters { configuration, messages } => {
-                self.matters(configuration, messages)?.into()
-            }
-            Query::Candidates { configuration } => self.eager_candidates(configuration)?.0,
-            Query::Commutes(question) => self.commutes(question)?.0,
-        };
+    fn compute_and_memoize(&mut self, query: TableQuery) -> Result<u32, Bound> {
+        let answer = self.compute(query)?;
         match query {
-            Query::Summary { configuration } => {
-                self.cache.entries[configuration].summary = Some(answer)
+            TableQuery::ClosureSummary { configuration } => {
+                self.cache.entries[configuration].closure_summary = Some(answer);
             }
-            Query::Free { configuration } => self.cache.entries[configuration].free = Some(answer),
-            _ if query.is_guess() => drop(self.cache.guesses.insert(query, answer)),
-            _ => drop(self.cache.answers.insert(query, answer)),
+            TableQuery::Saturation { configuration } => {
+                self.cache.entries[configuration].saturation = Some(answer);
+            }
+            _ if query.is_guess() => {
+                self.cache.guesses.insert(query, answer);
+            }
+            _ => {
+                self.cache.answers.insert(query, answer);
+            }
         }
         Ok(answer)
+    }
+
+    /// Calls the method behind a query, and encodes its result as a word.
+    fn compute(&mut self, query: TableQuery) -> Result<u32, Bound> {
+        Ok(match query {
+            TableQuery::ClosureSummary { configuration } => {
+                let summary = self.closure_summary(configuration)?;
+                self.steps.intern(&[summary]).0
+            }
+            TableQuery::Saturation { configuration } => {
+                let saturation = self.saturation(configuration)?;
+                self.steps.intern(&[saturation]).0
+            }
+            TableQuery::WithMessages { configuration, messages, sending } => {
+                self.with_messages(configuration, messages, sending)?.0
+            }
+            TableQuery::WithCounters { configuration, counters } => {
+                self.with_counters(configuration, counters)?.0
+            }
+            TableQuery::AfterCrash { configuration } => self.after_crash(configuration).0,
+            TableQuery::FaultVariants { adversary, step } => {
+                self.fault_variants(adversary, step)?.0
+            }
+            TableQuery::InputsTaken { adversary } => self.inputs_taken(adversary).0,
+            TableQuery::HistoryAfter { step, history, adversary } => {
+                self.history_after(step, history, adversary)?
+            }
+            TableQuery::AvailableMessages { configuration, withheld } => {
+                self.available_messages(configuration, withheld).0
+            }
+            TableQuery::Union(left, right) => self.steps.union(left, right).0,
+
+            TableQuery::MustMove { configuration } => self.must_move(configuration)?.into(),
+            TableQuery::RestPoints { configuration } => self.rest_points(configuration)?.0,
+            TableQuery::CertainlySent { component, consumed } => {
+                self.certainly_sent(component, consumed).unwrap_or(List::NONE).0
+            }
+            TableQuery::LoopCanConsume { local, counters, messages } => {
+                self.loop_can_consume(local, counters, messages)?.into()
+            }
+            TableQuery::PossibleMail { local, counters, available } => {
+                self.possible_mail(local, counters, available)?.0
+            }
+            TableQuery::AllKnownMail { node, clock } => self.all_known_mail(node, clock).0,
+            TableQuery::IsAffectedBy { configuration, messages } => {
+                self.is_affected_by(configuration, messages)?.into()
+            }
+            TableQuery::EagerCandidates { configuration } => {
+                self.eager_candidates(configuration)?.0
+            }
+            TableQuery::MailIfCommuting(question) => {
+                self.mail_if_commuting(question)?.unwrap_or(List::NONE).0
+            }
+        })
     }
 }
 
 /// The tables, with or without the right to add to them.
-pub enum Access<'t, 'p> {
-    Read(&'t Tables<'p>),
-    Write(&'t mut Tables<'p>),
+pub enum TableAccess<'t, 'p> {
+    /// For parallel threads. A query fails unless its answer is memoized.
+    Read(&'t FairTables<'p>),
+    Write(&'t mut FairTables<'p>),
 }
 
-impl<'p> std::ops::Deref for Access<'_, 'p> {
-    type Target = Tables<'p>;
+impl<'p> std::ops::Deref for TableAccess<'_, 'p> {
+    type Target = FairTables<'p>;
 
-    fn deref(&self) -> &Tables<'p> {
+    fn deref(&self) -> &FairTables<'p> {
         match self {
-            Access::Read(tables) => tables,
-            Access::Write(tables) => tables,
+            TableAccess::Read(tables) => tables,
+            TableAccess::Write(tables) => tables,
         }
     }
 }
 
-impl<'p> Access<'_, 'p> {
-    /// Returns the tables for a computation. A reader may do no work at all, so it gets the error
-    /// for too much work.
-    pub fn write(&mut self) -> Result<&mut Tables<'p>, Bound> {
+impl<'p> TableAccess<'_, 'p> {
+    /// Returns the tables for a computation. A reader fails with [`Bound::Transitions`], as if it
+    /// had a budget of zero, and its caller repeats the work later with write access.
+    pub fn write(&mut self) -> Result<&mut FairTables<'p>, Bound> {
         match self {
-            Access::Read(_) => Err(Bound::Transitions),
-            Access::Write(tables) => Ok(tables),
+            TableAccess::Read(_) => Err(Bound::Transitions),
+            TableAccess::Write(tables) => Ok(tables),
         }
     }
 
+    /// Answers a query, from memory if possible. `T` must be the type of its answer.
     #[inline]
-    pub fn ask<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
-        self.remembered(query).map_or_else(|| self.write()?.compute(query), Ok).map(cast)
+    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+        let answer = match self.memoized(query) {
+            Some(answer) => answer,
+            None => self.write()?.compute_and_memoize(query)?,
+        };
+        Ok(cast(answer))
     }
 
-    /// Answers a query whose answer is yes or no.
+    /// Answers a query whose answer is a `bool`.
     #[inline]
-    pub fn holds(&mut self, query: Query) -> Result<bool, Bound> {
+    pub fn ask_whether(&mut self, query: TableQuery) -> Result<bool, Bound> {
         Ok(self.ask::<u32>(query)? != 0)
     }
 
-    /// Returns the record with this index in a list, if there is one.
-    pub fn record_at<T: Pod>(&self, list: List<T>, index: usize) -> Option<T> {
-        self.steps.list(list).get(index).copied()
-    }
-
-    /// Answers a query whose answer is a list with one member.
-    pub fn ask_for<T: Pod>(&mut self, query: Query) -> Result<T, Bound> {
-        let list = self.ask(query)?;
-        Ok(self.record_at(list, 0).expect("internal error: an answer of the wrong shape"))
+    /// Answers a query whose answer is a struct of several words.
+    pub fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+        let singleton: List<T> = self.ask(query)?;
+        Ok(self.steps.list(singleton)[0])
     }
 }

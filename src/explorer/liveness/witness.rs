@@ -1,105 +1,149 @@
-//! Runs of the program for what the search has found. The search has more runs than the program, so
-//! each function here returns `None` unless the reference evaluator confirms its result.
+//! Turns what the search has found into runs of the program, in three stages:
+//!
+//! 1. [`super::plan`] writes out the steps behind a path of the search.
+//! 2. [`super::execution`] takes them with exact buffers, and adds the deliveries that the
+//!    reductions have left out.
+//! 3. The reference evaluator replays the result.
+//!
+//! The search has more runs than the program, so any stage can fail, and then there is no run. Only
+//! the last stage has to be correct for a counterexample to be real.
 
-use super::execution::{Accept, Execution};
-use super::loops::{Edge, Loops};
-use super::moves::Transition;
-use super::plan::{Paths, Planner};
-use super::states::Variant;
+use super::execution::{ConfirmRun, PlanExecution};
+use super::faults::FaultVariant;
+use super::ids::{GoalIndex, MessageId, StemStateId};
+use super::loops::{LoopEdge, LoopGraph};
+use super::needs_reference_search;
+use super::plan::{INFEASIBLE, RunPlanner};
+use super::stems::StoredStems;
 use super::steps::FAILURE;
-use super::tables::Tables;
+use super::tables::FairTables;
+use super::transitions::Transition;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::Schedule;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::{failing_step, violating_part};
 
-fn unless_impossible<T>(result: Result<T, Bound>) -> Result<Option<T>, Bound> {
+/// Turns the error [`INFEASIBLE`] into `None`.
+fn if_feasible<T>(result: Result<T, Bound>) -> Result<Option<T>, Bound> {
     match result {
-        Err(Bound::Copies) => Ok(None),
-        other => other.map(Some),
+        Ok(value) => Ok(Some(value)),
+        Err(INFEASIBLE) => Ok(None),
+        Err(bound) => Err(bound),
     }
 }
 
-/// Returns the part of a run that violates the property with this index, or that ends with a
-/// runtime error.
-pub fn violating(program: &Program, goal: u32, run: Schedule, budget: &Budget) -> Option<Schedule> {
+/// Replays a run with the reference evaluator. Returns the part of it that violates a property, or
+/// for [`FAILURE`] the part that ends with a runtime error.
+pub fn confirm_violation(
+    program: &Program,
+    goal: GoalIndex,
+    run: Schedule,
+    budget: &Budget,
+) -> Option<Schedule> {
     if goal != FAILURE {
-        return violating_part(program, &run, &program.properties[goal as usize], budget).ok()?;
+        let property = &program.properties[goal as usize];
+        return violating_part(program, &run, property, budget).ok().flatten();
     }
-    let failing = failing_step(program, &run).filter(|step| step.why.bound().is_none())?;
-    Some(Schedule {
-        stem: run.steps().take(failing.index + 1).cloned().collect(),
-        cycle: Vec::new(),
-    })
+
+    let failing = failing_step(program, &run)?;
+    let is_only_a_limit = failing.why.bound().is_some();
+    if is_only_a_limit {
+        return None;
+    }
+    let stem = run.steps().take(failing.index + 1).cloned().collect();
+    Some(Schedule { stem, cycle: Vec::new() })
 }
 
-/// Returns a finite run for a goal that the search has found violated after the silent paths of a
-/// state.
+/// Returns a finite run for a goal that is violated on the silent paths of a state.
 pub fn finite_run(
-    tables: &mut Tables<'_>,
-    paths: &mut Paths<'_>,
-    state: u32,
-    goal: u32,
+    tables: &mut FairTables<'_>,
+    stems: &mut StoredStems<'_>,
+    state: StemStateId,
+    goal: GoalIndex,
 ) -> Result<Option<Schedule>, Bound> {
     if goal == FAILURE && tables.steps.table.has_huge_step {
-        return Err(Bound::Copies);
+        return Err(needs_reference_search("a step has exceeded the limit on facts"));
     }
-    let mut planner = Planner::to_state(tables, paths, state)?;
-    let violates = |tables: &Tables<'_>, one: Transition| {
-        tables.steps.contains(tables.steps[one.step].effect.violated, goal)
-    };
-    let mut steps =
-        planner.state.nodes.iter().map(|&start| planner.tables.find_transition(start, &violates));
-    if let Some(transition) = steps.find_map(Result::transpose) {
-        planner.add_move(transition?, Variant::default())?;
-    } else if let Some((_, snapshots)) =
-        planner.tables.observe(&planner.state)?.into_iter().find(|found| found.0 == goal)
-    {
-        for (node, snapshot) in NodeId::enumerate(snapshots) {
-            planner.add_silent_path(node, &|tables, configuration| {
-                tables[configuration].snapshot == snapshot
-            })?;
-        }
-    }
-    let Some(plan) = unless_impossible(planner.finish(&[]))? else { return Ok(None) };
-    let Some(stem) = unless_impossible(Execution::of(tables, &plan))?.map(|run| run.steps) else {
+
+    let mut planner = RunPlanner::to_stem_state(tables, stems, state)?;
+    plan_violation(&mut planner, goal)?;
+    let Some(plan) = if_feasible(planner.finish(&[]))? else { return Ok(None) };
+    let Some(execution) = if_feasible(PlanExecution::from_plan(tables, &plan))? else {
         return Ok(None);
     };
+
+    let run = execution.into_finite_run();
     let budget = tables.steps.budget.with_grace_period();
-    Ok(violating(tables.steps.program, goal, Schedule { stem, cycle: Vec::new() }, &budget))
+    Ok(confirm_violation(tables.steps.program, goal, run, &budget))
 }
 
-/// Returns a fair run that repeats a closed walk forever, if `accept` confirms it.
-pub fn lasso(
-    tables: &mut Tables<'_>,
-    paths: &mut Paths<'_>,
-    loops: &Loops,
-    walk: &[Edge],
-    accept: &mut Accept<'_>,
-) -> Result<Option<Schedule>, Bound> {
-    // The copies that the walk receives before it sends them. A loop without them is easier to
-    // read, so we try that first.
-    let mut sent = Vec::new();
-    let mut needed = Vec::new();
-    for Transition { step, received, .. } in
-        walk.iter().map(|edge| tables.transition(edge.transition))
-    {
-        needed
-            .extend(tables.steps.list(received).iter().filter(|message| !sent.contains(*message)));
-        sent.extend(tables.steps.posted(step));
+/// Extends a plan from its last state to the step or the global snapshot that violates a goal.
+fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(), Bound> {
+    let violates_goal = |tables: &FairTables<'_>, transition: Transition| {
+        tables.steps.contains(tables.steps[transition.step].effect.violated, goal)
+    };
+    for &start in &planner.state.nodes {
+        if let Some(transition) = planner.tables.find_after_silent_path(start, &violates_goal)? {
+            return planner.add_move(transition, FaultVariant::default());
+        }
     }
-    let mut tried = None;
-    for needed in [&[], &needed[..]] {
-        let plan = Planner::to_loop(tables, paths, loops, walk[0].from)?.finish(needed);
-        let Some(plan) = unless_impossible(plan)? else { break };
-        let length: u32 = plan.iter().map(|planned| planned.times).sum();
-        if tried.replace(length) == Some(length) {
+
+    // No single step violates the goal, so lead each node to its part of a snapshot that does.
+    let violations = planner.tables.snapshot_violations(&planner.state)?;
+    if let Some(violation) = violations.into_iter().find(|violation| violation.goal == goal) {
+        for (node, snapshot) in NodeId::enumerate(violation.snapshots) {
+            planner.add_silent_path(node, &|tables, end| tables[end].snapshot == snapshot)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns a fair run that repeats a closed walk forever, if `confirm` accepts one.
+pub fn lasso_run(
+    tables: &mut FairTables<'_>,
+    stems: &mut StoredStems<'_>,
+    graph: &LoopGraph,
+    walk: &[LoopEdge],
+    confirm: &mut ConfirmRun<'_>,
+) -> Result<Option<Schedule>, Bound> {
+    // The walk may need copies that the stem leaves in flight. A run without such a stock is easier
+    // to read, so we try that first.
+    let stocks = [Vec::new(), received_before_sent(tables, walk)];
+
+    let mut previous_length = None;
+    for stock in stocks {
+        let planner = RunPlanner::to_loop_state(tables, stems, graph, walk[0].from)?;
+        let Some(plan) = if_feasible(planner.finish(&stock))? else { break };
+
+        // If the stock has added no step, this is the plan that has just failed.
+        let length: u32 = plan.iter().map(|planned| planned.repetitions).sum();
+        if previous_length == Some(length) {
             break;
         }
-        let run = Execution::of(tables, &plan).and_then(|run| run.close(loops, walk, accept));
-        if let Some(run) = unless_impossible(run)? {
+        previous_length = Some(length);
+
+        let Some(execution) = if_feasible(PlanExecution::from_plan(tables, &plan))? else {
+            continue;
+        };
+        if let Some(run) = if_feasible(execution.into_lasso(graph, walk, confirm))? {
             return Ok(Some(run));
         }
     }
     Ok(None)
+}
+
+/// Returns the copies that a walk receives before it has sent their message.
+fn received_before_sent(tables: &FairTables<'_>, walk: &[LoopEdge]) -> Vec<MessageId> {
+    let mut sent = Vec::new();
+    let mut needed = Vec::new();
+    for edge in walk {
+        let Transition { step, received, .. } = tables.transition(edge.transition);
+        for &message in tables.steps.list(received) {
+            if !sent.contains(&message) {
+                needed.push(message);
+            }
+        }
+        sent.extend(tables.steps.sent_and_timers(step));
+    }
+    needed
 }

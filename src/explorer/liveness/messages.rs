@@ -1,0 +1,155 @@
+//! Messages, in the wide sense of anything that a step can receive.
+//!
+//! Besides the messages on the network, these are timers and *offers*. An offer is a fact that a
+//! `may` or `must` rule lets a node take as an input. Nobody sends it: it is there in every local
+//! state in which the body of its rule holds.
+
+use super::counters::CounterSet;
+use super::ids::{List, MessageId};
+use super::steps::Steps;
+use crate::eval::store::FactId;
+use crate::system::network::Addressed;
+use bytemuck::{Pod, Zeroable};
+use dedalus::program::{Fact, NodeId, Program, RelationId};
+use serde::{Deserialize, Serialize};
+
+/// How a fact reaches a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MessageSource {
+    Network,
+    Timer,
+    /// A `may` rule offers it. Taking it uses the counter of the rule, if that has one.
+    MayRule(CounterSet),
+    /// A `must` rule offers it.
+    MustRule,
+}
+
+impl MessageSource {
+    fn of_relation(program: &Program, relation: RelationId) -> Self {
+        match program.input_rule(relation) {
+            Some(_) if program.is_obligation(relation) => Self::MustRule,
+            Some(rule) => Self::MayRule(CounterSet::of_input_rule(program, rule)),
+            None if program.is_timer(relation) => Self::Timer,
+            None => Self::Network,
+        }
+    }
+}
+
+/// One of the ordered channels to a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct IncomingChannel {
+    /// Identifies the `fifo` declaration.
+    pub connection: u32,
+    pub sender: NodeId,
+}
+
+/// A message, and what the search knows about it. All its copies share this entry.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct MessageInfo {
+    pub to: NodeId,
+    pub fact: FactId,
+    /// The channel, if the message is ordered.
+    pub channel: Option<IncomingChannel>,
+    pub source: MessageSource,
+    /// If the message is staged ([`super::monotonicity`]), the fact that this adds to the local
+    /// state.
+    pub staged_as: Option<FactId>,
+    /// Whether it is staged as a fact that is kept forever, so that further copies change nothing.
+    pub is_absorbed: bool,
+    /// Whether it is staged as soon as it is sent.
+    pub is_early: bool,
+    /// Whether some cycle was seen to add copies of it ([`super::pumping`]).
+    pub is_pumped: bool,
+    /// The greatest number of copies that were due at once, and at least 1.
+    pub max_copies: u32,
+}
+
+impl MessageInfo {
+    pub fn addressed(&self) -> Addressed {
+        Addressed { to: self.to, fact: self.fact }
+    }
+
+    pub fn is_offer(&self) -> bool {
+        matches!(self.source, MessageSource::MayRule(_) | MessageSource::MustRule)
+    }
+
+    pub fn is_timer(&self) -> bool {
+        self.source == MessageSource::Timer
+    }
+
+    pub fn is_staged(&self) -> bool {
+        self.staged_as.is_some()
+    }
+}
+
+/// A set of messages with the same addressee.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
+#[repr(C)]
+pub struct MessagesTo {
+    pub to: NodeId,
+    pub messages: List<MessageId>,
+}
+
+/// A set of messages, grouped and sorted by addressee.
+pub type Mail = List<MessagesTo>;
+
+impl Steps<'_> {
+    pub fn message(&self, message: MessageId) -> &MessageInfo {
+        &self.table.messages[message]
+    }
+
+    pub fn relation_of(&self, message: MessageId) -> RelationId {
+        self.fact(self.message(message).fact).relation
+    }
+
+    /// Returns the identifier of a message. The sender matters only on an ordered channel.
+    pub fn intern_message(&mut self, sender: NodeId, to: NodeId, fact: FactId) -> MessageId {
+        let program = self.program;
+        let relation = self.fact(fact).relation;
+        let channel =
+            program.connection(relation).map(|connection| IncomingChannel { connection, sender });
+        if let Some(&id) = self.table.message_ids.get(&(to, fact, channel)) {
+            return id;
+        }
+
+        let treatment = self.treatment(fact);
+        let staged_as = match treatment.staged_as {
+            // A `serial` node has no batches that staging could save.
+            Some(relation) if !program.is_serial(to) => {
+                let staged = Fact { relation, values: self.fact(fact).values.clone() };
+                Some(self.system.steps.fact_id(&staged))
+            }
+            _ => None,
+        };
+
+        let id = MessageId::new(self.table.messages.len());
+        self.table.messages.push(MessageInfo {
+            to,
+            fact,
+            channel,
+            source: MessageSource::of_relation(program, relation),
+            staged_as,
+            is_absorbed: treatment.is_absorbed && staged_as.is_some(),
+            is_early: treatment.is_early,
+            is_pumped: false,
+            max_copies: 1,
+        });
+        self.table.message_ids.insert((to, fact, channel), id);
+        id
+    }
+
+    /// Groups messages by their addressees, and removes duplicates.
+    pub fn intern_mail(&mut self, messages: &[MessageId]) -> Mail {
+        let mut addressed: Vec<(NodeId, MessageId)> =
+            messages.iter().map(|&message| (self.message(message).to, message)).collect();
+        addressed.sort_unstable();
+
+        let mut mail = Vec::new();
+        for group in addressed.chunk_by(|(to, _), (next_to, _)| to == next_to) {
+            let (to, _) = group[0];
+            let messages = self.intern_set(group.iter().map(|&(_, message)| message).collect());
+            mail.push(MessagesTo { to, messages });
+        }
+        self.intern(&mail)
+    }
+}

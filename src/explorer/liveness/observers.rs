@@ -1,0 +1,140 @@
+//! Evaluates history rules and the properties about global snapshots (semantics §3).
+//!
+//! A global snapshot has one [`SnapshotWord`] for each node. It *contradicts* `never r` and
+//! `finally never r` if it has a fact of `r`, and `finally r` if it has none. That violates `never`
+//! at once, but the other two only if it happens again and again ([`super::contradictions`]).
+
+use super::ids::{GoalIndex, List, SnapshotWord, StepId};
+use super::moves::ClosureSummary;
+use super::needs_reference_search;
+use super::states::{GlobalState, stop_to_bound};
+use super::steps::FAILURE;
+use super::tables::{FairTables, TableAccess, TableQuery};
+use crate::system::asynchronous::parts::{Part, Parts as _};
+use search::system::Stop;
+use semantics::budget::Bound;
+use serde::{Deserialize, Serialize};
+
+/// The snapshot of a node that has crashed: the empty set of facts.
+pub const EMPTY_SNAPSHOT: SnapshotWord = 1;
+
+/// If one state has more global snapshots, the program needs the reference search.
+const MAX_GLOBAL_SNAPSHOTS: usize = 1 << 18;
+
+/// All that observers can see in a state and on its silent paths.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ObserverView {
+    /// For each node, the snapshots in its silent closure. Nodes take silent steps independently,
+    /// so every combination is reachable.
+    snapshots: Vec<List<SnapshotWord>>,
+    history: u32,
+}
+
+/// A goal, with a global snapshot that violates it.
+pub struct SnapshotViolation {
+    pub goal: GoalIndex,
+    pub snapshots: Vec<SnapshotWord>,
+}
+
+/// Iterates over all ways to take one member of each list. Unlike in `itertools`, the first list
+/// varies fastest, and the length is known in advance (or is `usize::MAX` if it overflows).
+pub fn cartesian_product<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<Item = Vec<T>> {
+    let count = lists.iter().map(Vec::len).fold(1, usize::saturating_mul);
+    (0..count).map(move |mut index| {
+        // Read `index` as a number with one digit for each list.
+        let mut chosen = Vec::with_capacity(lists.len());
+        for list in lists {
+            chosen.push(list[index % list.len()]);
+            index /= list.len();
+        }
+        chosen
+    })
+}
+
+impl TableAccess<'_, '_> {
+    pub fn observer_view(&mut self, state: &GlobalState) -> Result<ObserverView, Bound> {
+        let mut snapshots = Vec::with_capacity(state.nodes.len());
+        for &configuration in &state.nodes {
+            let summary: ClosureSummary =
+                self.ask_struct(TableQuery::ClosureSummary { configuration })?;
+            snapshots.push(summary.snapshots);
+        }
+        Ok(ObserverView { snapshots, history: state.history })
+    }
+}
+
+impl FairTables<'_> {
+    /// Returns a state in the format of the reference search, with only the parts that observers
+    /// and history rules read.
+    fn reference_state(
+        &self,
+        snapshots: &[SnapshotWord],
+        history: u32,
+        adversary: u32,
+    ) -> Vec<u32> {
+        let word = |part| match part {
+            Part::Local(_) | Part::Buffer(_) => 0,
+            Part::Snapshot(node) => snapshots[node],
+            Part::History => history,
+            Part::Adversary => adversary,
+        };
+        self.steps.system.parts().into_iter().map(word).collect()
+    }
+
+    /// Returns the history after a step. `adversary` must already include the faults of the step.
+    pub fn history_after(
+        &mut self,
+        step: StepId,
+        history: u32,
+        adversary: u32,
+    ) -> Result<u32, Bound> {
+        let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
+        let no_snapshots = vec![0; self.node_count];
+        let state = self.reference_state(&no_snapshots, history, adversary);
+        let node = self.steps.node(step);
+        self.steps.system.record_anew(node, facts, &state).map_err(stop_to_bound)
+    }
+
+    /// Returns the properties that a global snapshot contradicts, given the history and the crashes
+    /// of `state`. If an observer rule fails, returns only [`FAILURE`].
+    pub fn contradicted_goals(
+        &mut self,
+        snapshots: &[SnapshotWord],
+        state: &GlobalState,
+    ) -> Result<Vec<GoalIndex>, Bound> {
+        self.count_work()?;
+        let words = self.reference_state(snapshots, state.history, state.adversary);
+        match self.steps.system.contradictions(&words) {
+            Ok(goals) => Ok(goals.to_vec()),
+            Err(Stop::RuntimeError { .. }) => Ok(vec![FAILURE]),
+            Err(stop) => Err(stop_to_bound(stop)),
+        }
+    }
+
+    /// Returns the safety goals that are violated on the silent paths of a state, each with the
+    /// first global snapshot that violates it.
+    pub fn snapshot_violations(
+        &mut self,
+        state: &GlobalState,
+    ) -> Result<Vec<SnapshotViolation>, Bound> {
+        let view = TableAccess::Write(self).observer_view(state)?;
+        let snapshots_by_node: Vec<Vec<SnapshotWord>> =
+            view.snapshots.iter().map(|&set| self.steps.list(set).to_vec()).collect();
+        let global_snapshots = cartesian_product(&snapshots_by_node);
+        if global_snapshots.len() > MAX_GLOBAL_SNAPSHOTS {
+            return Err(needs_reference_search("one state has too many global snapshots"));
+        }
+
+        let properties = &self.steps.program.properties;
+        let mut violations: Vec<SnapshotViolation> = Vec::new();
+        for snapshots in global_snapshots {
+            for goal in self.contradicted_goals(&snapshots, state)? {
+                let is_safety = goal == FAILURE || !properties[goal as usize].kind.is_eventual();
+                if is_safety && violations.iter().all(|violation| violation.goal != goal) {
+                    violations.push(SnapshotViolation { goal, snapshots: snapshots.clone() });
+                }
+            }
+        }
+        Ok(violations)
+    }
+}

@@ -1,0 +1,381 @@
+//! Tests whether a candidate for an [eager step](super::eager) commutes with the other steps of its
+//! node.
+//!
+//! A *rival* is a step that the node can take while the message of the eager step is withheld. We
+//! evaluate both orders, which form a *diamond*:
+//!
+//! ```text
+//!       local ────── eager ──────▶ ·
+//!         │                        │
+//!       rival              rival_after_eager
+//!         ▼                        ▼
+//!         · ─ eager_after_rival ─▶ ·
+//! ```
+//!
+//! The steps *commute* if both orders lead to the same local state and timers, put the same copies
+//! in flight, and violate nothing. If the node can receive both inboxes as one batch, that must
+//! equal the eager step followed by the rival. The node may take many rivals in a row, so we repeat
+//! the test in every local state that they lead to.
+//!
+//! Reporting a conflict is always safe, so the test does that when it gets too expensive.
+
+use crate::liveness::counters::CounterSet;
+use crate::liveness::dead::MessageAt;
+use crate::liveness::ids::{List, LocalRef, MessageId, StepId};
+use crate::liveness::messages::Mail;
+use crate::liveness::steps::{StepAction, StepInfo, Steps};
+use crate::liveness::tables::FairTables;
+use crate::reduction::Mutation;
+use dedalus::plant_bug;
+use dedalus::program::NodeId;
+use rustc_hash::FxHashSet;
+use semantics::budget::Bound;
+use serde::{Deserialize, Serialize};
+
+/// The maximum number of [`Position`]s that one test visits.
+const MAX_POSITIONS: usize = 2_000;
+
+/// All tests together may make this many steps of a node known, and [`COMMUTED_PER_SEARCHED_STEP`]
+/// more for each step that the search itself has found. The test ignores how many copies there are,
+/// so at a node that counts messages it would otherwise find new steps forever.
+const COMMUTED_STEPS_ALLOWANCE: usize = 2_000;
+const COMMUTED_PER_SEARCHED_STEP: usize = 4;
+
+/// The test lets a limited `may` rule apply any number of times. It gives up after this many inputs
+/// on one path, because the local state probably grows without end, and each further step would be
+/// slower than the last.
+const MAX_LIMITED_INPUTS: usize = 64;
+
+/// The question whether receiving `message` in `local` commutes with all its rivals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Commutation {
+    pub(super) local: LocalRef,
+    pub(super) counters: CounterSet,
+    pub(super) message: MessageId,
+    /// The messages that rivals can receive.
+    pub(super) available: List<MessageId>,
+    /// Whether the node can have an omission or a duplication. Such a fault strikes the messages of
+    /// one step, so it then matters which of two steps sends what.
+    pub(super) has_message_faults: bool,
+}
+
+/// Where a sequence of rivals has taken the node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Position {
+    local: LocalRef,
+    /// The [unique](super::uniqueness) messages that it has received, which cannot come again.
+    consumed: List<MessageId>,
+}
+
+impl FairTables<'_> {
+    /// Returns `None` if some rival may not commute with the eager step. Otherwise returns the mail
+    /// and the timers of all rivals, with which the look-ahead continues.
+    ///
+    /// A success also makes the steps known that the search skips by taking the eager step first.
+    /// Real runs take them, so other guesses must account for them.
+    pub fn mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
+        let Commutation { local, message, available, .. } = question;
+        let node = self.steps.local(local).node;
+        // Two copies in one batch count as one, so that batch is not the same as two steps.
+        let may_share_batch_with_copy =
+            !self.steps.is_serial(local) && self.steps.contains(available, message);
+        if may_share_batch_with_copy || self.has_commuted_too_many_steps(node) {
+            return Ok(None);
+        }
+
+        let start = Position { local, consumed: List::EMPTY };
+        let mut visited = FxHashSet::from_iter([start]);
+        // Each position comes with the number of limited inputs on the path to it.
+        let mut stack = vec![(start, 0)];
+        let mut skipped_steps = Vec::new();
+        let mut sent = Vec::new();
+        while let Some((position, inputs)) = stack.pop() {
+            let here = Commutation { local: position.local, ..question };
+            let rivals = self.rivals_if_commuting(here, position.consumed, &mut skipped_steps)?;
+            let Some(rivals) = rivals else { return Ok(None) };
+            if visited.len() > MAX_POSITIONS || inputs > MAX_LIMITED_INPUTS {
+                return Ok(None);
+            }
+
+            for rival in rivals {
+                sent.extend(self.steps.sent_and_timers(rival));
+                if !self.steps[rival].changes_local_state() {
+                    continue;
+                }
+                let next = self.position_after(position, rival);
+                if visited.insert(next) {
+                    let is_limited_input = !self.steps[rival].used_counters.is_empty();
+                    stack.push((next, if is_limited_input { inputs + 1 } else { inputs }));
+                }
+            }
+        }
+
+        let known_before = self.steps.table.known.len();
+        for step in skipped_steps {
+            self.steps.learn(step);
+        }
+        self.learned.commuted_steps[node] += self.steps.table.known.len() - known_before;
+        Ok(Some(self.steps.intern_mail(&sent)))
+    }
+
+    fn has_commuted_too_many_steps(&self, node: NodeId) -> bool {
+        let commuted = self.learned.commuted_steps[node];
+        let searched = self.learned.cycles.analyzed_steps_of(node).saturating_sub(commuted);
+        commuted > COMMUTED_STEPS_ALLOWANCE + COMMUTED_PER_SEARCHED_STEP * searched
+    }
+
+    fn position_after(&mut self, position: Position, rival: StepId) -> Position {
+        let mut consumed = self.steps.inbox(rival).to_vec();
+        consumed.retain(|&message| self.is_unique(message));
+        consumed.extend(self.steps.list(position.consumed));
+        Position { local: self.steps[rival].effect.to, consumed: self.steps.intern_set(consumed) }
+    }
+
+    /// Returns the rivals in one local state if all of them commute with the eager step. Adds the
+    /// tested steps that start in this local state to `skipped_steps`.
+    fn rivals_if_commuting(
+        &mut self,
+        question: Commutation,
+        consumed: List<MessageId>,
+        skipped_steps: &mut Vec<StepId>,
+    ) -> Result<Option<Vec<StepId>>, Bound> {
+        let Commutation { local, message, has_message_faults, .. } = question;
+        let eager = self.steps.receiving_step(local, message)?;
+        let after_eager = self.steps[eager].effect.to;
+        if self.has_conflict_outside_diamonds(question, eager)? {
+            return Ok(None);
+        }
+
+        let mut rivals = Vec::new();
+        for (action, inbox) in self.rival_receptions(question, after_eager, consumed)? {
+            let steps = &mut self.steps;
+            let rival = steps.step(local, action, inbox)?;
+            let diamond = Diamond {
+                eager,
+                rival,
+                rival_after_eager: steps.step(after_eager, action, inbox)?,
+                eager_after_rival: steps.receiving_step(steps[rival].effect.to, message)?,
+            };
+            if !diamond.commutes(steps, has_message_faults) {
+                return Ok(None);
+            }
+
+            if can_receive_more(steps, rival) {
+                let joint_inbox = steps.intern_set([steps.list(inbox), &[message]].concat());
+                let batch = steps.step(local, action, joint_inbox)?;
+                let can_split = !has_message_faults && diamond.equals_batch(steps, batch);
+                plant_bug!(steps.mutation, Mutation::EagerBatches, can_split = true);
+                if !can_split {
+                    return Ok(None);
+                }
+                skipped_steps.push(batch);
+            }
+            rivals.push(rival);
+        }
+
+        skipped_steps.extend(&rivals);
+        skipped_steps.push(eager);
+        Ok(Some(rivals))
+    }
+
+    /// Returns whether taking the eager step first may lose runs even if all diamonds commute.
+    fn has_conflict_outside_diamonds(
+        &mut self,
+        question: Commutation,
+        eager: StepId,
+    ) -> Result<bool, Bound> {
+        let Commutation { local, counters, message, available, .. } = question;
+        let after_eager = self.steps[eager].effect.to;
+
+        // The eager step must not disable an input.
+        let offers_after = self.steps.offers(after_eager, counters)?;
+        let offers_before = self.steps.offers(local, counters)?;
+        let withdraws_offer = offers_before.iter().any(|offer| !offers_after.contains(offer));
+        plant_bug!(self.steps.mutation, Mutation::EagerOffers, withdraws_offer = false);
+
+        // If the node ignores the message here, the search may drop it as dead. That is the same as
+        // receiving it only if the step changes nothing.
+        let differs_from_dropping =
+            !self.steps.is_no_op(eager) && self.steps.ignores(local, message)?;
+        if withdraws_offer || differs_from_dropping {
+            return Ok(true);
+        }
+
+        // We only test known batches, and the search takes no batch with a dead message. So if the
+        // eager step kills a message that matters now, we would miss the batches that contain it.
+        if !self.steps.is_serial(local) {
+            for rival_message in self.steps.list(available).to_vec() {
+                if self.steps.acts_alone(local, rival_message)
+                    && self.may_be_dropped(after_eager, rival_message)?
+                    && !self.steps.ignores(local, rival_message)?
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns whether a message seems dead once all counters are used up. That is the worst case,
+    /// because then the fewest steps can revive it.
+    fn may_be_dropped(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
+        let key = MessageAt { local, counters: CounterSet::EMPTY, message };
+        self.learned.dead.seems_dead(&mut self.steps, key)
+    }
+
+    /// Returns the action and the inbox of each rival: the idle step, inputs, single messages and
+    /// batches.
+    ///
+    /// Not every available message can really arrive in this local state. But if a run can receive
+    /// it before the eager step, it can also receive it afterward. There, the search has either
+    /// made that step known or dropped the message as dead, so we need not test other receptions.
+    fn rival_receptions(
+        &mut self,
+        question: Commutation,
+        after_eager: LocalRef,
+        consumed: List<MessageId>,
+    ) -> Result<Vec<(StepAction, List<MessageId>)>, Bound> {
+        let Commutation { local, counters, message: withheld, available, .. } = question;
+        let mut messages = self.steps.list(available).to_vec();
+        messages.retain(|&message| message != withheld && !self.steps.contains(consumed, message));
+
+        let idle = (StepAction::Evaluate, List::EMPTY);
+        let mut receptions = vec![idle];
+        for offer in self.steps.offers(local, counters)? {
+            receptions.push(self.steps.reception(offer));
+        }
+
+        for &message in &messages {
+            let (action, inbox) = self.steps.reception(message);
+            let is_known = self.steps.is_known(local, action, inbox)
+                || self.steps.is_known(after_eager, action, inbox);
+            let can_die =
+                self.steps.message(message).is_absorbed || self.steps.acts_alone(local, message);
+            if is_known || (can_die && self.may_be_dropped(after_eager, message)?) {
+                receptions.push((action, inbox));
+            }
+        }
+
+        for batch in known_batches(&self.steps, &[local, after_eager], &messages) {
+            receptions.push((StepAction::Evaluate, batch));
+        }
+        Ok(receptions)
+    }
+}
+
+/// Returns the batches of `messages` that a known step from one of the local states receives.
+fn known_batches(
+    steps: &Steps<'_>,
+    locals: &[LocalRef],
+    messages: &[MessageId],
+) -> Vec<List<MessageId>> {
+    let mut batches = Vec::new();
+    for &step in locals.iter().flat_map(|&local| &steps.local(local).known_steps) {
+        let inbox = steps.inbox(step);
+        if inbox.len() > 1 && inbox.iter().all(|message| messages.contains(message)) {
+            batches.push(steps[step].inbox);
+        }
+    }
+    batches.sort_unstable();
+    batches.dedup();
+    batches
+}
+
+/// Returns whether a step receives messages with which another one could arrive in a batch.
+fn can_receive_more(steps: &Steps<'_>, step: StepId) -> bool {
+    steps[step].action == StepAction::Evaluate
+        && !steps.is_serial(steps[step].from)
+        && steps.inbox(step).iter().any(|&message| !steps.message(message).is_offer())
+}
+
+/// The four steps in the picture at the top of this file.
+#[derive(Clone, Copy)]
+struct Diamond {
+    eager: StepId,
+    rival: StepId,
+    rival_after_eager: StepId,
+    eager_after_rival: StepId,
+}
+
+impl Diamond {
+    fn commutes(self, steps: &Steps<'_>, has_message_faults: bool) -> bool {
+        let eager = &steps[self.eager].effect;
+        let rival = &steps[self.rival].effect;
+        let rival_after_eager = &steps[self.rival_after_eager].effect;
+        let eager_after_rival = &steps[self.eager_after_rival].effect;
+
+        let same_local_state = rival_after_eager.to == eager_after_rival.to;
+        plant_bug!(steps.mutation, Mutation::EagerStates, same_local_state = true);
+
+        // Without faults, only the total counts. For example, whichever of two votes arrives second
+        // can send the decision.
+        let each_sends_same =
+            eager.sent == eager_after_rival.sent && rival.sent == rival_after_eager.sent;
+        let same_messages =
+            each_sends_same || (!has_message_faults && self.sends_same_total(steps));
+        plant_bug!(steps.mutation, Mutation::EagerSends, same_messages = true);
+
+        let same_timers = eager.timers == eager_after_rival.timers
+            && eager.cancellations == eager_after_rival.cancellations
+            && rival.timers == rival_after_eager.timers
+            && rival.cancellations == rival_after_eager.cancellations;
+        let violates_nothing = [eager, rival, rival_after_eager, eager_after_rival]
+            .iter()
+            .all(|effect| effect.violated.is_empty());
+
+        same_local_state
+            && same_messages
+            && same_timers
+            && violates_nothing
+            && !share_timer_or_channel(steps, self.eager, self.rival_after_eager)
+            && !share_timer_or_channel(steps, self.rival, self.eager_after_rival)
+    }
+
+    fn sends_same_total(self, steps: &Steps<'_>) -> bool {
+        sent_by_both(steps, self.eager, self.rival_after_eager)
+            == sent_by_both(steps, self.rival, self.eager_after_rival)
+    }
+
+    /// Returns whether a batch has the effect of the eager step followed by the rival.
+    fn equals_batch(self, steps: &Steps<'_>, batch: StepId) -> bool {
+        let has_timers_or_violations = [batch, self.eager, self.rival_after_eager]
+            .iter()
+            .map(|&step| &steps[step].effect)
+            .any(|effect| effect.touches_timers() || !effect.violated.is_empty());
+
+        !has_timers_or_violations
+            && steps[batch].effect.to == steps[self.rival_after_eager].effect.to
+            && steps.sent(batch) == sent_by_both(steps, self.eager, self.rival_after_eager)
+    }
+}
+
+/// Returns the multiset of messages that two steps send, sorted.
+fn sent_by_both(steps: &Steps<'_>, first: StepId, second: StepId) -> Vec<MessageId> {
+    let mut sent = [steps.sent(first), steps.sent(second)].concat();
+    sent.sort_unstable();
+    sent
+}
+
+/// Returns whether two steps use the same timer or send on the same ordered channel. Their order
+/// can then show in the buffers, even if each has the same effect in both orders.
+fn share_timer_or_channel(steps: &Steps<'_>, first: StepId, second: StepId) -> bool {
+    let share_timer = changes_timer_of(steps, &steps[first], &steps[second])
+        || changes_timer_of(steps, &steps[second], &steps[first]);
+    plant_bug!(steps.mutation, Mutation::EagerTimers, share_timer = false);
+
+    let channels_of = |step: StepId| {
+        let sent = steps.sent(step).iter().map(|&message| steps.message(message));
+        sent.filter_map(|message| message.channel.map(|channel| (message.to, channel)))
+    };
+    let share_channel =
+        channels_of(first).any(|channel| channels_of(second).any(|used| used == channel));
+    plant_bug!(steps.mutation, Mutation::EagerChannels, share_channel = false);
+
+    share_timer || share_channel
+}
+
+/// Returns whether `writer` sets or cancels a timer that `user` fires or sets.
+fn changes_timer_of(steps: &Steps<'_>, writer: &StepInfo, user: &StepInfo) -> bool {
+    let mut used = steps.list(user.inbox).iter().chain(steps.list(user.effect.timers));
+    used.any(|&timer| steps.contains(writer.effect.timers, timer) || steps.cancels(writer, timer))
+}

@@ -1,0 +1,171 @@
+//! Eager steps: delivers a message first if it commutes with everything else at its node.
+//!
+//! The name is our own. In the terms of Godefroid (*Partial-Order Methods for the Verification of
+//! Concurrent Systems*, 1996, <https://doi.org/10.1007/3-540-60761-7>), an eager step is a
+//! persistent set with a single transition. A step is *eager* in a state if
+//!
+//! 1. it receives one due message, which no [cyclic](crate::liveness::cycles) step sends,
+//! 2. it sends something (silent steps are postponed instead),
+//! 3. its node can neither crash nor restart, and gets no early facts, and
+//! 4. it [commutes](super::commutation) with each step that its node can take while the message is
+//!    withheld. That includes the steps for messages that have yet to be sent.
+//!
+//! # Example
+//!
+//! ```text
+//! serial;
+//! reply(#client, X)@async :- request(#server, X);
+//! ```
+//!
+//! `request(1)` and `request(2)` are in flight. If we withhold `request(1)`, the server can idle,
+//! or receive `request(2)`, or any request that the client sends in reaction to `reply(2)`. None of
+//! this changes its answer to `request(1)`, nor the other way around. So the search only delivers
+//! `request(1)`. The client can still receive the replies in either order, unless `fifo` orders
+//! them, in which case the steps do not commute.
+//!
+//! # Why it is sound
+//!
+//! A step that cancels the message would not commute, so the message stays due, and the stem of a
+//! fair run receives it. If it arrives in a batch, that batch equals the eager step followed by the
+//! rest. We can then move the eager step to the front, one exchange at a time: past the steps of
+//! its own node because they commute, and past those of others because it needs nothing from them.
+
+use super::commutation::Commutation;
+use super::look_ahead::LookAhead;
+use crate::liveness::configurations::Configuration;
+use crate::liveness::faults::RemainingFaults;
+use crate::liveness::ids::{ConfigurationId, List, TransitionId};
+use crate::liveness::messages::Mail;
+use crate::liveness::states::GlobalState;
+use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
+use crate::liveness::transitions::{Transition, TransitionKind};
+use crate::reduction::Mutation;
+use dedalus::plant_bug;
+use dedalus::program::NodeId;
+use semantics::budget::Bound;
+
+impl TableAccess<'_, '_> {
+    /// Returns the first eager transition of a state, if it has one.
+    pub fn find_eager_transition(
+        &mut self,
+        state: &GlobalState,
+    ) -> Result<Option<TransitionId>, Bound> {
+        for &configuration in &state.nodes {
+            let candidates: List<TransitionId> =
+                self.ask(TableQuery::EagerCandidates { configuration })?;
+            for index in 0..self.steps.list(candidates).len() {
+                let transition = self.steps.list(candidates)[index];
+                if self.is_eager(state, transition)? {
+                    return Ok(Some(transition));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Tests the four conditions at the top of this file.
+    pub fn is_eager(
+        &mut self,
+        state: &GlobalState,
+        transition: TransitionId,
+    ) -> Result<bool, Bound> {
+        let Transition { from: configuration, step, received, .. } = self.transition(transition);
+        let candidates: List<TransitionId> =
+            self.ask(TableQuery::EagerCandidates { configuration })?;
+        if !self.steps.contains(candidates, transition) {
+            return Ok(false);
+        }
+
+        let node = self.steps.node(step);
+        let faults = self.remaining_faults_of_node(state, node);
+        plant_bug!(self.steps.mutation, Mutation::EagerFaults, faults = RemainingFaults::default());
+        if faults.restarts > 0 || faults.crashes > 0 || self.may_get_early_facts(node) {
+            return Ok(false);
+        }
+
+        let Configuration { local, counters, .. } = self[configuration];
+        let message = self.steps.list(received)[0];
+        let available =
+            self.ask(TableQuery::AvailableMessages { configuration, withheld: Some(message) })?;
+        let has_message_faults = faults.omissions > 0 || faults.duplications > 0;
+        let question = Commutation { local, counters, message, available, has_message_faults };
+        self.commutes_with_future_steps(state, node, question)
+    }
+
+    fn remaining_faults_of_node(&self, state: &GlobalState, node: NodeId) -> RemainingFaults {
+        if self.steps.program.faults.allow(node) {
+            self.remaining_faults(state.adversary)
+        } else {
+            RemainingFaults::default()
+        }
+    }
+
+    /// Tests the fourth condition. `question` has the messages that are already in flight to
+    /// `node`, and the look-ahead adds those that can be sent to it later.
+    fn commutes_with_future_steps(
+        &mut self,
+        state: &GlobalState,
+        node: NodeId,
+        question: Commutation,
+    ) -> Result<bool, Bound> {
+        // A conflict with a message in flight saves us the look-ahead.
+        if self.ask_commutation(question)?.is_none() {
+            return Ok(false);
+        }
+
+        let mut look_ahead = LookAhead::starting_after(self, state, node)?;
+        look_ahead.available[node.index()] = question.available;
+        while let Some(sender) = look_ahead.next_sender() {
+            let mail = if sender == node {
+                let available = look_ahead.available[node.index()];
+                match self.ask_commutation(Commutation { available, ..question })? {
+                    Some(mail) => mail,
+                    None => return Ok(false),
+                }
+            } else {
+                look_ahead.mail_from(self, state, sender)?
+            };
+            look_ahead.make_available(self, mail)?;
+        }
+        Ok(true)
+    }
+
+    /// The memoized form of [`FairTables::mail_if_commuting`].
+    fn ask_commutation(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
+        self.ask(TableQuery::MailIfCommuting(question)).map(List::into_option)
+    }
+}
+
+impl FairTables<'_> {
+    /// Returns the set of transitions from a configuration that meet the first two conditions,
+    /// which do not depend on the rest of the state.
+    pub fn eager_candidates(
+        &mut self,
+        configuration: ConfigurationId,
+    ) -> Result<List<TransitionId>, Bound> {
+        let candidates: Vec<TransitionId> = self
+            .transitions(configuration)?
+            .filter(|&transition| self.is_eager_candidate(transition))
+            .collect();
+        Ok(self.steps.intern(&candidates))
+    }
+
+    fn is_eager_candidate(&self, transition: TransitionId) -> bool {
+        let Transition { from, step, received, kind, .. } = self.transition(transition);
+        let &[id] = self.steps.list(received) else { return false };
+        if kind != TransitionKind::Visible || self.steps[step].effect.sent.is_empty() {
+            return false;
+        }
+
+        let Configuration { local, lasting, .. } = self[from];
+        let message = self.steps.message(id);
+        let must_arrive = !message.is_offer() && !self.steps.contains(lasting, id);
+        // An endless sequence of eager steps would postpone all other moves forever.
+        let recurs = self.learned.cycles.recurs(id);
+        plant_bug!(self.steps.mutation, Mutation::EagerForever, recurs = false);
+        // The commutation test does not try batches with the messages behind this one.
+        let may_lead_ordered_batch = message.channel.is_some() && !self.steps.is_serial(local);
+
+        must_arrive && !recurs && !may_lead_ordered_batch
+    }
+}

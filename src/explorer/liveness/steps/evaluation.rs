@@ -1,0 +1,178 @@
+//! Computes a step that is not yet in the table, and translates the evaluator's result into the
+//! identifiers of this search.
+
+use super::{FAILURE, LocalEffect, LocalStateInfo, StepAction, StepInfo, Steps};
+use crate::eval::store::FactId;
+use crate::liveness::counters::CounterSet;
+use crate::liveness::ids::{List, LocalRef, MessageId, SnapshotWord};
+use crate::liveness::messages::MessageSource;
+use crate::system::network::Addressed;
+use bytemuck::cast_slice;
+use dedalus::program::Fact;
+use search::system::Stop;
+use semantics::budget::Bound;
+
+/// The evaluator's number for the empty set of sent facts.
+const NOTHING_SENT: u32 = 0;
+
+impl Steps<'_> {
+    /// Computes a step. If it fails, its only effect is to violate [`FAILURE`].
+    pub(super) fn compute_step(
+        &mut self,
+        from: LocalRef,
+        action: StepAction,
+        inbox: List<MessageId>,
+    ) -> Result<StepInfo, Bound> {
+        let mut step = StepInfo { from, action, inbox, ..StepInfo::default() };
+        let result = match action {
+            StepAction::Evaluate => self.evaluate(&mut step),
+            StepAction::Stage => self.stage(&mut step),
+            StepAction::Restart => self.restart(&mut step),
+        };
+
+        match result {
+            Ok(()) => Ok(step),
+            // These limits say nothing about the step, so the table must not remember them.
+            Err(Stop::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt))) => {
+                Err(bound)
+            }
+            Err(failure) => {
+                if matches!(failure, Stop::Bound(Bound::Facts)) {
+                    self.table.has_huge_step = true;
+                }
+                let violated = self.intern(&[FAILURE]);
+                step.effect = LocalEffect { to: from, violated, ..LocalEffect::default() };
+                Ok(step)
+            }
+        }
+    }
+
+    fn evaluate(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+        let &LocalStateInfo { node, id, .. } = self.local(step.from);
+        let mut delivered = Vec::new();
+        for &message in self.list(step.inbox) {
+            let message = self.message(message);
+            delivered.push(message.fact);
+            if let MessageSource::MayRule(counter) = message.source {
+                step.used_counters = counter;
+            }
+        }
+        delivered.sort_unstable();
+        delivered.dedup();
+
+        let result = self.system.steps.moved_anew(node, id, &delivered)?;
+        step.effect.to = self.intern_local(node, result.next);
+        step.effect.snapshot = result.snapshot;
+        let outputs = self.system.steps.latest_outputs();
+        step.effect.outputs = List::from_word(self.table.lists.intern(cast_slice(outputs)));
+
+        if self.system.may_record(node, result.recorded) {
+            step.effect.recorded = Some(result.recorded);
+        }
+        if result.violates_invariant {
+            let violated = self.system.own_violated_invariants(node, id, &delivered)?;
+            step.effect.violated = self.intern(&violated);
+        }
+        if result.sent != NOTHING_SENT {
+            let derived = self.system.steps.sent(result.sent).to_vec();
+            self.classify_async_facts(step, derived);
+        }
+        Ok(())
+    }
+
+    /// Divides what the `@async` rules of a step derive into messages, timers, cancellations and
+    /// offers. In a resolved program, all four come from such rules.
+    fn classify_async_facts(&mut self, step: &mut StepInfo, derived: Vec<Addressed>) {
+        let node = self.local(step.from).node;
+        let mut sent = Vec::new();
+        let mut timers = Vec::new();
+        let mut cancellations = Vec::new();
+        let mut offers = Vec::new();
+        for Addressed { to, fact } in derived {
+            if self.program.cancellation(self.fact(fact).relation).is_some() {
+                cancellations.push(fact);
+                continue;
+            }
+            let message = self.intern_message(node, to, fact);
+            match self.message(message).source {
+                MessageSource::Network => sent.push(message),
+                MessageSource::Timer => timers.push(message),
+                MessageSource::MayRule(_) | MessageSource::MustRule => {
+                    // Only the idle step decides what is offered (semantics §2).
+                    if step.inbox.is_empty() {
+                        offers.push(message);
+                    }
+                }
+            }
+        }
+
+        // Canceling a timer takes precedence over setting it.
+        step.effect.cancellations = self.intern_set(cancellations);
+        timers.retain(|&timer| !self.cancels(step, timer));
+        step.effect.timers = self.intern_set(timers);
+
+        step.effect.mail = self.intern_mail(&sent);
+        step.effect.sent = self.intern_set(sent);
+        step.offers = self.intern_set(offers);
+    }
+
+    fn stage(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+        let &LocalStateInfo { node, id, .. } = self.local(step.from);
+        let message = self.message(self.list(step.inbox)[0]);
+        let staged = message.staged_as.expect("internal error: a message that cannot be staged");
+
+        let (clock, mut carried) = self.system.steps.carried(node, id);
+        let added = self.merge_with_carried(staged, &mut carried)?;
+        if !carried.contains(&added) {
+            carried.push(added);
+        }
+
+        let next = self.system.steps.local_with(node, clock, &carried);
+        step.effect.to = self.intern_local(node, next);
+        Ok(())
+    }
+
+    /// If the last column of `fact` is a lattice, and `carried` has a fact with the same key,
+    /// removes that fact and returns the join of the two. Otherwise returns `fact`.
+    fn merge_with_carried(
+        &mut self,
+        fact: FactId,
+        carried: &mut Vec<FactId>,
+    ) -> Result<FactId, Bound> {
+        let Fact { relation, values } = self.fact(fact);
+        let Some(lattice) = &self.program.relation(*relation).lattice else { return Ok(fact) };
+        let Some((&new_value, key)) = values.split_last() else { return Ok(fact) };
+        let has_same_key = |&old: &FactId| {
+            let old = self.fact(old);
+            old.relation == *relation && old.values.starts_with(key)
+        };
+        let Some(position) = carried.iter().position(has_same_key) else { return Ok(fact) };
+
+        let old_fact = carried.swap_remove(position);
+        let old_value = self.fact(old_fact).values[key.len()];
+        let joined = lattice.join(old_value, new_value).map_err(|_| Bound::Value)?;
+        let merged =
+            Fact { relation: *relation, values: key.iter().copied().chain([joined]).collect() };
+        Ok(self.system.steps.fact_id(&merged))
+    }
+
+    fn restart(&mut self, step: &mut StepInfo) -> Result<(), Stop> {
+        let &LocalStateInfo { node, id, clock, .. } = self.local(step.from);
+        step.used_counters = CounterSet::RESTARTS;
+
+        // A restart happens at the end of a step, so there is none before the first step. We cannot
+        // tell that moment at a node without a clock, but such a node has nothing to lose then.
+        let is_before_first_step = clock == 1;
+        let next = if is_before_first_step { id } else { self.system.steps.restarted(node, id) };
+        step.effect.to = self.intern_local(node, next);
+        step.effect.snapshot = self.idle_snapshot(step.effect.to)?;
+        Ok(())
+    }
+
+    /// Returns what a snapshot shows of a node before its first step or after a restart, or 0 if
+    /// there are no observers.
+    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<SnapshotWord, Stop> {
+        let &LocalStateInfo { node, id, .. } = self.local(local);
+        if self.system.observers { self.system.steps.idle_snapshot(node, id) } else { Ok(0) }
+    }
+}
