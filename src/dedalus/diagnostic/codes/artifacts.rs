@@ -1,48 +1,69 @@
-//! Codes `15`: published results that `reproduce` compares with its own.
+//! Codes `15xx`: the published results that `reproduce` checks.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     MALFORMED_ARTIFACT = "E1501", "an invalid `published.toml` or `authors.toml`",
-        "A `published.toml` has `paper`, `read` (paper, programs, abstract or digest) and a `[[row]]` for each published\n\
-         result. A row has a `name`, and optionally `place`, `claim`, `value` (a JSON pointer, by default\n\
+        "A `published.toml` has `paper`, `read` (paper, programs, \
+         abstract or digest) and a `[[row]]` for each published\n\
+         result. A row has a `name`, and optionally `place`, \
+         `claim`, `value` (a JSON pointer, by default\n\
          /verdict), `exit`, `note` and `slow`. The other keys of a row depend on its `kind`:\n\
-         \x20 verdict (the default): published, command        erratum: published, command, here, erratum\n\
-         \x20 beside: published, command, here                 own: command, here          not-yet: reason\n\
+         \x20 verdict (the default): published, command        \
+         erratum: published, command, here, erratum\n\
+         \x20 beside: published, command, here                 \
+         own: command, here          not-yet: reason\n\
          \x20 differs: published, command, here, note\n\
-         `source` names the document, for the file or for one row. In `value`, `/*` maps over a list.\n\
-         An erratum needs read = \"paper\", or by_authors_program = true if their own program shows the fault.\n\
-         The command of a row prints a JSON object and writes no file. A `[[figure]]` has file, title and command.\n\
-         A `[[chart]]` has file, title, unit, groups and series = [{ name, rows }]. `authors.toml` has rows for the\n\
+         `source` names the document, for the file or for one row. \
+         In `value`, `/*` maps over a list.\n\
+         An erratum needs read = \"paper\", or by_authors_program \
+         = true if their own program shows the fault.\n\
+         The command of a row prints a JSON object and writes no file. \
+         A `[[figure]]` has file, title and command.\n\
+         A `[[chart]]` has file, title, unit, groups and series = [{ name, \
+         rows }]. `authors.toml` has rows for the\n\
          authors' own programs, and says where these are: programs = { repository, folder }.\n\n\
-         wrong: name = \"marriage\"   kind = \"erratum\"   published = \"confluent\"   command = [\"check\", \
-         \"m.ded\"]\n\
+         wrong: name = \"marriage\"   kind = \"erratum\"   \
+         published = \"confluent\"   command = [\"check\", \"m.ded\"]\n\
          right: the same with   here = \"diffluent\"   erratum = \"semantics, erratum 1: why\"";
+
     NO_ARTIFACTS = "E1502", "a directory without artifacts",
-        "`reproduce` looks for folders with a `published.toml` in `./paper-artifacts`, or in the directory after\n\
-         `--artifacts`. If neither is there, it uses the artifacts that were built into its executable.\n\n\
+        "`reproduce` looks for folders with a `published.toml` in \
+         `./paper-artifacts`, or in the directory after\n\
+         `--artifacts`. If neither is there, \
+         it uses the artifacts that were built into its executable.\n\n\
          wrong: cd /tmp; watershed reproduce\n\
          right: watershed reproduce --artifacts ~/watershed/paper-artifacts";
+
     UNKNOWN_ARTIFACT = "E1503", "an unknown artifact",
-        "There is no folder with this name that has a `published.toml`. `watershed reproduce --list` lists the\n\
+        "There is no folder with this name that has a `published.toml`. \
+         `watershed reproduce --list` lists the\n\
          artifacts.\n\n\
          wrong: watershed reproduce dedalus\n\
          right: watershed reproduce dedalus-2010";
+
     NO_PICTURE = "E1504", "a figure that cannot be drawn",
-        "The command of a `[[figure]]` must print an SVG picture on standard output (`--format svg`), and the rows\n\
-         of a `[[chart]]` must have numbers as their values. The message names the figure and says what was found\n\
+        "The command of a `[[figure]]` must print an SVG picture on \
+         standard output (`--format svg`), and the rows\n\
+         of a `[[chart]]` must have numbers as their values. \
+         The message names the figure and says what was found\n\
          instead.\n\n\
          wrong: command = [\"check\", \"--format\", \"json\", \"program.ded\"]\n\
          right: command = [\"check\", \"--format\", \"svg\", \"program.ded\"]";
+
     NO_PROGRAMS = "E1505", "a directory without the authors' programs",
-        "`reproduce --programs DIR` runs programs that the authors of a paper published. They are not part of\n\
+        "`reproduce --programs DIR` runs programs that the authors \
+         of a paper published. They are not part of\n\
          watershed. `DIR` must be a clone of their repository, which the message names.\n\n\
          wrong: watershed reproduce lineage-2015 --programs .\n\
          right: git clone https://github.com/palvaro/molly\n\
          \x20      watershed reproduce lineage-2015 --programs molly";
+
     RESULTS_DIFFER = "W1501", "generated files that are out of date",
-        "`results.md` and the pictures of an artifact are generated from the answers of its commands. These files\n\
-         are missing, or they differ from the answers found now, because the tool or the artifact has changed.\n\
+        "`results.md` and the pictures of an artifact are generated \
+         from the answers of its commands. These files\n\
+         are missing, or they differ from the answers found now, \
+         because the tool or the artifact has changed.\n\
          `--write` updates them.\n\n\
          unsure: watershed reproduce lineage-2015\n\
          sure:   watershed reproduce lineage-2015 --write";

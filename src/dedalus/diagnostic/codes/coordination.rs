@@ -1,22 +1,31 @@
-//! Codes `14`: coordination.
+//! Codes `14xx`: coordination.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     NO_STRATIFIED_MODEL = "E1401", "a program without the stratified model that P(S) needs",
-        "`coordinate --full` writes the published rewrite P(S), whose outcome is the stratified model of the\n\
-         program. There is no such model if a cycle of rules goes through a negation or an aggregate, if state is\n\
-         changed in place (a step passes on less than it had), or if the model exceeds the limits. Without\n\
+        "`coordinate --full` writes the published rewrite P(S), \
+         whose outcome is the stratified model of the\n\
+         program. There is no such model if a cycle of rules goes \
+         through a negation or an aggregate, if state is\n\
+         changed in place (a step passes on less than it had), \
+         or if the model exceeds the limits. Without\n\
          `--full`, `coordinate` also tries to order the messages.";
+
     BAD_PRICES = "E1402", "an invalid price file",
-        "`--prices FILE` names a TOML file with whole numbers for any of `messages`, `rounds` and `waits`. They\n\
-         are the costs of one more message, of one more round, and of one more node or message to wait for, in any\n\
+        "`--prices FILE` names a TOML file with whole numbers for \
+         any of `messages`, `rounds` and `waits`. They\n\
+         are the costs of one more message, of one more round, \
+         and of one more node or message to wait for, in any\n\
          unit.\n\n\
          wrong: message = 1.5\n\
          right: messages = 2";
+
     PLAN_LOSES_TOLERANCE = "W1403", "a plan that message loss breaks",
-        "The program tolerates message loss, for example by retrying, but with the plan it does not: a node may wait forever\n\
-         for a number or an acknowledgement. `coordinate` assumes that no message is lost, unless an option allows it.\n\n\
+        "The program tolerates message loss, for example by retrying, \
+         but with the plan it does not: a node may wait forever\n\
+         for a number or an acknowledgement. `coordinate` assumes that \
+         no message is lost, unless an option allows it.\n\n\
          wrong: watershed coordinate program.ded\n\
          right: watershed coordinate --omissions 1 program.ded";
 }

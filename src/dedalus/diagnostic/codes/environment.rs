@@ -1,93 +1,218 @@
-//! Codes `21`: timers, inputs that may come, history, and what observers see.
+//! Codes `21xx`: timers, inputs, history, observers and roles.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     WRONG_TIMER = "E2101", "a relation that cannot be a timer",
-        "A timer is set by an `@async` rule and canceled by a `delete` rule with `@next`. It has no lattice column.\n\n\
+        "A timer is set by an `@async` rule and canceled by a `delete` \
+         rule with `@next`. It has no lattice column.\n\n\
          wrong: timer retry; go(#a)@1; retry()@next :- go();\n\
          right: timer retry; go(#a)@1; retry()@async :- go();";
+
     TIMER_ELSEWHERE = "E2102", "a timer that is set at another node",
-        "A timer is a message from a node to itself. The error comes with a run whose last step sets a timer at\n\
+        "A timer is a message from a node to itself. \
+         The error comes with a run whose last step sets a timer at\n\
          another node. To start a timer there, send a message, and set the timer when it arrives.";
-    NO_TIMERS = "W2103", "`timely` in a program without timers",
-        "`timely` says that timers are eventually slower than messages. It applies to the relations that `timer`\n\
-         declares.\n\n\
-         wrong: timely; go(#a)@1; retry()@async :- go();\n\
-         right: timely; timer retry; go(#a)@1; retry()@async :- go();";
-    UNDECLARED_TIMER = "W2104", "a message that is probably a timer",
-        "All messages of this relation go to their sender. As a message, it survives a restart of the node, and `fifo`\n\
-         orders it. A real timer does neither, so the answer may be wrong for the real system.\n\n\
-         unsure: fifo; go(#a)@1; retry()@async :- go();\n\
-         sure:   fifo; timer retry; go(#a)@1; retry()@async :- go();";
-    STAYS_BUSY = "W2105", "a system too busy for timely timers",
-        "With `timely`, a timer eventually fires only if the system is quiescent, or on a loop in which it could\n\
-         wait forever. If messages pile up faster than they can be delivered, neither ever happens, and so no run\n\
-         can serve as a counterexample. Send in reaction to a timer or a message, and not in every step.";
+
     WRONG_HISTORY = "E2106", "a misused history relation",
-        "A history relation starts empty. Its rules have no `@`, and read one step of one node, `crashed`, and the\n\
-         history of earlier steps. Only properties, observer rules and history rules can read it.\n\n\
+        "A history relation starts empty. Its rules have no `@`, \
+         and read one step of one node, `crashed`, and the\n\
+         history of earlier steps. Only properties, \
+         observer rules and history rules can read it.\n\n\
          wrong: history both; never both; up(#a); up(#b); both() :- up(#a), up(#b);\n\
-         right: history seen; never both; up(#a); up(#b); seen(N) :- up(#N); both() :- seen(a), seen(b);";
+         right: history seen; never both; up(#a); up(#b); \
+         seen(N) :- up(#N); both() :- seen(a), seen(b);";
+
     OBSERVER_LOCATION = "E2107", "an ambiguous location in an observer rule",
-        "In an observer rule, a head without `#` has no location, and neither has history. Atoms of such a relation\n\
-         have no `#`, and all its heads agree on that. In a body with several locations, all other atoms need a `#`,\n\
-         unless their relation is static and the same at all nodes. So do those in a body without any `#` that reads a\n\
+        "In an observer rule, a head without `#` has no location, \
+         and neither has history. Atoms of such a relation\n\
+         have no `#`, and all its heads agree on that. \
+         In a body with several locations, all other atoms need a `#`,\n\
+         unless their relation is static and the same at all nodes. \
+         So do those in a body without any `#` that reads a\n\
          relation about the whole network, other than history.\n\n\
          wrong: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok();\n\
          right: never bad; up(#a); up(#b); ok(#a); bad() :- up(#a), up(#b), ok(#a);";
+
     INPUT_LIMIT = "E2108", "a `may` rule without a valid limit",
-        "The number after `may` limits how often the rule is applied in a run, at all nodes together. Confluence\n\
-         compares runs with the same inputs, so a program that asks for it needs a limit on each `may` rule.\n\n\
-         wrong: output value; item(#a, x); may put(X) :- item(X); value(X) :- put(X); keep value;\n\
-         right: output value; item(#a, x); may 2 put(X) :- item(X); value(X) :- put(X); keep value;";
-    RACING_INPUT = "W2109", "a `may` rule that can hide a race",
-        "Confluence compares runs in which each node gets the same inputs. If the order of messages decides which inputs\n\
-         may come, runs with different orders can have different inputs, and are not compared. To find such a race,\n\
-         let the input come at any time, and test the condition in the rule that reads it.";
+        "The number after `may` limits how often the rule is applied in a run, \
+         at all nodes together. Confluence\n\
+         compares runs with the same inputs, so a program that asks \
+         for it needs a limit on each `may` rule.\n\n\
+         wrong: output value; item(#a, x); may put(X) :- item(X); \
+         value(X) :- put(X); keep value;\n\
+         right: output value; item(#a, x); may 2 put(X) :- item(X); \
+         value(X) :- put(X); keep value;";
+
     UNSUPPORTED_WORD = "E2110", "a keyword that this command does not support",
-        "Some commands and options do not support `timer`, `may`, `must`, `history`, `reachable`, `restarted` or\n\
-         `crashed`. They reject the program and say why, rather than ignore the keyword. `check`, `explore`,\n\
+        "Some commands and options do not support `timer`, `may`, \
+         `must`, `history`, `reachable`, `restarted` or\n\
+         `crashed`. They reject the program and say why, \
+         rather than ignore the keyword. `check`, `explore`,\n\
          `prove`, `run`, `replay`, `conform` and `test` support all of them.";
+
+    ROLE_SIZE = "E2120", "a role without a valid size",
+        "`nodes replica[3];` declares the nodes `replica1` to `replica3`. \
+         The size is a positive integer, or the\n\
+         name of such a `const`. All roles together have at most 256 nodes.\n\n\
+         wrong: nodes replica[n]; up(#replica1);\n\
+         right: const n = 3; nodes replica[n]; up(#replica1);";
+
+    ROLE_NAME = "E2121", "a role whose name is taken",
+        "The name of a role is also a relation, and stands for its nodes \
+         after `serial` and `--faulty`. Neither this name\n\
+         nor the names of its nodes can be another role, another node or a `const`.\n\n\
+         wrong: nodes replica[2], replica2; up(#replica1);\n\
+         right: nodes replica[2], spare; up(#replica1);";
+
+    ROLES_REPLACED = "E2122", "`--nodes` for a program with roles",
+        "The facts of a role name its nodes, so `--nodes` cannot replace them. \
+         Give the size a name, as in\n\
+         `const n = 3; nodes replica[n];`, and change it with `--const n=5`.";
+
+    BAD_CONSTANT = "E2123", "an invalid `--const`",
+        "`--const n=5` replaces the value that `const n = 3;` declares. \
+         The program must declare the name. The value is\n\
+         an integer or a symbol, as in a program. Repeat the option for several names.\n\n\
+         Only `check` also takes a range of integers, such as `--const n=2..5`, \
+         which includes both ends. A range\n\
+         cannot be combined with `--checkpoint`, `--workers` or `--processes`, \
+         which work on a single search.";
+
+    NOT_STATIC = "E2124", "a fact whose body is not static",
+        "A fact with `@1` can have a body, which is evaluated once before any run, \
+         at the node of the head, and can read\n\
+         only comparisons, `node`, roles, and relations that have \
+         known facts without `@` and no rules. For example,\n\
+         `term(#R, 0)@1 :- replica(R);` gives each replica an initial term. \
+         To react to an event, use a rule without `@1`.";
+
+    BODY_WITHOUT_NETWORK = "E2125", "a fact with a body in a network that is not declared",
+        "The body of a fact is evaluated at each node. \
+         A network that is not declared is inferred from the facts, so each\n\
+         would depend on the other. Declare the network with `nodes` or `--nodes`.";
+
+    BODY_FAILS = "E2126", "a fact whose body cannot be evaluated",
+        "The body of a fact fails with a runtime error, \
+         such as a division by zero, or gives more than 100,000 facts.";
+
+    FACTS_DEPEND_ON_INSTANCE = "E2128",
+        "a question about all instances, with facts that depend on the instance",
+        "`flow` takes the facts of derived relations as fixed, \
+         but a fact with a body varies with the\n\
+         instance. Use `prove`, try other sizes with `--const`, or derive the initial state:\n\
+         `start()@1; term(0) :- start();`. After a restart, \
+         this rule needs a twin that reads `restarted()`.";
+
+    NO_TIMERS = "W2103", "`timely` in a program without timers",
+        "`timely` says that timers are eventually slower than messages. \
+         It applies to the relations that `timer`\n\
+         declares.\n\n\
+         wrong: timely; go(#a)@1; retry()@async :- go();\n\
+         right: timely; timer retry; go(#a)@1; retry()@async :- go();";
+
+    UNDECLARED_TIMER = "W2104", "a message that is probably a timer",
+        "All messages of this relation go to their sender. As a message, \
+         it survives a restart of the node, and `fifo`\n\
+         orders it. A real timer does neither, so the answer may be wrong for the real system.\n\n\
+         unsure: fifo; go(#a)@1; retry()@async :- go();\n\
+         sure:   fifo; timer retry; go(#a)@1; retry()@async :- go();";
+
+    STAYS_BUSY = "W2105", "a system too busy for timely timers",
+        "With `timely`, a timer eventually fires only if the system is quiescent, \
+         or on a loop in which it could\n\
+         wait forever. If messages pile up faster than they can be delivered, \
+         neither ever happens, and so no run\n\
+         can serve as a counterexample. Send in reaction to a \
+         timer or a message, and not in every step.";
+
+    RACING_INPUT = "W2109", "a `may` rule that can hide a race",
+        "Confluence compares runs in which each node gets the same inputs. \
+         If the order of messages decides which inputs\n\
+         may come, runs with different orders can have different inputs, \
+         and are not compared. To find such a race,\n\
+         let the input come at any time, and test the condition in the rule that reads it.";
+
     HELPER_STAYS_LOCAL = "W2117", "a helper of a property that keeps its location",
-        "A relation such as `won() :- leader(#N);` is about the whole network if only properties read it, and it is never\n\
-         written with `#`. Here, another use makes it a relation of each node, so a rule without locations compares each\n\
+        "A relation such as `won() :- leader(#N);` is about the whole \
+         network if only properties read it, and it is never\n\
+         written with `#`. Here, another use makes it a relation of each node, \
+         so a rule without locations compares each\n\
          node only with itself. Write the locations in that rule to say which nodes you mean.\n\n\
-         unsure: output won; never bad; leader(#a); lost(#b); won() :- leader(#N); bad() :- won(), lost();\n\
-         sure:   output won; never bad; leader(#a); lost(#b); won() :- leader(#N); bad() :- won(#N), lost(#M);";
+         unsure: output won; never bad; leader(#a); lost(#b); \
+         won() :- leader(#N); bad() :- won(), lost();\n\
+         sure:   output won; never bad; leader(#a); lost(#b); \
+         won() :- leader(#N); bad() :- won(#N), lost(#M);";
+
     HISTORY_IS_LATE = "W2118", "a property that can see a fact before history records it",
-        "A snapshot shows the state that a step leaves behind, whereas a history rule reads the facts of the step itself.\n\
-         A fact that is written with `@next` is therefore visible one step before history has it. Record the event that\n\
+        "A snapshot shows the state that a step leaves behind, \
+         whereas a history rule reads the facts of the step itself.\n\
+         A fact that is written with `@next` is therefore visible one \
+         step before history has it. Record the event that\n\
          causes the fact, or ask the question in a history rule.\n\n\
-         unsure: history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- up(#N); bad() :- up(#N), notin h(N);\n\
-         sure:   history h; never bad; go(#a)@1; up()@next :- go(); h(N) :- go(#N); bad() :- up(#N), notin h(N);";
+         unsure: history h; never bad; go(#a)@1; up()@next :- go(); \
+         h(N) :- up(#N); bad() :- up(#N), notin h(N);\n\
+         sure:   history h; never bad; go(#a)@1; up()@next :- go(); \
+         h(N) :- go(#N); bad() :- up(#N), notin h(N);";
+
     INPUT_NEEDS_ARRIVAL = "W2119", "a `may` or `must` rule that reads a message",
-        "The body of such a rule is evaluated in a step that receives nothing, so it never sees a message, a timer or another\n\
-         input. To make a choice in response to a message, store the message and choose in a later step.\n\n\
+        "The body of such a rule is evaluated in a step that receives nothing, \
+         so it never sees a message, a timer or another\n\
+         input. To make a choice in response to a message, \
+         store the message and choose in a later step.\n\n\
          unsure: go(#a)@1; m(#b)@async :- go(); must pick() :- m();\n\
          sure:   go(#a)@1; m(#b)@async :- go(); got()@next :- m(); keep got; must pick() :- got();";
+
+    NO_INITIAL_FACTS = "W2127", "a fact whose body is true at no node",
+        "A fact with a body stands for one fact for each way in which \
+         the body is true at the node of the head. This one\n\
+         stands for none. Check the names in the body, \
+         and that the location of the head is a node.";
+
     NEGATED_EVERYWHERE = "W2129", "a negated atom with an unbound location",
-        "A variable that occurs in one negated atom only stands for any value. In the rule of a property, `notin up(#N)`\n\
+        "A variable that occurs in one negated atom only stands for any value. \
+         In the rule of a property, `notin up(#N)`\n\
          therefore says that no node is up, and not that some node is down.\n\n\
          unsure: nodes a, b; up(#a); never down; down() :- notin up(#N);\n\
          sure:   nodes a, b; up(#a); never down; down() :- node(N), notin up(#N);";
+
     LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
-        "A comparison limits a counter, such as a ballot number, and some run reaches this limit. A livelock in which the\n\
-         counter grows ends there, so `finally` can hold although the real system goes on forever. If the limit belongs\n\
-         to the real system, such as a number of retries, the answer is right. Otherwise, model the protocol without the\n\
+        "A comparison limits a counter, such as a ballot number, \
+         and some run reaches this limit. A livelock in which the\n\
+         counter grows ends there, so `finally` can hold although the \
+         real system goes on forever. If the limit belongs\n\
+         to the real system, such as a number of retries, the answer is right. \
+         Otherwise, model the protocol without the\n\
          counter: for example, store who has the latest promise instead of its ballot.";
+
     NO_RUN = "W2131", "an option that needs a run, for an answer without one",
-        "`reachable r;` is violated if no run has a fact of r. No single run shows that, so `--why` and\n\
-         `--witness` have nothing to explain or save. The answer names a rule on the way to r that never fires.";
+        "`reachable r;` is violated if no run has a fact of r. \
+         No single run shows that, so `--why` and\n\
+         `--witness` have nothing to explain or save. \
+         The answer names a rule on the way to r that never fires.";
+
     HIDDEN_BY_CRASH = "W2132", "a liveness property that a crash can satisfy",
-        "`finally` sees no fact of a crashed node, not even its inputs. With `--crashes`, a premise such as\n\
-         `forall (node(N) => proposed(#N))` therefore turns false at the first crash, and the property passes in exactly\n\
-         the runs that it was meant to test. To include crashed nodes, declare `history had;` with\n\
-         `had(N) :- proposed(#N);` and read that. To skip them, write `node(N), notin crashed(#N)`. If this `forall` has the\n\
+        "`finally` sees no fact of a crashed node, not even its inputs. \
+         With `--crashes`, a premise such as\n\
+         `forall (node(N) => proposed(#N))` therefore turns false at the first crash, \
+         and the property passes in exactly\n\
+         the runs that it was meant to test. To include crashed nodes, \
+         declare `history had;` with\n\
+         `had(N) :- proposed(#N);` and read that. To skip them, \
+         write `node(N), notin crashed(#N)`. If this `forall` has the\n\
          rule's only `#`, it already skips crashed nodes.";
+
     NO_EFFECT = "W2140", "a `choice`, `fifo` or `durable` declaration without an effect",
-        "`choice` applies only if the program asks for confluence, `fifo` only to messages, and `durable` only to timers and\n\
-         to what a node keeps for its next step. The answer is the same as without the declaration.\n\n\
+        "`choice` applies only if the program asks for confluence, \
+         `fifo` only to messages, and `durable` only to timers and\n\
+         to what a node keeps for its next step. \
+         The answer is the same as without the declaration.\n\n\
          wrong: durable got; go(#a)@1; got() :- go();\n\
          right: durable got; go(#a)@1; got() :- go(); keep got;";
+
+    EMPTY_ROLE = "W2141", "an instance in which a role has no nodes",
+        "The members of a role are input facts, which `--instance` replaces. \
+         Without them, rules that need the role never\n\
+         apply, and `converge` among it compares nothing. \
+         List them in the instance: `nodes a, b; replica(a); replica(b);`.";
 }

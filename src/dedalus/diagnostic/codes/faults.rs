@@ -1,42 +1,50 @@
-//! Codes `09`: fault injection.
+//! Codes `09xx`: fault injection.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     FAULT_PARAMETERS = "E0901", "invalid fault parameters",
-        "Rounds are numbered from 1 to EOT (`--eot`). Messages that are sent in rounds before EFF (`--eff`) may be\n\
-         lost, so EFF is at most EOT. If EFF is 0 or 1, no message is lost. `--faulty` names at least one node.\n\n\
+        "Rounds are numbered from 1 to EOT (`--eot`). \
+         Messages that are sent in rounds before EFF (`--eff`) may be\n\
+         lost, so EFF is at most EOT. If EFF is 0 or 1, no message is lost. \
+         `--faulty` names at least one node.\n\n\
          wrong:  watershed faults --eot 4 --eff 6 program.ded\n\
          right:  watershed faults --eot 6 --eff 4 program.ded";
+
     NOTHING_PROMISED = "E0902", "a program without `pre` or `post`",
-        "Two relations define the specification of a program: in the last round, each tuple of `pre` must also be\n\
+        "Two relations define the specification of a program: in the last round, \
+         each tuple of `pre` must also be\n\
          a tuple of `post`.\n\n\
          wrong:  log(M, P)@async :- log(N, P), peer(N, M);\n\
          right:  the same with   pre(P) :- log(N, P);   post(P) :- log(a, P), log(b, P);";
+
     UNMENTIONED_NODE = "E0903", "a node after `--nodes` that the program does not mention",
-        "No fact is at this node, and no fact or rule names it, so it can neither send nor receive. It is probably\n\
+        "No fact is at this node, and no fact or rule names it, \
+         so it can neither send nor receive. It is probably\n\
          misspelled.\n\n\
          wrong:  watershed faults --nodes a,b,cc program.ded\n\
          right:  watershed faults --nodes a,b,c program.ded";
+
     VACUOUS = "W0901", "a run without faults that has no `pre` or no `post` tuple",
-        "Without a `pre` tuple, no run can violate the specification, and without a `post` tuple none can satisfy\n\
+        "Without a `pre` tuple, no run can violate the specification, \
+         and without a `post` tuple none can satisfy\n\
          it, so a verdict would be meaningless. Often, the protocol needs more rounds.\n\n\
          unsure: watershed faults --eot 2 program.ded\n\
          sure:   watershed faults --eot 5 program.ded";
+
     BAD_WITHOUT_FAULTS = "W0902", "a specification that is violated without faults",
-        "Some `pre` tuple is not a `post` tuple, although no message is lost and no node crashes. Often, the\n\
+        "Some `pre` tuple is not a `post` tuple, \
+         although no message is lost and no node crashes. Often, the\n\
          protocol needs more rounds. Otherwise, `pre` demands too much.\n\n\
          unsure: watershed faults --eot 2 program.ded\n\
          sure:   watershed faults --eot 5 program.ded";
+
     WHY_NOT = "W0903", "a fact after `--why` that is in no outcome",
-        "The fact is not in the outcome of the run without faults, and no counterexample loses it. So the answer\n\
-         explains why no rule derives it without faults. A column may be misspelled, or the fact may need more\n\
+        "The fact is not in the outcome of the run without faults, \
+         and no counterexample loses it. So the answer\n\
+         explains why no rule derives it without faults. \
+         A column may be misspelled, or the fact may need more\n\
          rounds.\n\n\
          unsure: watershed faults --why 'post(d, hello)' retry.ded   where d is no peer\n\
          sure:   watershed faults --why 'post(b, hello)' retry.ded";
-    IMPOSSIBLE_STEP = "E0713", "a step that a node cannot take",
-        "The node has crashed in an earlier step, it receives one message at a time (`serial`), or another node is too many\n\
-         steps behind (`drift`).\n\n\
-         wrong: n1 crash ; n1\n\
-         right: n1 ; n1 crash";
 }

@@ -1,32 +1,45 @@
-//! Codes `19`: logs of real systems.
+//! Codes `19xx`: logs of real systems.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     LOG_LINE = "E1901", "an invalid line of a log",
-        "Each line of a log is a JSON object. `node` names a node of the program. `input`, `received`, `sent` and\n\
-         `holds` have facts, as the program writes them: one string, or a list of strings. Lines of one node with the\n\
-         same `step` describe one step together. `restart` and `crash` are `true` or `false`. Other fields are ignored.\n\n\
+        "Each line of a log is a JSON object. `node` names a node of the program. \
+         `input`, `received`, `sent` and\n\
+         `holds` have facts, as the program writes them: one string, \
+         or a list of strings. Lines of one node with the\n\
+         same `step` describe one step together. `restart` and `crash` \
+         are `true` or `false`. Other fields are ignored.\n\n\
          wrong: {\"node\": \"s1\", \"received\": {\"put\": \"x\"}}\n\
          right: {\"node\": \"s1\", \"received\": \"put(#s1, x)\"}";
+
     LOG_INPUT = "E1902", "an input that the program derives or always has",
-        "`input` in a log has facts that come from outside, such as the requests of users. Their relation must be an\n\
-         event relation, or have a `may` rule. No rule derives an event, and its facts hold at single steps only.\n\n\
+        "`input` in a log has facts that come from outside, \
+         such as the requests of users. Their relation must be an\n\
+         event relation, or have a `may` rule. No rule derives an event, \
+         and its facts hold at single steps only.\n\n\
          wrong: request(X)@next :- request(X);\n\
          right: event request;   pending(X)@next :- request(X);";
+
     LOG_FIELD = "W1903", "a field of a log that looks misspelled",
-        "`conform` ignores the fields that it does not know, such as a time or a level. If such a field was meant to be a\n\
+        "`conform` ignores the fields that it does not know, \
+         such as a time or a level. If such a field was meant to be a\n\
          known one, its line says less than you think, and more runs explain it.\n\n\
          wrong: {\"node\": \"s1\", \"recieved\": \"put(#s1, x)\"}\n\
          right: {\"node\": \"s1\", \"received\": \"put(#s1, x)\"}";
+
     EMPTY_LOG = "W1904", "a log without facts",
-        "An empty log conforms to every program, so `accepted` says nothing about the system. The system may have\n\
+        "An empty log conforms to every program, \
+         so `accepted` says nothing about the system. The system may have\n\
          written its log to another file, or its facts into fields that `conform` ignores.\n\n\
          wrong: watershed conform program.ded /dev/null\n\
          right: watershed conform program.ded log.ndjson";
+
     ORDER_VIOLATES = "W1905", "a log whose order of lines violates an invariant",
-        "By default, lines of different nodes have no order, so `conform` may reorder them to find a run that\n\
-         satisfies all invariants. For example, it can move a stale read before the write that it missed. If the\n\
+        "By default, lines of different nodes have no order, \
+         so `conform` may reorder them to find a run that\n\
+         satisfies all invariants. For example, \
+         it can move a stale read before the write that it missed. If the\n\
          log is in real-time order, that run did not happen, and the system has a bug.\n\n\
          wrong: watershed conform program.ded log.ndjson\n\
          right: watershed conform --ordered program.ded log.ndjson";

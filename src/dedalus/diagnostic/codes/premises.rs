@@ -1,38 +1,60 @@
-//! Codes `22`: assumptions and lemmas.
+//! Codes `22xx`: assumptions and lemmas.
+//!
+//! The [parent module](super) explains how to add one.
 
-use super::{Code, Entry};
-
-table! {
+codes! {
     WRONG_ASSUMPTION = "E2201", "an assumption that is not about inputs",
-        "An assumption restricts the instances. `assume never` reads inputs, and what deductive rules derive from static\n\
-         inputs. `assume shared` and `assume ring` name static inputs, and `assume once` names event relations. An\n\
-         assumption about other relations could hide a bug. State such a claim with `lemma never`, which `prove` proves.\n\n\
+        "An assumption restricts the instances. `assume never` reads inputs, \
+         and what deductive rules derive from static\n\
+         inputs. `assume shared` and `assume ring` name static inputs, \
+         and `assume once` names event relations. An\n\
+         assumption about other relations could hide a bug. \
+         State such a claim with `lemma never`, which `prove` proves.\n\n\
          wrong: assume never got(#A); go(#a)@1; got() :- go();\n\
          right: assume never go(#A), go(#B), A != B; go(#a)@1; got() :- go();";
+
     ASSUMPTION_BROKEN = "E2202", "an instance that violates an assumption",
-        "The network and the facts of a program must satisfy its assumptions. This also shows that the assumptions do not\n\
+        "The network and the facts of a program must satisfy its assumptions. \
+         This also shows that the assumptions do not\n\
          contradict each other. Change the facts, or the assumption.\n\n\
          wrong: assume never leader(#A), leader(#B), A != B; leader(#a); leader(#b);\n\
          right: assume never leader(#A), leader(#B), A != B; leader(#a);";
-    LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
-        "`notin` in a lemma means \"in no step of the run\", so a search tests the lemma at the end of fair runs,\n\
-         where it cannot see the facts of crashed nodes. With `--crashes`, such a lemma is neither tested nor used.";
-    PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
-        "Before Watershed reports a proof for every network, it runs small instances, and checks that everything the proof\n\
-         took for granted is true of these runs. Here something was not, so the proof was withdrawn and the answer comes from\n\
-         other methods. Please report the program. The one case that may not be a bug is a counter that has a bound, but\n\
-         needs more than 200 steps to reach it although all integers in the program are below 10.";
+
     WRONG_HINT = "E2206", "an unsupported lemma about states",
-        "A lemma with `kept`, `latest`, `flying`, `sent` or `happened` describes one state of the system, so each relation that\n\
-         changes needs one of these words. A lemma with `earlier` compares the steps of one node instead. In both, an atom has a\n\
-         location and only variables or constants, and a comparison may also use `X + 1` or `X % 2`.\n\n\
+        "A lemma with `kept`, `latest`, `flying`, `sent` or `happened` \
+         describes one state of the system, so each relation that\n\
+         changes needs one of these words. A lemma with `earlier` compares \
+         the steps of one node instead. In both, an atom has a\n\
+         location and only variables or constants, \
+         and a comparison may also use `X + 1` or `X % 2`.\n\n\
          wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
          right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin happened go(#N);";
+
+    LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
+        "`notin` in a lemma means \"in no step of the run\", \
+         so a search tests the lemma at the end of fair runs,\n\
+         where it cannot see the facts of crashed nodes. With `--crashes`, \
+         such a lemma is neither tested nor used.";
+
+    PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
+        "Before Watershed reports a proof for every network, \
+         it runs small instances, and checks that everything the proof\n\
+         took for granted is true of these runs. Here something was not, \
+         so the proof was withdrawn and the answer comes from\n\
+         other methods. Please report the program. The one case that may \
+         not be a bug is a counter that has a bound, but\n\
+         needs more than 200 steps to reach it although all integers in the program are below 10.";
+
     CANNOT_PROVE = "W2207", "a goal that the prover cannot handle",
-        "Some goals are beyond the prover, whatever lemmas you add: for example, confluence under faults, or liveness if nodes\n\
-         can crash. `prove` says so before it starts, and then only looks for a counterexample to such a goal. Use `check` to\n\
+        "Some goals are beyond the prover, whatever lemmas you add: for example, \
+         confluence under faults, or liveness if nodes\n\
+         can crash. `prove` says so before it starts, and then only looks \
+         for a counterexample to such a goal. Use `check` to\n\
          decide it for one network, and `prove --property` to select the other goals.";
+
     NOT_TRANSLATED = "W2208", "a rule that the prover leaves out",
-        "The prover has no formula for this rule, fact or assumption. It lets the relation in the head have any facts instead, or\n\
-         does without the assumption. A proof that succeeds anyway is valid, but one that needs this item cannot succeed.";
+        "The prover has no formula for this rule, fact or assumption. \
+         It lets the relation in the head have any facts instead, or\n\
+         does without the assumption. A proof that succeeds anyway is valid, \
+         but one that needs this item cannot succeed.";
 }
