@@ -1,9 +1,18 @@
-//! The checked program. All later stages read this form, and none reads the syntax tree.
+//! The checked program, on which the evaluators, analyses and searches work.
 //!
-//! [`resolve`] creates it from the syntax trees ([`crate::syntax::ast`]) and reports all errors. In
-//! both spellings, the location is separate from the columns. A fact has a relation, a node and the
-//! other columns. A rule has one location for its body and a destination for its head. The
-//! functions of [`names`] write the location as the program spells it.
+//! [`resolve`] creates it from the syntax trees ([`crate::syntax::ast`]) and reports all errors.
+//! The [crate documentation](crate) has an example. These terms recur (semantics §1):
+//!
+//! - The *location* of a fact is the node at which it holds. Whichever [`Spelling`] the source
+//!   uses, it is stored apart from the columns, so `vote(#a, yes)` has one column.
+//! - *EDB* relations are the inputs, and *IDB* relations are derived by rules. An *instance* is a
+//!   network together with its input facts.
+//! - *Operational* rules are the protocol, which each node evaluates on its own facts. *Observer*
+//!   rules serve properties only, and read a *snapshot* of all nodes.
+//! - If the last column of a relation is a [lattice](crate::lattice), the other columns name a
+//!   *cell*, whose values are merged into one.
+//!
+//! Most methods of [`Program`] are in the submodule of their subject, such as [`environment`].
 
 pub mod binding;
 pub mod clauses;
@@ -43,6 +52,7 @@ pub use rule::{
     NegatedTerm, Pattern, Rule, RuleId, RuleKind, Term, VariableId,
 };
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 pub use visibility::Visibility;
 
 /// The two ways to write locations in a program (semantics §1).
@@ -106,8 +116,9 @@ pub struct Program {
     /// one entry for each node. Arguments about every network read
     /// [`Program::given_in_any_instance`] instead.
     pub facts: Vec<InitialFact>,
-    /// The first fact of a derived relation that has a body. Other instances have other such facts,
-    /// so no result about the rules and `facts` holds for all instances.
+    /// The position of the first IDB fact with a body, such as `term(#R, 0)@1 :- replica(R);`. It
+    /// expands to different facts in each instance, so a result that relies on `facts` does not
+    /// carry over to other instances.
     pub computed_facts: Option<Span>,
     /// The output relations, without duplicates. They have the order of their declaration or of the
     /// command line. If there is neither, these are all IDB relations in order of first appearance,
@@ -115,21 +126,21 @@ pub struct Program {
     pub outputs: Vec<RelationId>,
     /// Whether `outputs` was declared in the program or on the command line.
     pub outputs_declared: bool,
-    /// Whether the text declares a property, apart from promises. This stays true in a copy without
-    /// that property.
+    /// Whether the text declares a property, other than a [`Promise`]. This stays true if the
+    /// property is later removed from `properties`.
     pub properties_declared: bool,
     /// The relations declared with `choice`, without duplicates and in order of declaration. A race
-    /// may decide them.
+    /// may decide them, so confluence compares only runs that agree on them.
     pub choices: Vec<RelationId>,
-    /// The properties declared with `never` and `finally`, without duplicates and in order of
-    /// declaration.
+    /// The properties, such as those declared with `never` and `finally`, without duplicates and in
+    /// order of declaration.
     pub properties: Vec<Property>,
     /// The assumptions about instances, and what else all instances have in common.
     pub premises: Premises,
     /// The names of the columns of tables and declared messages.
-    pub columns: std::collections::BTreeMap<RelationId, columns::Columns>,
+    pub columns: BTreeMap<RelationId, columns::Columns>,
     /// For each generated relation that records writes to a table: that table, and what is written.
-    pub table_writes: std::collections::BTreeMap<RelationId, (RelationId, columns::Change)>,
+    pub table_writes: BTreeMap<RelationId, (RelationId, columns::Change)>,
     /// The declared keys.
     pub keys: Vec<Key>,
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
@@ -149,35 +160,41 @@ impl Program {
     /// Adds a generated relation without rules. It gets a new highest stratum, so its rules may
     /// negate any other relation.
     pub fn add_relation(&mut self, relation: Relation) -> RelationId {
-        for (strata, is_own) in
-            [(&mut self.strata, !relation.observer), (&mut self.observer_strata, relation.observer)]
-        {
-            strata.push(strata.iter().max().filter(|_| is_own).map_or(0, |last| last + 1));
+        let above_all = |strata: &[usize]| strata.iter().max().map_or(0, |highest| highest + 1);
+        if relation.observer {
+            self.strata.push(0);
+            self.observer_strata.push(above_all(&self.observer_strata));
+        } else {
+            self.strata.push(above_all(&self.strata));
+            self.observer_strata.push(0);
         }
+
+        let id = RelationId::new(self.relations.len());
         self.integers.push(vec![false; relation.arity]);
         self.relations.push(relation);
-        RelationId(self.relations.len() as u32 - 1)
+        id
     }
 
     /// Returns the relation with this identifier.
     pub fn relation(&self, id: RelationId) -> &Relation {
-        &self.relations[id.0 as usize]
+        &self.relations[id]
     }
 
-    /// Returns an error if the program has [`Program::computed_facts`]. `what` is the command that
-    /// asks about all instances.
-    pub fn refuses_all_instances(&self, what: &str) -> Option<Diagnostic> {
-        let message = format!("{what} does not support a fact with a body for a derived relation");
-        let finding = Diagnostic::at(
-            codes::FACTS_DEPEND_ON_INSTANCE,
-            self.computed_facts?,
-            message,
-            "depends on the instance",
-        );
-        Some(finding.help("check single instances with `--const` or `--instance`, or derive these facts from an event"))
+    /// Returns the error with which `command`, which asks about all instances, rejects a program
+    /// that has [`Program::computed_facts`].
+    // RENAME: computed_facts_error
+    pub fn refuses_all_instances(&self, command: &str) -> Option<Diagnostic> {
+        let span = self.computed_facts?;
+        let message =
+            format!("{command} does not support a fact with a body for a derived relation");
+        let label = "depends on the instance";
+        let help = "check single instances with `--const` or `--instance`, \
+                    or derive these facts from an event";
+        Some(Diagnostic::at(codes::FACTS_DEPEND_ON_INSTANCE, span, message, label).help(help))
     }
 
     /// Returns whether a column of some relation merges.
+    // RENAME: has_lattice_columns
     pub fn merges(&self) -> bool {
         self.relations.iter().any(|relation| relation.lattice.is_some())
     }
@@ -185,63 +202,53 @@ impl Program {
     /// Returns where the program first has a column that merges, a tuple, a set or a map. Some
     /// commands do not support these.
     pub fn first_compound(&self) -> Option<Span> {
-        let is_compound = |value: &Value| value.compound().is_some();
-        let uses = |rule: &&Rule| {
-            let terms = rule.positive.iter().flat_map(|atom| &atom.terms);
-            rule.conditions.iter().any(|condition| matches!(condition, Condition::Member { .. }))
-                || terms
-                    .into_iter()
-                    .any(|term| matches!(term, Term::Constant(value) if is_compound(value)))
-                || rule.exprs().flat_map(Expr::parts).any(|part| match part {
-                    Expr::Constant(value) => is_compound(value),
-                    Expr::Apply(..) => true,
-                    _ => false,
-                })
-        };
-        let merges = self.relations.iter().find(|relation| relation.lattice.is_some());
-        let given = || self.facts.iter().find(|given| given.fact.values.iter().any(is_compound));
-        let mut rules = self.rules.iter().chain(&self.observers).chain(&self.synchronous);
-        let merges = merges.map(|relation| relation.span);
-        merges
-            .or_else(|| given().map(|given| given.span))
-            .or_else(|| rules.find(uses).map(|rule| rule.span))
-    }
-
-    /// Returns whether a fact holds wherever `other` does: they are equal, or values of the same
-    /// cell, and the value of `fact` is below that of `other`.
-    pub fn is_below(&self, fact: &Fact, other: &Fact) -> bool {
-        let cells = (fact.values.split_last(), other.values.split_last());
-        match (&self.relation(fact.relation).lattice, cells) {
-            (Some(lattice), (Some((value, cell)), Some((greater, at)))) => {
-                fact.relation == other.relation && cell == at && lattice.is_below(*value, *greater)
+        if let Some(relation) = self.relations.iter().find(|relation| relation.lattice.is_some()) {
+            return Some(relation.span);
+        }
+        for given in &self.facts {
+            if given.fact.values.iter().any(|value| value.compound().is_some()) {
+                return Some(given.span);
             }
-            _ => fact == other,
         }
+        let mut rules = self.rules.iter().chain(&self.observers).chain(&self.synchronous);
+        rules.find(|rule| rule.uses_compounds()).map(|rule| rule.span)
     }
 
-    /// Returns whether a step with the output fact `other` counts toward making `fact` permanently
-    /// true.
-    pub fn is_implied_output(&self, fact: &Fact, other: &Fact) -> bool {
+    /// Returns whether `upper` implies `lower`: they are equal, or belong to the same cell with
+    /// `lower` ⊑ `upper`. For example, `votes(p, {a})` is below `votes(p, {a, b})`.
+    pub fn is_below(&self, lower: &Fact, upper: &Fact) -> bool {
+        if let Some(lattice) = &self.relation(lower.relation).lattice
+            && let Some((&lower_value, lower_cell)) = lower.values.split_last()
+            && let Some((&upper_value, upper_cell)) = upper.values.split_last()
+        {
+            let is_same_cell = lower.relation == upper.relation && lower_cell == upper_cell;
+            return is_same_cell && lattice.is_below(lower_value, upper_value);
+        }
+        lower == upper
+    }
+
+    /// Returns whether outcomes count `fact` as true in a step that has the output fact `derived`.
+    /// This is [`Program::is_below`], except that it is equality in lattices without meets.
+    pub fn is_implied_output(&self, fact: &Fact, derived: &Fact) -> bool {
         match self.relation(fact.relation).outcome_lattice() {
-            Some(_) => self.is_below(fact, other),
-            None => fact == other,
+            Some(_) => self.is_below(fact, derived),
+            None => fact == derived,
         }
     }
 
-    /// Returns facts as a step has them: sorted, and with the values of each cell joined. Values
-    /// whose join fails stay apart, because it is the step that reports this error.
+    /// Sorts facts and joins the values of each cell, as a step does with its inputs. Values whose
+    /// join fails stay apart, so that the step can report the error.
+    // RENAME: join_cells
     pub fn joined<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> Vec<Fact> {
+        // Sorting makes the facts of a cell adjacent.
+        let sorted: BTreeSet<&Fact> = facts.into_iter().collect();
         let mut joined: Vec<Fact> = Vec::new();
-        for fact in facts.into_iter().collect::<std::collections::BTreeSet<_>>() {
-            if let Some(lattice) = &self.relation(fact.relation).lattice
-                && let Some(known) =
-                    joined.last_mut().filter(|known| known.relation == fact.relation)
-                && let Some(((old, cell), (&new, other))) =
-                    known.values.split_last_mut().zip(fact.values.split_last())
-                && cell == other
-                && let Ok(value) = lattice.join(*old, new)
+        for fact in sorted {
+            if let Some(previous) = joined.last_mut()
+                && let Some(value) = self.join_in_cell(previous, fact)
             {
-                *old = value;
+                let last_column = previous.values.len() - 1;
+                previous.values[last_column] = value;
             } else {
                 joined.push(fact.clone());
             }
@@ -249,22 +256,35 @@ impl Program {
         joined
     }
 
+    /// Returns the join of the values of two facts, if they belong to the same cell and it
+    /// succeeds.
+    fn join_in_cell(&self, a: &Fact, b: &Fact) -> Option<Value> {
+        let lattice = self.relation(a.relation).lattice.as_ref()?;
+        let (&a_value, a_cell) = a.values.split_last()?;
+        let (&b_value, b_cell) = b.values.split_last()?;
+        if a.relation != b.relation || a_cell != b_cell {
+            return None;
+        }
+        lattice.join(a_value, b_value).ok()
+    }
+
     /// Finds a relation by name. The built-in relation `node/1` is not found.
     pub fn relation_named(&self, name: &str) -> Option<RelationId> {
-        self.relations
+        let index = self
+            .relations
             .iter()
-            .position(|r| r.name == name && !r.builtin)
-            .map(|i| RelationId(i as u32))
+            .position(|relation| relation.name == name && !relation.builtin)?;
+        Some(RelationId::new(index))
     }
 
     /// Finds the node with this name. Returns `None` if it is not in the network.
     pub fn node_of(&self, value: Value) -> Option<NodeId> {
-        self.nodes.binary_search(&value).ok().map(|i| NodeId(i as u32))
+        self.nodes.binary_search(&value).ok().map(NodeId::new)
     }
 
     /// Returns the name of a node.
     pub fn node_value(&self, node: NodeId) -> Value {
-        self.nodes[node.0 as usize]
+        self.nodes[node]
     }
 
     /// Iterates over all nodes in order.
@@ -276,14 +296,14 @@ impl Program {
     /// Returns the last local step at which the program gives a fact to `node`, or 0 if there is no
     /// such step.
     pub fn last_event(&self, node: NodeId) -> u64 {
-        self.facts
-            .iter()
-            .filter(|f| f.node == node)
-            .filter_map(|f| match f.when {
-                When::Step(k) => Some(k),
-                When::Always => None,
-            })
-            .max()
-            .unwrap_or(0)
+        let mut last_step = 0;
+        for given in &self.facts {
+            if given.node == node
+                && let When::Step(step) = given.when
+            {
+                last_step = last_step.max(step);
+            }
+        }
+        last_step
     }
 }

@@ -1,18 +1,19 @@
 //! Joins and functions that a program declares. They consist of clauses, and the first one that
 //! applies counts.
 //!
-//! A clause is a rule without a network: a positive atom has the arguments, and the head has the
-//! result.
+//! A clause such as `function distance(A, B) = A - B :- A >= B;` is stored as a [`Rule`]. Its
+//! positive atom has the parameters, its conditions are the guard, and its head has the result.
 
-use super::binding::{satisfying, value_of};
+use super::binding::{Binding, satisfying, value_of};
 use super::rule::HeadTerm;
 use super::{Rule, Term, Value, scalar};
 use crate::function::{Call, RuntimeError};
 use std::sync::OnceLock;
 
-/// The clauses of a declared join or function. They are set after all types and functions have
-/// their names.
+/// The clauses of a declared join or function. They are filled in once all types and functions
+/// exist, because clauses can refer to those.
 #[derive(Debug, Default)]
+// RENAME: FunctionClauses
 pub struct Clauses(pub OnceLock<Vec<Rule>>);
 
 impl Call for Clauses {
@@ -28,26 +29,37 @@ impl Call for Clauses {
 
 /// Returns the result of a clause, or `None` if it does not apply.
 fn apply(clause: &Rule, arguments: &[Value]) -> Result<Option<Value>, RuntimeError> {
-    let mut binding: Vec<Option<Value>> = vec![None; clause.variables.len()];
-    for (term, &argument) in clause.positive.iter().flat_map(|atom| &atom.terms).zip(arguments) {
-        let matches = match *term {
-            Term::Constant(value) => value == argument,
-            Term::Variable(variable) => {
-                *binding[variable.0 as usize].get_or_insert(argument) == argument
-            }
-            Term::Anonymous => true,
+    let Some(binding) = bind_parameters(clause, arguments) else { return Ok(None) };
+
+    let mut first_error = None;
+    let mut bindings = satisfying(clause, vec![binding], &mut |error| {
+        first_error.get_or_insert(error);
+    });
+
+    if let Some(binding) = bindings.pop()
+        && let Some(HeadTerm::Expr(result)) = clause.head.terms.first()
+    {
+        return scalar::evaluate(result, &|variable| value_of(&binding, variable)).map(Some);
+    }
+    match first_error {
+        Some(error) => Err(error),
+        None => Ok(None),
+    }
+}
+
+/// Matches the arguments against the parameters, which may be constants or repeated variables.
+fn bind_parameters(clause: &Rule, arguments: &[Value]) -> Option<Binding> {
+    let mut binding: Binding = vec![None; clause.variables.len()];
+    let parameters = clause.positive.iter().flat_map(|atom| &atom.terms);
+    for (&parameter, &argument) in parameters.zip(arguments) {
+        let expected = match parameter {
+            Term::Constant(value) => value,
+            Term::Variable(variable) => *binding[variable].get_or_insert(argument),
+            Term::Anonymous => continue,
         };
-        if !matches {
-            return Ok(None);
+        if argument != expected {
+            return None;
         }
     }
-    let mut failure = None;
-    let mut bindings = satisfying(clause, vec![binding], &mut |error| {
-        failure.get_or_insert(error);
-    });
-    let (Some(binding), Some(HeadTerm::Expr(result))) = (bindings.pop(), clause.head.terms.first())
-    else {
-        return failure.map_or(Ok(None), Err);
-    };
-    scalar::evaluate(result, &|variable| value_of(&binding, variable)).map(Some)
+    Some(binding)
 }

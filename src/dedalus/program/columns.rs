@@ -3,6 +3,7 @@
 
 use super::{Program, RelationId, RuleId, RuleKind, Spelling};
 use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
 use crate::syntax::ast::{Ast, Declaration, ItemKind, Name};
 pub use crate::syntax::expand::Change;
 
@@ -11,7 +12,7 @@ pub use crate::syntax::expand::Change;
 pub struct Columns {
     /// Their names, without the location.
     pub names: Vec<String>,
-    /// For a table, how many of them are its key.
+    /// For a table, how many leading columns form its key. `None` for a message.
     pub keys: Option<usize>,
 }
 
@@ -28,13 +29,16 @@ impl Program {
 
     /// Returns whether a rule was generated to apply writes to a table, or to check its key.
     pub fn maintains_table(&self, rule: RuleId) -> bool {
-        let rule = &self.rules[rule.0 as usize];
-        self.is_table(rule.head.relation)
-            || rule.reads().any(|read| self.table_written_by(read).is_some())
-            || self
-                .properties
-                .iter()
-                .any(|key| key.relation == rule.head.relation && self.is_implicit_key(key))
+        let rule = &self.rules[rule];
+        let head = rule.head.relation;
+        let applies_writes =
+            self.is_table(head) || rule.reads().any(|read| self.table_written_by(read).is_some());
+        if applies_writes {
+            return true;
+        }
+        self.properties
+            .iter()
+            .any(|property| property.relation == head && self.is_implicit_key(property))
     }
 
     /// Returns the name under which the author knows a relation: that of the table, if it only
@@ -43,7 +47,7 @@ impl Program {
         &self.relation(self.table_written_by(relation).unwrap_or(relation)).name
     }
 
-    /// Returns a column for a sentence, such as "column `time` of `entry`" or "column 2 of
+    /// Describes a column to the user, as in "column `time` of `entry`" or "column 2 of
     /// `update`". `column` is counted from 0, without the location.
     pub fn show_column(&self, relation: RelationId, column: usize) -> String {
         let owner = self.table_written_by(relation).unwrap_or(relation);
@@ -51,92 +55,110 @@ impl Program {
         let Some(columns) = self.columns.get(&owner) else {
             return format!("column {} of `{name}`", column + 1);
         };
-        let offset = match self.table_writes.get(&relation) {
+
+        // The helper for an update of one column has the key, directly followed by that column.
+        let skipped_columns = match self.table_writes.get(&relation) {
             Some(&(_, Change::Column(index))) if columns.keys == Some(column) => index,
             _ => 0,
         };
-        format!("column `{}` of `{name}`", columns.names[column + offset])
+        format!("column `{}` of `{name}`", columns.names[column + skipped_columns])
     }
 }
 
 /// Fills in [`Program::columns`] and [`Program::table_writes`], and checks the `message`
 /// declarations.
 pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
-    let location = usize::from(program.spelling != Spelling::Hash);
-    let texts =
-        |names: &[Name]| names.iter().skip(location).map(|name| name.text.clone()).collect();
-    for (table, helpers) in trees.iter().flat_map(|tree| &tree.tables) {
-        let columns = Columns {
-            names: texts(&[&table.keys[..], &table.columns].concat()),
-            keys: table.keys.len().checked_sub(location),
-        };
-        let id = program
-            .relation_named(&table.name.text)
-            .filter(|&id| program.relation(id).arity == columns.names.len());
-        let Some(id) = id else { continue };
-        program.columns.insert(id, columns);
-        for (name, change) in helpers {
-            program
-                .table_writes
-                .extend(program.relation_named(name).map(|helper| (helper, (id, *change))));
-        }
-    }
+    read_tables(program, trees);
+
     for item in trees.iter().flat_map(|tree| &tree.items) {
-        let ItemKind::Declaration(Declaration::Message(name, names)) = &item.kind else { continue };
-        match message(program, name, names, location) {
-            Ok(id) => _ = program.columns.insert(id, Columns { names: texts(names), keys: None }),
-            Err([problem, fix]) => diagnostics.push(
-                Diagnostic::at(codes::WRONG_COLUMNS, item.span, problem, "declared here").help(fix),
-            ),
+        let ItemKind::Declaration(Declaration::Message(name, columns)) = &item.kind else {
+            continue;
+        };
+        match check_message(program, name, columns, item.span) {
+            Ok(id) => {
+                let names = names_without_location(program.spelling, columns);
+                program.columns.insert(id, Columns { names, keys: None });
+            }
+            Err(error) => diagnostics.push(*error),
         }
     }
 }
 
-/// Returns the relation of a `message` declaration, or else a problem and its fix. `location` is 1
-/// if that is a column.
-fn message(
+fn read_tables(program: &mut Program, trees: &[Ast]) {
+    for (table, helpers) in trees.iter().flat_map(|tree| &tree.tables) {
+        let Some(id) = program.relation_named(&table.name.text) else { continue };
+        let declared = [&table.keys[..], &table.columns].concat();
+        let names = names_without_location(program.spelling, &declared);
+        if names.len() != program.relation(id).arity {
+            continue;
+        }
+
+        let keys = table.keys.len().checked_sub(location_columns(program.spelling));
+        program.columns.insert(id, Columns { names, keys });
+        for (name, change) in helpers {
+            if let Some(helper) = program.relation_named(name) {
+                program.table_writes.insert(helper, (id, *change));
+            }
+        }
+    }
+}
+
+/// Returns how many columns of a declaration stand for the location.
+fn location_columns(spelling: Spelling) -> usize {
+    match spelling {
+        Spelling::FirstColumn => 1,
+        Spelling::Hash => 0,
+    }
+}
+
+fn names_without_location(spelling: Spelling, columns: &[Name]) -> Vec<String> {
+    columns.iter().skip(location_columns(spelling)).map(|name| name.text.clone()).collect()
+}
+
+/// Checks the declaration `message name(columns);`, and returns its relation.
+fn check_message(
     program: &Program,
     name: &Name,
-    names: &[Name],
-    location: usize,
-) -> Result<RelationId, [String; 2]> {
-    let mut sending = program
-        .rules
-        .iter()
-        .chain(&program.synchronous)
-        .filter(|rule| rule.kind == RuleKind::Async);
-    let Some(id) = program
-        .relation_named(&name.text)
-        .filter(|&id| sending.any(|rule| rule.head.relation == id))
-    else {
-        return Err([
-            format!("no rule sends `{name}`"),
-            "check its spelling, or add a rule with `@async`".to_string(),
-        ]);
+    columns: &[Name],
+    span: Span,
+) -> Result<RelationId, Box<Diagnostic>> {
+    let error = |problem: String, fix: &str| {
+        Box::new(Diagnostic::at(codes::WRONG_COLUMNS, span, problem, "declared here").help(fix))
     };
-    let arity = program.relation(id).arity + location;
-    let repeated = (0..names.len())
-        .find(|&at| names[..at].iter().any(|earlier| earlier.text == names[at].text));
-    if names.len() != arity {
-        let fix = [
-            "name each column, but not the location after `#`",
-            "name each column, starting with the receiver",
-        ][location];
-        Err([
-            format!(
-                "the rules give `{name}` {arity} column(s), but this declaration names {}",
-                names.len()
-            ),
-            fix.to_string(),
-        ])
-    } else if let Some(at) = repeated {
-        Err([format!("`{name}` has two columns `{}`", names[at]), "rename one of them".to_string()])
-    } else if program.columns.contains_key(&id) {
-        Err([
-            format!("the columns of `{name}` are declared twice"),
-            "remove one of the declarations".to_string(),
-        ])
-    } else {
-        Ok(id)
+
+    let Some(id) = program.relation_named(&name.text).filter(|&id| is_sent(program, id)) else {
+        let problem = format!("no rule sends `{name}`");
+        return Err(error(problem, "check its spelling, or add a rule with `@async`"));
+    };
+
+    let arity = program.relation(id).arity + location_columns(program.spelling);
+    if columns.len() != arity {
+        let problem = format!(
+            "the rules give `{name}` {arity} column(s), but this declaration names {}",
+            columns.len()
+        );
+        let fix = match program.spelling {
+            Spelling::Hash => "name each column, but not the location after `#`",
+            Spelling::FirstColumn => "name each column, starting with the receiver",
+        };
+        return Err(error(problem, fix));
     }
+
+    for (index, column) in columns.iter().enumerate() {
+        if columns[..index].iter().any(|earlier| earlier.text == column.text) {
+            let problem = format!("`{name}` has two columns `{column}`");
+            return Err(error(problem, "rename one of them"));
+        }
+    }
+
+    if program.columns.contains_key(&id) {
+        let problem = format!("the columns of `{name}` are declared twice");
+        return Err(error(problem, "remove one of the declarations"));
+    }
+    Ok(id)
+}
+
+fn is_sent(program: &Program, relation: RelationId) -> bool {
+    let mut rules = program.rules.iter().chain(&program.synchronous);
+    rules.any(|rule| rule.kind == RuleKind::Async && rule.head.relation == relation)
 }

@@ -1,5 +1,8 @@
-//! Bodies that a proof forbids: what the prover guesses, and what a lemma about states says
-//! (semantics §1, *Lemmas*).
+//! Cubes: conjunctions of literals that an invariant forbids.
+//!
+//! The prover guesses cubes, and a program can suggest them as lemmas (semantics §1, *Lemmas*). For
+//! example, `lemma never kept leader(#A), kept leader(#B), A != B;` is a cube with two atoms and a
+//! comparison.
 
 use super::{Comparator, Value};
 pub use crate::syntax::aspect::Aspect;
@@ -27,16 +30,20 @@ impl Operand {
     /// Like [`Self::variable`], for renaming it.
     pub fn variable_mut(&mut self) -> Option<&mut usize> {
         match self {
-            Operand::Variable(at) | Operand::Plus(at, _) | Operand::Remainder(at, _) => Some(at),
+            Operand::Variable(variable)
+            | Operand::Plus(variable, _)
+            | Operand::Remainder(variable, _) => Some(variable),
             Operand::Constant(_) => None,
         }
     }
 }
 
-/// An aspect and the number of a relation.
+/// What an atom reads, such as `kept leader`: an aspect, and the index of a relation.
+// RENAME: RelationAspect
 pub type Table = (Aspect, usize);
 
-/// A conjunction of literals, which IC3 calls a cube (Bradley 2011, §2).
+/// A conjunction of literals, which IC3 calls a cube (Bradley, *SAT-Based Model Checking without
+/// Unrolling*, VMCAI 2011, §2).
 ///
 /// The row of an atom starts with its location. That of a message which is [`Aspect::Flying`] or
 /// [`Aspect::Sent`] ends with its *stamp*: the sender, and the position of the sending step in the
@@ -59,6 +66,6 @@ impl Cube {
 
     /// Returns whether it describes one state of the system, as opposed to a whole run.
     pub fn is_about_states(&self) -> bool {
-        self.atoms().any(|((aspect, _), _)| *aspect > Aspect::Earlier)
+        self.atoms().any(|((aspect, _), _)| !matches!(aspect, Aspect::Plain | Aspect::Earlier))
     }
 }

@@ -12,29 +12,31 @@ pub struct Delivery {
     /// The relations of each ordered connection. With [`Order::Fifo`] and without connections, all
     /// messages from one node to another are one connection.
     pub connections: Vec<Vec<RelationId>>,
-    /// The maximum number of steps that a node can take more than another node.
+    /// By how many steps a node can be ahead of another. `None` if there is no limit.
     pub drift: Option<u32>,
 }
 
 impl Program {
     /// Returns whether a node receives at most one message in each step.
     pub fn is_serial(&self, node: NodeId) -> bool {
-        self.delivery.serial.get(node.0 as usize) == Some(&true)
+        self.delivery.serial.get(node.index()) == Some(&true)
     }
 
     /// Returns the number of the connection on which messages of a relation travel. Messages on one
     /// connection from one node to another arrive in the order in which they were sent. Returns
     /// `None` if the messages have no order.
     pub fn connection(&self, relation: RelationId) -> Option<u32> {
-        match (self.order, &self.delivery.connections[..]) {
-            (Order::Any, _) => None,
-            _ if !self.is_message(relation) => None,
-            (Order::Fifo, []) => Some(0),
-            (Order::Fifo, all) => all
-                .iter()
-                .position(|connection| connection.contains(&relation))
-                .map(|index| index as u32),
+        if self.order == Order::Any || !self.is_message(relation) {
+            return None;
         }
+
+        let connections = &self.delivery.connections;
+        if connections.is_empty() {
+            // A plain `fifo;` puts all messages on one connection.
+            return Some(0);
+        }
+        let index = connections.iter().position(|connection| connection.contains(&relation))?;
+        Some(index as u32)
     }
 
     /// Returns the program without restrictions on deliveries and steps. Each of its runs with the

@@ -1,9 +1,14 @@
-//! What surrounds the rules of a protocol: timers, inputs that may come, restarts, crashes and
-//! history (semantics §2, §3 and §5).
+//! The environment of a protocol: timers, nondeterministic inputs, restarts, crashes and history
+//! (semantics §2, §3 and §5).
 //!
-//! Evaluators know none of this. A `delete` rule of a timer, and a `may` rule, are `@async` rules
-//! to the node itself, for a helper relation. Whoever takes a step interprets these messages
-//! instead of sending them. History rules are the inductive rules among [`Program::observers`].
+//! These are encoded as ordinary rules, so that the evaluators need not know about them:
+//!
+//! - `may put(X) :- key(X);` becomes an `@async` rule from the node to itself, for a helper
+//!   relation. Its facts are *offers*: inputs that the node can take. `must` works in the same way.
+//! - `delete timeout(X)@next :- ack(X);` becomes such a rule too, whose facts cancel timers.
+//! - History rules are the inductive rules among [`Program::observers`].
+//!
+//! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
 use super::{Fact, Kind, NodeId, Program, PropertyKind, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
@@ -40,12 +45,14 @@ pub struct Environment {
     pub restarted: Option<RelationId>,
     /// The built-in `crashed(#N)`, if the program reads it.
     pub crashed: Option<RelationId>,
-    /// The words that the program uses for all this, each with a place where it does.
+    /// The keywords that the program uses, with their positions, for commands that
+    /// [reject](super::unsupported) them.
     pub words: Vec<(Word, Span)>,
 }
 
-/// A word of the language that not all commands support.
+/// A keyword or built-in relation that not all commands support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: EnvironmentKeyword
 pub enum Word {
     /// `timer r;`
     Timer,
@@ -104,7 +111,7 @@ pub struct Cancellation {
 /// A rule `may 2 r(X) :- …` or `must r(X) :- …`. Both allow the same finite runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct InputRule {
-    /// The helper relation that the rule derives. Its facts are the inputs that may come. A step
+    /// The helper relation that the rule derives. Its facts are the offered inputs. A step
     /// that takes one has this fact, and a generated rule copies it to `relation`.
     pub offer: RelationId,
     /// The relation in the head of the rule.
@@ -131,11 +138,13 @@ impl Program {
             && self.input_rule(relation).is_none()
     }
 
-    /// Returns whether each fact that a rule derives for a relation holds in a fair run without
-    /// faults. An input need not come, and a timer can be cancelled.
+    /// Returns whether each fact that is sent for a relation arrives, in a fair run without faults.
+    /// This is false for offers, which need not be taken, and for timers that can be cancelled.
     pub fn always_arrives(&self, relation: RelationId) -> bool {
-        let is_about = |rule: &Cancellation| rule.timer == relation || rule.helper == relation;
-        self.input_rule(relation).is_none() && !self.environment.cancellations.iter().any(is_about)
+        let involves_relation =
+            |rule: &Cancellation| rule.timer == relation || rule.helper == relation;
+        self.input_rule(relation).is_none()
+            && !self.environment.cancellations.iter().any(involves_relation)
     }
 
     /// Returns the `delete` rule with this helper relation.
@@ -145,10 +154,12 @@ impl Program {
 
     /// Returns whether `helper` is a fact of a `delete` rule that cancels `timer`.
     pub fn cancels(&self, helper: &Fact, timer: &Fact) -> bool {
-        self.cancellation(helper.relation).is_some_and(|rule| {
-            let named = rule.columns.iter().map(|&column| &timer.values[column]);
-            rule.timer == timer.relation && named.eq(&helper.values)
-        })
+        let Some(rule) = self.cancellation(helper.relation) else { return false };
+        if rule.timer != timer.relation {
+            return false;
+        }
+        let timer_values = rule.columns.iter().map(|&column| &timer.values[column]);
+        timer_values.eq(&helper.values)
     }
 
     /// Iterates over the `may` rules, which describe the environment. A `must` rule is part of the
@@ -171,7 +182,7 @@ impl Program {
     /// Returns the fact that a node gets if it takes this offer of a `may` rule.
     ///
     /// # Panics
-    /// Panics if the fact is no offer.
+    /// Panics if the fact is not an offer.
     pub fn input_of(&self, offer: &Fact) -> Fact {
         let rule =
             self.input_rule(offer.relation).expect("internal error: an input that no rule offers");
@@ -181,9 +192,9 @@ impl Program {
     /// Returns whether outcomes are compared only between runs with the same inputs from `may`
     /// rules.
     pub fn compares_inputs(&self) -> bool {
-        let are_limited =
-            self.may_rules().next().is_some() && self.may_rules().all(|rule| rule.limit.is_some());
-        are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
+        let has_inputs = self.may_rules().next().is_some();
+        let are_limited = self.may_rules().all(|rule| rule.limit.is_some());
+        has_inputs && are_limited && !self.outputs.is_empty() && self.asks_for_outcome()
     }
 
     /// Returns whether a relation is `node`, `restarted` or `crashed`, whose facts no instance
@@ -198,9 +209,9 @@ impl Program {
         self.environment.history.contains(&relation)
     }
 
-    /// Returns whether nodes derive a relation only so that an observer rule reads them at one
-    /// moment (semantics §3). Its rule is a part of that observer rule, so it does not belong to
-    /// the protocol, and users never see its facts.
+    /// Returns whether a relation was generated to evaluate part of an observer rule within the
+    /// step of a node (semantics §3, *The same moment*). Although nodes derive it, it does not
+    /// belong to the protocol, and users never see its facts.
     pub fn is_hidden(&self, relation: RelationId) -> bool {
         self.environment.hidden.contains_key(&relation)
     }
@@ -221,56 +232,71 @@ impl Program {
         self.observers.iter().filter(|rule| rule.kind == RuleKind::Inductive)
     }
 
-    /// Returns whether `timely` makes a difference, because the program asks about fair runs.
+    /// Returns whether the program declares `timely`, and has a liveness property or an output.
+    /// Only those depend on which runs are fair.
     pub fn is_timely(&self) -> bool {
-        let is_eventual = self.properties.iter().any(|property| property.kind.is_eventual());
-        self.environment.timely && (is_eventual || !self.outputs.is_empty())
+        let has_liveness = self.properties.iter().any(|property| property.kind.is_eventual());
+        self.environment.timely && (has_liveness || !self.outputs.is_empty())
     }
 
     /// Returns whether a global `never` or `reachable` property, or history, may depend on which
     /// nodes have crashed.
     pub fn watches_crashes(&self) -> bool {
-        let at_any_time = |kind| matches!(kind, PropertyKind::Never | PropertyKind::Reachable);
-        let is_watched = self
-            .properties
-            .iter()
-            .any(|property| at_any_time(property.kind) && self.is_global(property));
-        self.environment.crashed.is_some() && (is_watched || !self.environment.history.is_empty())
+        let has_global_invariant = self.properties.iter().any(|property| {
+            matches!(property.kind, PropertyKind::Never | PropertyKind::Reachable)
+                && self.is_global(property)
+        });
+        let has_history = !self.environment.history.is_empty();
+        self.environment.crashed.is_some() && (has_global_invariant || has_history)
     }
 
     /// Returns whether the `@1` facts of a relation hold again in the first step after a restart.
-    /// Inputs do not.
+    /// Those of inputs and of durable relations do not.
+    // RENAME: reinitializes_on_restart
     pub fn boots(&self, relation: RelationId) -> bool {
-        let copies_input =
+        self.relation(relation).kind == Kind::Idb
+            && !self.is_durable(relation)
+            && !self.is_derived_only_from_offers(relation)
+    }
+
+    /// Returns whether a relation has `may` or `must` rules, and no others.
+    fn is_derived_only_from_offers(&self, relation: RelationId) -> bool {
+        let is_offered = self.environment.inputs.iter().any(|rule| rule.relation == relation);
+        let copies_offer =
             |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());
-        let is_input = || {
-            self.environment.inputs.iter().any(|rule| rule.relation == relation)
-                && self.rules.iter().filter(|rule| rule.head.relation == relation).all(copies_input)
-        };
-        self.relation(relation).kind == Kind::Idb && !self.is_durable(relation) && !is_input()
+        let mut rules = self.rules.iter().filter(|rule| rule.head.relation == relation);
+        is_offered && rules.all(copies_offer)
     }
 
     /// Returns the facts that hold in the first step of a node after a restart, besides the durable
     /// ones.
     pub fn boot_facts(&self, node: NodeId) -> Vec<Fact> {
-        let first =
-            self.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
-        let again =
-            first.map(|given| &given.fact).filter(|fact| self.boots(fact.relation)).cloned();
-        again
-            .chain(self.environment.restarted.map(|relation| Fact { relation, values: [].into() }))
-            .collect()
+        let initial = self.facts_given_at(node, When::Step(1));
+        let mut facts: Vec<Fact> =
+            initial.filter(|fact| self.boots(fact.relation)).cloned().collect();
+        if let Some(restarted) = self.environment.restarted {
+            facts.push(Fact { relation: restarted, values: [].into() });
+        }
+        facts
     }
 
     /// Returns the static facts of a node, including those of the built-in `node`.
     pub fn static_facts(&self, node: NodeId) -> Vec<Fact> {
-        let given =
-            self.facts.iter().filter(|given| given.node == node && given.when == When::Always);
-        let builtin =
-            (0..).map(RelationId).zip(&self.relations).filter(|(_, relation)| relation.builtin);
-        let nodes = builtin.flat_map(|(relation, _)| {
-            self.nodes.iter().map(move |&node| Fact { relation, values: [node].into() })
-        });
-        self.joined(given.map(|given| &given.fact)).into_iter().chain(nodes).collect()
+        let mut facts = self.joined(self.facts_given_at(node, When::Always));
+        for (id, relation) in RelationId::enumerate(&self.relations) {
+            if relation.builtin {
+                for &member in &self.nodes {
+                    facts.push(Fact { relation: id, values: [member].into() });
+                }
+            }
+        }
+        facts
+    }
+
+    fn facts_given_at(&self, node: NodeId, when: When) -> impl Iterator<Item = &Fact> {
+        self.facts
+            .iter()
+            .filter(move |given| given.node == node && given.when == when)
+            .map(|given| &given.fact)
     }
 }

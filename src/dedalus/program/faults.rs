@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 pub enum Fault {
     /// Messages that the step sends to this node are lost.
     Omission(NodeId, Affected),
-    /// Messages that the step sends to this node are doubled.
+    /// Messages that the step sends to this node are duplicated.
     Duplication(NodeId, Affected),
-    /// The node loses what it carries to its next step, and its timers, and starts again.
+    /// The node loses its state and its timers, unless they are `durable`, and starts again.
     Restart,
     /// The node stops after the step, and messages that the step sends to other nodes are lost.
     Crash(Affected),
@@ -25,7 +25,7 @@ pub enum FaultKind {
     Crash,
     /// A node starts again.
     Restart,
-    /// Messages are doubled.
+    /// Messages are duplicated.
     Duplication,
 }
 
@@ -36,12 +36,18 @@ impl FaultKind {
 
     /// Returns its name in schedules and answers.
     pub fn name(self) -> &'static str {
-        ["omission", "crash", "restart", "duplication"][self as usize]
+        match self {
+            FaultKind::Omission => "omission",
+            FaultKind::Crash => "crash",
+            FaultKind::Restart => "restart",
+            FaultKind::Duplication => "duplication",
+        }
     }
 }
 
-/// The messages that a fault loses or doubles.
+/// The messages that a fault loses or duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: AffectedMessages
 pub enum Affected {
     /// All that the fault can affect.
     All,
@@ -57,6 +63,7 @@ impl Affected {
         }
     }
 
+    /// Formats the list that follows a fault in a schedule. It is left out if all are affected.
     fn show(&self, program: &Program) -> String {
         let Affected::Only(messages) = self else { return String::new() };
         let messages: Vec<String> =
@@ -70,8 +77,8 @@ impl Fault {
     pub fn show(&self, program: &Program) -> String {
         let name = self.kind().name();
         match self {
-            Fault::Omission(to, some) | Fault::Duplication(to, some) => {
-                format!("{name} {}{}", program.show_node(*to), some.show(program))
+            Fault::Omission(to, affected) | Fault::Duplication(to, affected) => {
+                format!("{name} {}{}", program.show_node(*to), affected.show(program))
             }
             Fault::Restart => name.to_string(),
             Fault::Crash(lost) => format!("{name}{}", lost.show(program)),
@@ -102,9 +109,15 @@ impl Fault {
         }
     }
 
-    /// Returns whether the fault doubles a message that its step sends to another node.
+    /// Returns whether the fault duplicates a message that its step sends to another node.
+    // RENAME: duplicates
     pub fn doubles(&self, message: &LocatedFact) -> bool {
-        matches!(self, Fault::Duplication(to, doubled) if *to == message.node && doubled.contains(message))
+        match self {
+            Fault::Duplication(to, duplicated) => {
+                *to == message.node && duplicated.contains(message)
+            }
+            Fault::Omission(..) | Fault::Crash(_) | Fault::Restart => false,
+        }
     }
 }
 
@@ -115,9 +128,9 @@ pub struct FaultLimits {
     pub omissions: u32,
     /// Nodes that stop.
     pub crashes: u32,
-    /// Nodes that lose what they carry to their next step, and start again.
+    /// Nodes that lose their volatile state and start again.
     pub restarts: u32,
-    /// Each duplication doubles some of the messages that one node sends another in one step.
+    /// Each duplication duplicates some of the messages that one node sends another in one step.
     pub duplications: u32,
     /// The nodes whose steps can have faults. `None` if all nodes can fail.
     pub nodes: Option<Vec<NodeId>>,
@@ -126,8 +139,9 @@ pub struct FaultLimits {
 impl FaultLimits {
     /// Returns whether a run can have a fault.
     pub fn allow_any(&self) -> bool {
-        self.omissions + self.crashes + self.restarts + self.duplications > 0
-            && self.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty())
+        let max_faults = self.omissions + self.crashes + self.restarts + self.duplications;
+        let some_node_can_fail = self.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty());
+        max_faults > 0 && some_node_can_fail
     }
 
     /// Returns whether a message from one node to another can be lost.
@@ -137,10 +151,16 @@ impl FaultLimits {
 
     /// Returns the maximum number of faults of a kind.
     pub fn max(&self, kind: FaultKind) -> u32 {
-        [self.omissions, self.crashes, self.restarts, self.duplications][kind as usize]
+        match kind {
+            FaultKind::Omission => self.omissions,
+            FaultKind::Crash => self.crashes,
+            FaultKind::Restart => self.restarts,
+            FaultKind::Duplication => self.duplications,
+        }
     }
 
     /// Returns whether a step of this node can have faults.
+    // RENAME: allow_at
     pub fn allow(&self, node: NodeId) -> bool {
         self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node))
     }

@@ -1,9 +1,9 @@
 //! The features of a program that a shortcut may or may not support.
 //!
-//! Each theorem, method, simplification and reduction has a function `supports`, next to its
-//! argument. The function answers for each [`Feature`] in a `match` without a wildcard. So a new
-//! feature does not compile until all of them have answered, and a shortcut is off for a program
-//! that has a feature which it does not support.
+//! A *shortcut* is a theorem, method, simplification or reduction. Each has a function `supports`,
+//! next to its soundness argument. The function answers for each [`Feature`] in a `match` without a
+//! wildcard. So a new feature does not compile until all of them have answered, and a shortcut is
+//! off for a program that has a feature which it does not support.
 
 use super::{Order, Program, PropertyKind};
 
@@ -22,9 +22,9 @@ pub enum Feature {
     Crashes,
     /// Nodes can lose their state.
     Restarts,
-    /// Messages can be doubled.
+    /// Messages can be duplicated.
     Duplications,
-    /// The outcomes of runs are compared.
+    /// There are output relations, whose ultimate facts are compared between runs.
     Outcome,
     /// A race may decide some relations (`choice`).
     Choice,
@@ -40,7 +40,7 @@ pub enum Feature {
     Timers,
     /// Only those fair runs count in which timeouts are eventually long enough.
     Timely,
-    /// Inputs may come (`may`).
+    /// The environment can provide inputs at any time (`may`).
     Inputs,
     /// Some steps are weakly fair (`must`).
     Must,
@@ -53,20 +53,23 @@ pub enum Feature {
     Reachable,
 }
 
-/// Says whether the argument of a shortcut covers programs with a feature.
+/// Says whether the soundness argument of a shortcut covers programs with a feature.
+// RENAME: SupportsFeature
 pub type Supports = fn(Feature) -> bool;
 
 /// Lists the variants, and fails to compile if one is missing.
 macro_rules! all_features {
-    ($($feature:ident),*) => {{
-        let (Feature::Serial $(| Feature::$feature)*) = Feature::Serial;
-        &[Feature::Serial, $(Feature::$feature),*]
+    ($first:ident, $($rest:ident),*) => {{
+        // The compiler accepts this pattern only if it is exhaustive.
+        let (Feature::$first $(| Feature::$rest)*) = Feature::$first;
+        &[Feature::$first, $(Feature::$rest),*]
     }};
 }
 
 impl Feature {
     /// All features.
     pub const ALL: &[Feature] = all_features![
+        Serial,
         Fifo,
         Drift,
         Omissions,
@@ -93,7 +96,8 @@ impl Program {
     /// Returns whether the program has a feature.
     pub fn has(&self, feature: Feature) -> bool {
         let can_fail = |limit: u32| limit > 0 && self.faults.allow_any();
-        let nevers = || self.properties.iter().filter(|property| !property.kind.is_eventual());
+        let invariants = || self.properties.iter().filter(|property| !property.kind.is_eventual());
+
         match feature {
             Feature::Serial => self.delivery.serial.contains(&true),
             Feature::Fifo => self.order == Order::Fifo,
@@ -104,8 +108,8 @@ impl Program {
             Feature::Duplications => can_fail(self.faults.duplications),
             Feature::Outcome => !self.outputs.is_empty(),
             Feature::Choice => !self.choices.is_empty(),
-            Feature::LocalNever => nevers().any(|property| !self.is_global(property)),
-            Feature::GlobalNever => nevers().any(|property| self.is_global(property)),
+            Feature::LocalNever => invariants().any(|property| !self.is_global(property)),
+            Feature::GlobalNever => invariants().any(|property| self.is_global(property)),
             Feature::Finally => self.properties.iter().any(|property| property.kind.is_eventual()),
             Feature::Lattices => self.first_compound().is_some(),
             Feature::Timers => !self.environment.timers.is_empty(),
@@ -121,6 +125,7 @@ impl Program {
     }
 
     /// Returns whether a shortcut supports all features of the program.
+    // RENAME: is_supported_by
     pub fn is_within(&self, supports: impl Fn(Feature) -> bool) -> bool {
         Feature::ALL.iter().all(|&feature| supports(feature) || !self.has(feature))
     }

@@ -2,6 +2,7 @@
 
 use super::{Constant, Fact, NodeId, Program, RelationId, Spelling, Value};
 use crate::syntax::ast::TermKind;
+use itertools::Itertools;
 use std::fmt::Write as _;
 
 impl Program {
@@ -34,27 +35,28 @@ impl Program {
 
     /// Formats a fact of a global snapshot. Its first value is its location.
     pub fn show_global_fact(&self, fact: &Fact) -> String {
-        if let Some(about) =
-            self.convergence(fact.relation).and_then(|one| self.relation_named(&one.relation))
+        // A violation of `converge` names a replica that has a row, and one that lacks it.
+        if let Some(convergence) = self.convergence(fact.relation)
+            && let Some(relation) = self.relation_named(&convergence.relation)
             && let [has, lacks, row @ ..] = &fact.values[..]
         {
-            return format!(
-                "{} without {}",
-                self.show_at(about, *has, row),
-                self.show_at(about, *lacks, row)
-            );
+            let present = self.show_at(relation, *has, row);
+            let missing = self.show_at(relation, *lacks, row);
+            return format!("{present} without {missing}");
         }
+
+        let name = &self.relation(fact.relation).name;
         match fact.values.split_first() {
-            Some((_, rest)) if self.environment.unlocated.contains(&fact.relation) => {
-                let values: Vec<String> =
-                    rest.iter().map(|&value| self.show_value(value)).collect();
-                format!("{}({})", self.relation(fact.relation).name, values.join(", "))
+            Some((_, columns)) if self.environment.unlocated.contains(&fact.relation) => {
+                let columns = columns.iter().map(|&value| self.show_value(value)).join(", ");
+                format!("{name}({columns})")
             }
-            Some((&location, rest)) => self.show_at(fact.relation, location, rest),
-            None => format!("{}()", self.relation(fact.relation).name),
+            Some((&location, columns)) => self.show_at(fact.relation, location, columns),
+            None => format!("{name}()"),
         }
     }
 
+    /// Like [`Program::show_fact`], for a location that is given as a value.
     pub(super) fn show_at(
         &self,
         relation: RelationId,

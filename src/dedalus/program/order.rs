@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
+// RENAME: DeliveryOrder
 pub enum Order {
     /// No guarantee: any messages in flight may be delivered (semantics §2).
     #[default]

@@ -5,7 +5,7 @@ use super::{Fact, Kind, Program, RelationId, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
 
-/// A condition on instances. Those that break it do not count.
+/// An `assume` declaration. Answers about all instances leave out those that violate it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Premise {
     /// The body of this observer rule has no match among the inputs. An atom of an event relation
@@ -53,22 +53,23 @@ pub struct Premises {
     /// The `assume` declarations, in source order. A declaration with several names has an entry
     /// for each.
     pub assumptions: Vec<(Premise, Span)>,
-    /// The relations of the roles.
+    /// The relation of each role, such as `replica` for `nodes replica[3];`.
     pub roles: Vec<RelationId>,
-    /// The facts of derived relations that have a body, as observer rules.
+    /// The facts of derived relations that have a body, such as `term(#R, 0)@1 :- replica(R);`, as
+    /// observer rules.
     pub initial: Vec<Rule>,
     /// The other facts of derived relations.
     pub facts: Vec<WrittenFact>,
     /// The event relations to which the program also gives a static fact. Their instances may have
     /// facts of both kinds.
     pub lasting: Vec<RelationId>,
-    /// The helper relations through which lemmas read others: each with the relation whose facts it
-    /// remembers.
+    /// Pairs of a helper and the relation whose facts it accumulates. A lemma reads the helper,
+    /// because its atoms mean "in some step so far".
     pub seen: Vec<(RelationId, RelationId)>,
     /// The observer relation `between` of the first ring, if a lemma reads it.
     pub between: Option<RelationId>,
-    /// The lemmas with a word such as `kept` or `earlier`. They are no properties, and only proofs
-    /// read them.
+    /// The lemmas with a word such as `kept` or `earlier`. Only proofs read them, so they are not
+    /// among the properties.
     pub hints: Vec<(super::cube::Cube, Span)>,
     /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary
     /// with the instance.
@@ -77,7 +78,7 @@ pub struct Premises {
     pub valuation: Option<AppliedValuation>,
 }
 
-/// The valuation from which a program results.
+/// The choice of values for unknown inputs (`?v` and `maybe`) that produced this program.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct AppliedValuation {
     /// Its text, as `--valuation` reads it.
@@ -90,16 +91,19 @@ pub struct AppliedValuation {
 impl Premises {
     /// Returns the relations that assumptions, facts with a body and lemmas about states read.
     pub(super) fn reads(&self) -> Vec<RelationId> {
-        let assumed = self.assumptions.iter().filter_map(|(premise, _)| match premise {
-            Premise::Never(rule) => Some(&**rule),
-            _ => None,
-        });
-        let hinted = self
-            .hints
-            .iter()
-            .flat_map(|(cube, _)| cube.atoms())
-            .map(|((_, index), _)| RelationId(*index as u32));
-        assumed.chain(&self.initial).flat_map(Rule::reads).chain(hinted).collect()
+        let mut relations = Vec::new();
+        for (premise, _) in &self.assumptions {
+            if let Premise::Never(rule) = premise {
+                relations.extend(rule.reads());
+            }
+        }
+        relations.extend(self.initial.iter().flat_map(Rule::reads));
+        for (cube, _) in &self.hints {
+            for &((_aspect, relation), _) in cube.atoms() {
+                relations.push(RelationId::new(relation));
+            }
+        }
+        relations
     }
 }
 
@@ -121,24 +125,26 @@ impl Program {
     /// Returns for each relation whether it has the same facts in all steps, because it is a static
     /// input, or because deductive rules derive it from such relations.
     pub fn static_relations(&self) -> Vec<bool> {
-        let mut is_static: Vec<bool> =
-            self.relations.iter().map(|one| one.kind != Kind::Event && !one.observer).collect();
-        for (relation, _) in self.given_in_any_instance().filter(|(_, when)| *when != When::Always)
-        {
-            is_static[relation.0 as usize] = false;
+        let mut is_static: Vec<bool> = self
+            .relations
+            .iter()
+            .map(|relation| relation.kind != Kind::Event && !relation.observer)
+            .collect();
+        for (relation, when) in self.given_in_any_instance() {
+            if when != When::Always {
+                is_static[relation] = false;
+            }
         }
+
+        // Compute the greatest fixpoint, by removing the head of each rule whose result can vary.
         loop {
             let mut is_changed = false;
             for rule in &self.rules {
-                let mut read = rule
-                    .positive
-                    .iter()
-                    .map(|atom| atom.relation)
-                    .chain(rule.negative.iter().map(|atom| atom.relation));
-                if rule.kind != RuleKind::Deductive
-                    || read.any(|relation| !is_static[relation.0 as usize])
-                {
-                    is_changed |= std::mem::take(&mut is_static[rule.head.relation.0 as usize]);
+                let can_vary = rule.kind != RuleKind::Deductive
+                    || rule.reads().any(|relation| !is_static[relation]);
+                if can_vary && is_static[rule.head.relation] {
+                    is_static[rule.head.relation] = false;
+                    is_changed = true;
                 }
             }
             if !is_changed {

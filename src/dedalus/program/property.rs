@@ -9,19 +9,19 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A property that the program declares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Property {
-    /// What it says.
+    /// What it claims about `relation`, such as `never` or `finally`.
     pub kind: PropertyKind,
-    /// The relation that it is about.
+    /// The relation whose facts decide the property. For a promise, it is a generated one.
     pub relation: RelationId,
     /// The position of the relation's name in the declaration.
     pub span: Span,
-    /// The promise that has this property, if the program does not declare the property itself.
+    /// The `key`, `seal` or `lemma` from which the property was generated, if any.
     pub promise: Option<Promise>,
 }
 
 impl Property {
-    /// Returns the `never` property whose violations are the runs that a `reachable` property asks
-    /// for. Other properties stay as they are.
+    /// Turns `reachable r` into `never r`, because a counterexample to the latter is a witness for
+    /// the former. Other properties stay as they are.
     #[must_use]
     pub fn as_searched(self) -> Property {
         if self.kind == PropertyKind::Reachable {
@@ -31,18 +31,19 @@ impl Property {
         }
     }
 
-    /// Returns the relation that the declaration names.
+    /// Returns the relation that the declaration names. For `key r(K, _);`, this is `r`, and not
+    /// the generated relation of its violations.
+    // RENAME: declared_relation
     pub fn about(&self) -> RelationId {
         match self.promise {
             None | Some(Promise::Lemma) => self.relation,
-            Some(Promise::Key(about) | Promise::Seal(about)) => about,
+            Some(Promise::Key(relation) | Promise::Seal(relation)) => relation,
         }
     }
 }
 
-/// A declaration that restricts the facts of a relation (semantics §1, *Shorthands*). If it is
-/// broken, a generated relation has a fact, so the promise is the property that this relation never
-/// has one.
+/// A declaration that restricts the facts of a relation (semantics §1, *Shorthands*). It is checked
+/// as the property that a generated relation, which collects its violations, never has a fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Promise {
     /// `key r(K, _);`
@@ -60,12 +61,13 @@ pub struct Key {
     pub relation: RelationId,
     /// The columns, without the location.
     pub columns: Vec<usize>,
-    /// Whether a `table` brings the key, so that the program does not state it.
+    /// Whether the key comes from a `table` declaration instead of a `key` declaration.
     pub is_implicit: bool,
 }
 
 /// Two replicas that disagree. Each has its name, and the facts that it has and the other lacks, as
 /// the program spells them.
+// RENAME: ReplicaDifference
 pub type Difference = [(String, Vec<String>); 2];
 
 impl Program {
@@ -73,18 +75,22 @@ impl Program {
     /// themselves and those that cancel their timers. The result is indexed by relation.
     pub fn cone_of_influence(&self, wanted: impl Iterator<Item = RelationId>) -> Vec<bool> {
         let mut is_needed = vec![false; self.relations.len()];
-        let mut open: Vec<RelationId> = wanted.collect();
-        while let Some(relation) = open.pop() {
-            if !std::mem::replace(&mut is_needed[relation.0 as usize], true) {
-                let cancelling =
-                    self.environment.cancellations.iter().filter(|rule| rule.timer == relation);
-                open.extend(cancelling.map(|rule| rule.helper));
-                let deriving = self
-                    .rules
-                    .iter()
-                    .chain(&self.observers)
-                    .filter(|rule| rule.head.relation == relation);
-                open.extend(deriving.flat_map(|rule| rule.reads()));
+        let mut worklist: Vec<RelationId> = wanted.collect();
+        while let Some(relation) = worklist.pop() {
+            if is_needed[relation] {
+                continue;
+            }
+            is_needed[relation] = true;
+
+            for cancellation in &self.environment.cancellations {
+                if cancellation.timer == relation {
+                    worklist.push(cancellation.helper);
+                }
+            }
+            for rule in self.rules.iter().chain(&self.observers) {
+                if rule.head.relation == relation {
+                    worklist.extend(rule.reads());
+                }
             }
         }
         is_needed
@@ -92,21 +98,28 @@ impl Program {
 
     /// Returns the `converge` declaration for which a relation was generated.
     pub fn convergence(&self, relation: RelationId) -> Option<&Convergence> {
-        self.convergences.iter().find(|one| one.differences == self.relation(relation).name)
+        self.convergences
+            .iter()
+            .find(|convergence| convergence.differences == self.relation(relation).name)
     }
 
     /// Returns the first two replicas that disagree, given the facts that violate a property.
-    /// `None` unless it is `converge`.
+    /// Returns `None` unless the property comes from `converge`.
+    // RENAME: replica_difference
     pub fn difference(&self, facts: &[Fact]) -> Option<Difference> {
         let first = facts.first()?;
-        let relation = self.relation_named(&self.convergence(first.relation)?.relation)?;
-        Some([[first.values[0], first.values[1]], [first.values[1], first.values[0]]].map(|pair| {
-            let rows = facts.iter().filter_map(|fact| fact.values.strip_prefix(&pair));
-            (
-                self.show_value(pair[0]),
-                rows.map(|row| self.show_at(relation, pair[0], row)).collect(),
-            )
-        }))
+        let convergence = self.convergence(first.relation)?;
+        let relation = self.relation_named(&convergence.relation)?;
+
+        // Each fact consists of a replica that has a row, a replica that lacks it, and that row.
+        let extra_rows = |has: Value, lacks: Value| {
+            let rows = facts.iter().filter_map(|fact| fact.values.strip_prefix(&[has, lacks]));
+            let rows = rows.map(|row| self.show_at(relation, has, row)).collect();
+            (self.show_value(has), rows)
+        };
+        let replica = first.values[0];
+        let peer = first.values[1];
+        Some([extra_rows(replica, peer), extra_rows(peer, replica)])
     }
 
     /// Formats a property like its declaration, without columns: `finally never stale`, `key log`,
@@ -116,24 +129,24 @@ impl Program {
             let among = role.as_ref().map(|role| format!(" among {role}")).unwrap_or_default();
             return format!("converge {relation}{among}");
         }
-        let words = match property.promise {
+        let keyword = match property.promise {
             None => property.kind.name(),
             Some(Promise::Key(_)) => "key",
             Some(Promise::Seal(_)) => "seal",
             Some(Promise::Lemma) => return self.relation(property.relation).name.clone(),
         };
-        format!("{words} {}", self.relation(property.about()).name)
+        format!("{keyword} {}", self.relation(property.about()).name)
     }
 
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
-        let is_short = match self.convergence(property.relation) {
+        let is_short_name = match self.convergence(property.relation) {
             Some(convergence) => {
                 name.strip_prefix("converge ").unwrap_or(name) == convergence.relation
             }
             None => name == self.relation(property.about()).name,
         };
-        is_short || name == self.show_property(property)
+        is_short_name || name == self.show_property(property)
     }
 
     /// Returns whether a property is the key of a table for which the program declares no other
@@ -143,27 +156,36 @@ impl Program {
         matches!(property.promise, Some(Promise::Key(_))) && keys.all(|key| key.is_implicit)
     }
 
-    /// Returns whether input facts break a declared key. Then the program is not about this
-    /// instance.
-    ///
-    /// A key is about the facts of a step, in which static facts and events are joined.
+    /// Returns whether input facts break a declared key. A key on an input is an assumption, so
+    /// answers about all instances leave such an instance out.
     pub fn breaks_key(&self) -> bool {
-        self.keys.iter().filter(|key| self.relation(key.relation).is_edb()).any(|key| {
-            let mut steps: BTreeMap<(NodeId, When), Vec<&Fact>> = BTreeMap::new();
-            for given in self.facts.iter().filter(|given| given.fact.relation == key.relation) {
-                steps.entry((given.node, given.when)).or_default().push(&given.fact);
+        let mut input_keys = self.keys.iter().filter(|key| self.relation(key.relation).is_edb());
+        input_keys.any(|key| self.given_facts_break(key))
+    }
+
+    /// Returns whether some step of some node is given two facts that agree on the key.
+    fn given_facts_break(&self, key: &Key) -> bool {
+        let mut facts_by_step: BTreeMap<(NodeId, When), Vec<&Fact>> = BTreeMap::new();
+        for given in self.facts.iter().filter(|given| given.fact.relation == key.relation) {
+            facts_by_step.entry((given.node, given.when)).or_default().push(&given.fact);
+        }
+
+        let key_values =
+            |fact: &Fact| key.columns.iter().map(|&column| fact.values[column]).collect();
+        for (&(node, _), step_facts) in &facts_by_step {
+            // A step sees its events together with the static facts, after lattices have merged.
+            let static_facts = facts_by_step.get(&(node, When::Always)).into_iter().flatten();
+            let facts = self.joined(step_facts.iter().chain(static_facts).copied());
+            let distinct_keys: BTreeSet<Vec<Value>> = facts.iter().map(key_values).collect();
+            if distinct_keys.len() < facts.len() {
+                return true;
             }
-            steps.iter().any(|(&(node, _), own)| {
-                let always = steps.get(&(node, When::Always)).into_iter().flatten();
-                let facts = self.joined(own.iter().chain(always).copied());
-                let named =
-                    |fact: &Fact| key.columns.iter().map(|&column| fact.values[column]).collect();
-                facts.iter().map(named).collect::<BTreeSet<Vec<Value>>>().len() < facts.len()
-            })
-        })
+        }
+        false
     }
 
     /// Iterates over the relations that are declared with `never`.
+    // RENAME: never_relations
     pub fn nevers(&self) -> impl Iterator<Item = RelationId> + '_ {
         let nevers = self.properties.iter().filter(|property| property.kind == PropertyKind::Never);
         nevers.map(|property| property.relation)
@@ -175,8 +197,9 @@ impl Program {
         property.kind.is_eventual() || self.relation(property.relation).observer
     }
 
-    /// Returns whether the program asks if its outcome depends on when messages arrive. It does if
-    /// it declares an output, or if it declares no property. Promises do not count.
+    /// Returns whether the program asks for a check of confluence. It does if it declares an
+    /// output, or if it declares no property. Promises do not count.
+    // RENAME: asks_for_confluence
     pub fn asks_for_outcome(&self) -> bool {
         self.outputs_declared || !self.properties_declared
     }

@@ -1,4 +1,5 @@
-//! Relations and their kinds.
+//! Relations and their kinds. As usual in Datalog, the inputs are called *EDB* (extensional)
+//! relations, and the derived ones *IDB* (intensional) relations.
 
 use crate::lattice::Lattice;
 use crate::source::Span;
@@ -11,6 +12,7 @@ crate::define_id! {
 
 /// Where the facts of a relation come from (semantics §1, *EDB*).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+// RENAME: RelationKind
 pub enum Kind {
     /// An EDB relation whose facts hold at every step. This includes relations whose facts are
     /// given `@1` and persisted exactly.
@@ -30,8 +32,8 @@ pub struct Relation {
     pub arity: usize,
     /// Where its facts come from.
     pub kind: Kind,
-    /// How the last column merges, if the relation has at most one fact for the values of the other
-    /// columns.
+    /// The lattice of the last column, if it has one. Facts that agree in the other columns then
+    /// merge into one.
     pub lattice: Option<Lattice>,
     /// Whether this is an observer relation: only observer rules derive it, or it is Molly's
     /// `crash`, which the fault injector provides. It holds in global snapshots, where the location
@@ -48,14 +50,13 @@ pub struct Relation {
 }
 
 impl Relation {
-    /// Returns a plain relation of each node for generated rules to derive. `arity` does not count
-    /// the location.
+    /// Creates an operational IDB relation without a lattice, for generated rules to derive.
+    /// `arity` does not count the location.
     pub fn derived(name: String, arity: usize, span: Span) -> Self {
-        let kind = Kind::Idb;
         Relation {
             name,
             arity,
-            kind,
+            kind: Kind::Idb,
             lattice: None,
             observer: false,
             builtin: false,
@@ -64,8 +65,8 @@ impl Relation {
         }
     }
 
-    /// Returns the lattice in which the ultimate value of a cell is the greatest lower bound of its
-    /// late values (lattices §3).
+    /// Returns the lattice in which outcomes are computed: the ultimate value of a cell is the
+    /// greatest lower bound of the values that it keeps taking (lattices §3).
     ///
     /// Returns `None` if outcomes treat the facts as plain ones, because no column merges, or
     /// because its type has no such bounds.

@@ -1,4 +1,4 @@
-//! Checked rules.
+//! Rules after name resolution, with their atoms, conditions and expressions.
 //!
 //! Semantics §1 fixes the order in which a body is evaluated: positive atoms, conditions, negated
 //! atoms, and then the expressions of the head. Within each group, the order of the vectors
@@ -54,8 +54,8 @@ pub struct Rule {
     /// The names of the variables, for messages. Names of generated variables start with `_`.
     pub variables: Vec<String>,
     /// Whether evaluation can fail, because of arithmetic, `sum` or a checked comparison. Literal
-    /// constants in the head cannot fail. Such a rule must be evaluated strictly in the order of
-    /// the fields above.
+    /// constants in the head cannot fail. A rule that can fail must be evaluated strictly in the
+    /// order that the [module](self) describes.
     pub can_err: bool,
     /// The position of the whole rule.
     pub span: Span,
@@ -109,7 +109,7 @@ pub struct Aggregate {
 impl Head {
     /// Returns whether a column is an aggregate.
     pub fn is_aggregated(&self) -> bool {
-        self.terms.iter().any(|t| matches!(t, HeadTerm::Aggregate(_)))
+        self.terms.iter().any(|term| matches!(term, HeadTerm::Aggregate(_)))
     }
 }
 
@@ -177,10 +177,12 @@ pub enum Expr {
     Apply(Function, Box<[Expr]>),
 }
 
-/// Ends the process where only plain values can occur, because the command refuses other programs.
+/// Marks code that only a tuple, a set or a map could reach, in a command that has already
+/// [rejected](super::unsupported) programs with such values.
 ///
 /// # Panics
 /// Always.
+// RENAME: unreachable_compound
 pub fn refused_before() -> ! {
     unreachable!(
         "internal error: a command that supports only plain values met a tuple, a set or a map"
@@ -188,16 +190,17 @@ pub fn refused_before() -> ! {
 }
 
 impl Expr {
-    /// Returns the expression and all expressions in it, from left to right.
+    /// Returns the expression and all expressions in it, in preorder.
+    // RENAME: subexpressions
     pub fn parts(&self) -> impl Iterator<Item = &Expr> {
-        let mut open = vec![self];
+        let mut stack = vec![self];
         std::iter::from_fn(move || {
-            let next = open.pop()?;
+            let next = stack.pop()?;
             match next {
                 Expr::Constant(_) | Expr::Variable(_) => {}
-                Expr::Negate(operand) => open.push(operand),
-                Expr::Binary(_, left, right) => open.extend([&**right, left]),
-                Expr::Apply(_, parts) => open.extend(parts.iter().rev()),
+                Expr::Negate(operand) => stack.push(operand),
+                Expr::Binary(_, left, right) => stack.extend([&**right, left]),
+                Expr::Apply(_, parts) => stack.extend(parts.iter().rev()),
             }
             Some(next)
         })
@@ -210,18 +213,22 @@ impl Expr {
         })
     }
 
-    /// Returns the lattice of the result if the expression keeps joins of `value`, which occurs in
-    /// it once. `lattice` is that of `value`.
-    pub fn keeps_joins(&self, value: VariableId, lattice: &Lattice) -> Option<Lattice> {
+    /// Returns the lattice of the result if the expression is a morphism in `variable`, which means
+    /// that it preserves joins. For a set `S`, this holds for `{k: S}`, but not for `size(S)`.
+    ///
+    /// The variable has the type `lattice`, and must occur only once in the expression.
+    // RENAME: morphism_result
+    pub fn keeps_joins(&self, variable: VariableId, lattice: &Lattice) -> Option<Lattice> {
         match self {
-            Expr::Variable(variable) if *variable == value => Some(lattice.clone()),
-            Expr::Apply(function, parts) => {
-                let number = parts
-                    .iter()
-                    .position(|part| part.variables().any(|variable| variable == value))?;
-                let inner = parts[number].keeps_joins(value, lattice)?;
-                let (lattice, role) = function.of_lattice(number, &inner)?;
-                (role == Role::Morphism).then_some(lattice)
+            Expr::Variable(id) if *id == variable => Some(lattice.clone()),
+            Expr::Apply(function, arguments) => {
+                let has_variable = |argument: &Expr| argument.variables().any(|id| id == variable);
+                let index = arguments.iter().position(has_variable)?;
+                let argument_type = arguments[index].keeps_joins(variable, lattice)?;
+                match function.of_lattice(index, &argument_type)? {
+                    (result_type, Role::Morphism) => Some(result_type),
+                    (_, Role::Monotone) => None,
+                }
             }
             _ => None,
         }
@@ -248,9 +255,13 @@ impl Rule {
     }
 
     /// If this is an inductive rule whose head repeats a positive atom of its body, returns the
-    /// position of this atom.
+    /// index of this atom in [`Rule::positive`]. An example is `p(X)@next :- p(X), notin gone(X);`.
     pub fn repeated_atom(&self) -> Option<usize> {
-        let same = |(head, term): (&HeadTerm, &Term)| match (head, term) {
+        if self.kind != RuleKind::Inductive {
+            return None;
+        }
+
+        let is_same_term = |(head, term): (&HeadTerm, &Term)| match (head, term) {
             (HeadTerm::Expr(Expr::Variable(a)), Term::Variable(b)) => a == b,
             (HeadTerm::Expr(Expr::Constant(a)), Term::Constant(b)) => a == b,
             _ => false,
@@ -259,51 +270,58 @@ impl Rule {
             atom.relation == self.head.relation
                 && atom.time.is_none()
                 && atom.terms.len() == self.head.terms.len()
-                && self.head.terms.iter().zip(&atom.terms).all(same)
+                && self.head.terms.iter().zip(&atom.terms).all(is_same_term)
         };
-        if self.kind == RuleKind::Inductive {
-            self.positive.iter().position(is_repeated)
-        } else {
-            None
-        }
+        self.positive.iter().position(is_repeated)
     }
 
     /// Returns whether this is the exact persistence rule of its head: `p(X̄)@next :- p(X̄)` with
     /// distinct variables. The variable of the location must be distinct, too.
     pub fn is_exact_persistence(&self) -> bool {
         let [atom] = self.positive.as_slice() else { return false };
-        if self.repeated_atom() != Some(0)
-            || !self.conditions.is_empty()
-            || !self.negative.is_empty()
-        {
+        let is_unconditional = self.conditions.is_empty() && self.negative.is_empty();
+        if !is_unconditional || self.repeated_atom().is_none() {
             return false;
         }
-        let mut seen = vec![false; self.variables.len()];
-        let mut fresh = |term: &Term| match term {
-            Term::Variable(variable) => {
-                seen.get_mut(variable.0 as usize).is_some_and(|s| !std::mem::replace(s, true))
+
+        // A constant or a repeated variable would keep only some of the facts.
+        let named_location = self.location.filter(|&location| location != Term::Anonymous);
+        let mut is_seen = vec![false; self.variables.len()];
+        for term in named_location.iter().chain(&atom.terms) {
+            let Term::Variable(variable) = term else { return false };
+            match is_seen.get_mut(variable.index()) {
+                Some(seen) if !*seen => *seen = true,
+                _ => return false,
             }
-            Term::Constant(_) | Term::Anonymous => false,
-        };
-        let located = match &self.location {
-            Some(Term::Anonymous) | None => true,
-            Some(location) => fresh(location),
-        };
-        located && atom.terms.iter().all(fresh)
+        }
+        true
     }
 
-    /// Returns all expressions of the rule: those of the conditions, the negated atoms, and the
-    /// head.
+    /// Returns whether the rule has a pattern, a function call, or a constant tuple, set or map.
+    pub(super) fn uses_compounds(&self) -> bool {
+        let is_pattern = |condition: &Condition| matches!(condition, Condition::Member { .. });
+        let is_compound_term = |term: &Term| matches!(term, Term::Constant(Value::Compound(_)));
+        let is_compound_expr =
+            |expr: &Expr| matches!(expr, Expr::Constant(Value::Compound(_)) | Expr::Apply(..));
+
+        self.conditions.iter().any(is_pattern)
+            || self.positive.iter().flat_map(|atom| &atom.terms).any(is_compound_term)
+            || self.exprs().flat_map(Expr::parts).any(is_compound_expr)
+    }
+
+    /// Iterates over the outermost expressions of the rule: those of the conditions, the negated
+    /// atoms, the head, its destination, and the patterns.
     pub fn exprs(&self) -> impl Iterator<Item = &Expr> {
         let conditions = self.conditions.iter().flat_map(|condition| match condition {
             Condition::Compare { left, right, .. } => [Some(left), Some(right)],
             Condition::Bind { value, .. } | Condition::Member { value, .. } => [Some(value), None],
         });
-        let negated = self.negative.iter().flat_map(|atom| &atom.terms).map(|term| match term {
-            NegatedTerm::Expr(expr) => Some(expr),
-            NegatedTerm::Existential(_) => None,
-        });
-        let head = self.head.terms.iter().map(|term| match term {
+        let negated =
+            self.negative.iter().flat_map(|atom| &atom.terms).filter_map(|term| match term {
+                NegatedTerm::Expr(expr) => Some(expr),
+                NegatedTerm::Existential(_) => None,
+            });
+        let head = self.head.terms.iter().filter_map(|term| match term {
             HeadTerm::Expr(expr) => Some(expr),
             HeadTerm::Aggregate(_) => None,
         });
@@ -313,20 +331,21 @@ impl Rule {
             Condition::Member { pattern, .. } => pattern.exprs(),
             _ => Vec::new(),
         });
-        conditions.chain(negated).chain(head).chain([destination]).flatten().chain(patterns)
+
+        conditions.flatten().chain(negated).chain(head).chain(destination).chain(patterns)
     }
 }
 
-/// What a value must be like.
+/// A pattern that destructures a value, such as `(K, _)` in `(K, _) in S`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Pattern {
     /// `_`: any value.
     Any,
-    /// Any value. The variable, which has no value before, gets it.
+    /// Matches any value, and binds this still unbound variable to it.
     Bind(VariableId),
     /// The value of this expression, whose variables are bound.
     Equal(Expr),
-    /// A tuple with such fields.
+    /// A tuple whose fields match these patterns.
     Tuple(Vec<Pattern>),
 }
 
@@ -367,7 +386,7 @@ pub enum Condition {
         /// The position in the source.
         span: Span,
     },
-    /// Binds `variable`, which has no value before.
+    /// An equation that binds a new variable, such as `M == N + 1`.
     Bind {
         /// The variable.
         variable: VariableId,
@@ -376,9 +395,9 @@ pub enum Condition {
         /// The position in the source.
         span: Span,
     },
-    /// Binds the variables of a pattern, once for each match.
+    /// Binds the variables of a pattern, once for each match, as in `X in S` or `(A, B) == Pair`.
     Member {
-        /// What a matching value is like.
+        /// The pattern to match.
         pattern: Pattern,
         /// The expression that is evaluated.
         value: Expr,

@@ -28,7 +28,7 @@ pub fn evaluate(
         Expr::Binary(operator, left, right) => {
             let left = evaluate(left, binding)?;
             let right = evaluate(right, binding)?;
-            operate(*operator, integer(left)?, integer(right)?).map(Value::Int)
+            apply_operator(*operator, integer(left)?, integer(right)?).map(Value::Int)
         }
         Expr::Apply(function, parts) => {
             let parts: Result<Vec<Value>, RuntimeError> =
@@ -38,7 +38,8 @@ pub fn evaluate(
     }
 }
 
-/// Returns the values that [`super::Condition::Member`] compares with its pattern.
+/// Returns the values that [`super::Condition::Member`] compares with its pattern: the elements or
+/// keys of `value` if `each` is set, and otherwise `value` itself.
 ///
 /// # Errors
 /// Fails if `each` is set and the value is neither a set nor a map.
@@ -64,11 +65,12 @@ pub fn matches(
             Ok(true)
         }
         Pattern::Equal(expr) => {
-            let of = |variable| {
-                let own = bound.iter().find(|(own, _)| *own == variable);
-                own.map_or_else(|| binding(variable), |&(_, value)| value)
+            // An earlier field of the same pattern may have bound the variable, as in `(X, X)`.
+            let lookup = |variable| match bound.iter().find(|(earlier, _)| *earlier == variable) {
+                Some(&(_, value)) => value,
+                None => binding(variable),
             };
-            Ok(evaluate(expr, &of)? == value)
+            Ok(evaluate(expr, &lookup)? == value)
         }
         Pattern::Tuple(parts) => {
             let Some(fields) = value.fields().filter(|fields| fields.len() == parts.len()) else {
@@ -84,7 +86,7 @@ pub fn matches(
     }
 }
 
-fn operate(operator: BinaryOperator, left: i64, right: i64) -> Result<i64, RuntimeError> {
+fn apply_operator(operator: BinaryOperator, left: i64, right: i64) -> Result<i64, RuntimeError> {
     let exact = match operator {
         BinaryOperator::Add => left.checked_add(right),
         BinaryOperator::Subtract => left.checked_sub(right),
@@ -114,25 +116,20 @@ pub fn compare(
     right: Value,
     checked: bool,
 ) -> Result<bool, RuntimeError> {
-    let mixed = left.integer().is_some() != right.integer().is_some();
+    let is_mixed = left.integer().is_some() != right.integer().is_some();
     match comparator {
-        Comparator::Eq => return Ok(left == right),
-        Comparator::Ne => return Ok(left != right),
-        Comparator::Lt | Comparator::Le | Comparator::Gt | Comparator::Ge => {}
+        Comparator::Eq => Ok(left == right),
+        Comparator::Ne => Ok(left != right),
+        _ if checked && is_mixed => Err(RuntimeError::OrdersIntegerAndSymbol),
+        Comparator::Lt => Ok(left < right),
+        Comparator::Le => Ok(left <= right),
+        Comparator::Gt => Ok(left > right),
+        Comparator::Ge => Ok(left >= right),
     }
-    if checked && mixed {
-        return Err(RuntimeError::OrdersIntegerAndSymbol);
-    }
-    Ok(match comparator {
-        Comparator::Lt => left < right,
-        Comparator::Le => left <= right,
-        Comparator::Gt => left > right,
-        _ => left >= right,
-    })
 }
 
-/// Computes an aggregate of one group. `distinct` has the first component of each distinct tuple.
-/// Returns `None` for an empty group.
+/// Computes an aggregate of one group. For `sum<X; K>`, `distinct` has the X of each distinct pair
+/// (X, K). Returns `None` for an empty group.
 ///
 /// Only the final result of a sum must fit in 64 bits, so the order of the values does not matter.
 ///
@@ -146,19 +143,21 @@ pub fn aggregate(
         return Ok(None);
     }
     match function.behavior() {
-        Behavior::Count => i64::try_from(distinct.len())
-            .map(|n| Some(Value::Int(n)))
-            .map_err(|_| RuntimeError::IntegerBeyond64Bits),
-        Behavior::Best(best) => Ok(distinct.reduce(|a, b| if b.cmp(&a) == best { b } else { a })),
+        Behavior::Count => {
+            let count =
+                i64::try_from(distinct.len()).map_err(|_| RuntimeError::IntegerBeyond64Bits)?;
+            Ok(Some(Value::Int(count)))
+        }
+        Behavior::Best(better) => {
+            Ok(distinct.reduce(|best, value| if value.cmp(&best) == better { value } else { best }))
+        }
         Behavior::Arithmetic => {
             let mut totals = Totals::default();
             for value in distinct {
                 totals = function.add(totals, integer(value)?);
             }
-            function
-                .result(totals)
-                .map(|n| Some(Value::Int(n)))
-                .ok_or(RuntimeError::IntegerBeyond64Bits)
+            let result = function.result(totals).ok_or(RuntimeError::IntegerBeyond64Bits)?;
+            Ok(Some(Value::Int(result)))
         }
     }
 }
@@ -175,7 +174,7 @@ mod tests {
         Value::Int(i)
     }
 
-    fn of(operator: BinaryOperator, left: Value, right: Value) -> Result<Value, RuntimeError> {
+    fn compute(operator: BinaryOperator, left: Value, right: Value) -> Result<Value, RuntimeError> {
         let expr = Expr::Binary(
             operator,
             Box::new(Expr::Variable(VariableId(0))),
@@ -191,13 +190,14 @@ mod tests {
         for left in edges {
             for right in edges {
                 for operator in [Add, Subtract, Multiply, Divide, Remainder] {
-                    let (l, r) = (i128::from(left), i128::from(right));
+                    let wide_left = i128::from(left);
+                    let wide_right = i128::from(right);
                     let exact = match operator {
-                        Add => Some(l + r),
-                        Subtract => Some(l - r),
-                        Multiply => Some(l * r),
-                        Divide => (r != 0).then(|| l / r),
-                        Remainder => (r != 0).then(|| l % r),
+                        Add => Some(wide_left + wide_right),
+                        Subtract => Some(wide_left - wide_right),
+                        Multiply => Some(wide_left * wide_right),
+                        Divide => wide_left.checked_div(wide_right),
+                        Remainder => wide_left.checked_rem(wide_right),
                     };
                     let expected = match exact {
                         None => Err(RuntimeError::DivisionByZero),
@@ -206,12 +206,13 @@ mod tests {
                             .map_err(|_| RuntimeError::IntegerBeyond64Bits),
                     };
                     assert_eq!(
-                        of(operator, int(left), int(right)),
+                        compute(operator, int(left), int(right)),
                         expected,
                         "{left} {operator:?} {right}"
                     );
                 }
             }
+
             let negated = evaluate(&Expr::Negate(Box::new(Expr::Constant(int(left)))), &|_| A);
             let expected = if left == i64::MIN {
                 Err(RuntimeError::IntegerBeyond64Bits)
@@ -224,33 +225,37 @@ mod tests {
 
     #[test]
     fn division_truncates_and_the_remainder_follows_the_dividend() {
-        assert_eq!(of(BinaryOperator::Divide, int(-7), int(2)), Ok(int(-3)));
-        assert_eq!(of(BinaryOperator::Divide, int(7), int(-2)), Ok(int(-3)));
-        assert_eq!(of(BinaryOperator::Remainder, int(-7), int(2)), Ok(int(-1)));
-        assert_eq!(of(BinaryOperator::Remainder, int(7), int(-2)), Ok(int(1)));
+        assert_eq!(compute(BinaryOperator::Divide, int(-7), int(2)), Ok(int(-3)));
+        assert_eq!(compute(BinaryOperator::Divide, int(7), int(-2)), Ok(int(-3)));
+        assert_eq!(compute(BinaryOperator::Remainder, int(-7), int(2)), Ok(int(-1)));
+        assert_eq!(compute(BinaryOperator::Remainder, int(7), int(-2)), Ok(int(1)));
         assert_eq!(
-            of(BinaryOperator::Divide, int(i64::MIN), int(-1)),
+            compute(BinaryOperator::Divide, int(i64::MIN), int(-1)),
             Err(RuntimeError::IntegerBeyond64Bits)
         );
-        assert_eq!(of(BinaryOperator::Remainder, int(i64::MIN), int(-1)), Ok(int(0)));
+        assert_eq!(compute(BinaryOperator::Remainder, int(i64::MIN), int(-1)), Ok(int(0)));
     }
 
     #[test]
     fn symbols_have_no_arithmetic_and_the_left_operand_errs_first() {
-        assert_eq!(of(BinaryOperator::Add, A, int(1)), Err(RuntimeError::ArithmeticOnSymbol));
-        assert_eq!(of(BinaryOperator::Divide, A, int(0)), Err(RuntimeError::ArithmeticOnSymbol));
+        assert_eq!(compute(BinaryOperator::Add, A, int(1)), Err(RuntimeError::ArithmeticOnSymbol));
+        assert_eq!(
+            compute(BinaryOperator::Divide, A, int(0)),
+            Err(RuntimeError::ArithmeticOnSymbol)
+        );
         assert_eq!(
             evaluate(&Expr::Negate(Box::new(Expr::Constant(A))), &|_| A),
             Err(RuntimeError::ArithmeticOnSymbol)
         );
+
         let by_zero = Expr::Binary(
             BinaryOperator::Divide,
             Box::new(Expr::Constant(int(1))),
             Box::new(Expr::Constant(int(0))),
         );
         let symbol = Expr::Negate(Box::new(Expr::Constant(A)));
-        let sum = |l: &Expr, r: &Expr| {
-            Expr::Binary(BinaryOperator::Add, Box::new(l.clone()), Box::new(r.clone()))
+        let sum = |left: &Expr, right: &Expr| {
+            Expr::Binary(BinaryOperator::Add, Box::new(left.clone()), Box::new(right.clone()))
         };
         assert_eq!(evaluate(&sum(&by_zero, &symbol), &|_| A), Err(RuntimeError::DivisionByZero));
         assert_eq!(
@@ -274,8 +279,9 @@ mod tests {
                     (Ge, i >= j),
                 ] {
                     assert_eq!(compare(comparator, left, right, false), Ok(expected));
-                    let mixed = (i < 4) != (j < 4) && !matches!(comparator, Eq | Ne);
-                    let checked = if mixed {
+
+                    let is_mixed = matches!(left, Value::Int(_)) != matches!(right, Value::Int(_));
+                    let checked = if is_mixed && !matches!(comparator, Eq | Ne) {
                         Err(RuntimeError::OrdersIntegerAndSymbol)
                     } else {
                         Ok(expected)
@@ -289,15 +295,18 @@ mod tests {
     #[test]
     fn aggregates_at_their_edges() {
         use AggregateFunction::*;
-        let of = |function, values: &[Value]| aggregate(function, values.iter().copied());
+        let compute = |function, values: &[Value]| aggregate(function, values.iter().copied());
         for function in [Count, Sum, Min, Max] {
-            assert_eq!(of(function, &[]), Ok(None));
+            assert_eq!(compute(function, &[]), Ok(None));
         }
-        assert_eq!(of(Sum, &[int(i64::MAX), int(1), int(-1)]), Ok(Some(int(i64::MAX))));
-        assert_eq!(of(Sum, &[int(i64::MAX), int(1)]), Err(RuntimeError::IntegerBeyond64Bits));
-        assert_eq!(of(Sum, &[int(i64::MAX), int(1), A]), Err(RuntimeError::ArithmeticOnSymbol));
-        assert_eq!(of(Count, &[A, int(1)]), Ok(Some(int(2))));
-        assert_eq!(of(Min, &[A, int(1), B]), Ok(Some(int(1))));
-        assert_eq!(of(Max, &[A, int(1), B]), Ok(Some(B)));
+        assert_eq!(compute(Sum, &[int(i64::MAX), int(1), int(-1)]), Ok(Some(int(i64::MAX))));
+        assert_eq!(compute(Sum, &[int(i64::MAX), int(1)]), Err(RuntimeError::IntegerBeyond64Bits));
+        assert_eq!(
+            compute(Sum, &[int(i64::MAX), int(1), A]),
+            Err(RuntimeError::ArithmeticOnSymbol)
+        );
+        assert_eq!(compute(Count, &[A, int(1)]), Ok(Some(int(2))));
+        assert_eq!(compute(Min, &[A, int(1), B]), Ok(Some(int(1))));
+        assert_eq!(compute(Max, &[A, int(1), B]), Ok(Some(B)));
     }
 }

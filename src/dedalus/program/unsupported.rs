@@ -1,12 +1,13 @@
 //! What each command does not support, and why.
 //!
-//! A command refuses a program that uses something in its [`Gap`]. It never ignores it. The table
-//! in `docs/interface.md` is written from [`ALL`], and a test runs each command with each
-//! [`Construct`].
+//! A command refuses a program that uses a construct in its [`Gap`] list, because ignoring the
+//! construct would change the answer. The table in `docs/interface.md` is generated from [`ALL`],
+//! and a test runs each command with each [`Construct`].
 
 use super::Program;
 use super::environment::Word;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
 
 /// A part of the language that some command does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,36 +42,50 @@ impl Construct {
 
 /// What a command or an option does not support.
 #[derive(Debug)]
+// RENAME: Unsupported
 pub struct Gap {
     /// The command or the option, as the subject of a sentence.
     pub subject: &'static str,
-    /// What it lacks, each with the reason.
+    /// Groups of constructs that it rejects, each with the reason.
+    // RENAME: constructs
     pub lacks: &'static [(&'static [Construct], &'static str)],
     /// What to do instead.
     pub instead: &'static str,
 }
 
 impl Gap {
-    /// Returns the error for the first construct of the program that is in this gap.
+    /// Returns an error about the first unsupported construct that the program uses, if any.
     pub fn refusal(&self, program: &Program) -> Option<Diagnostic> {
-        let words = program
-            .environment
-            .words
-            .iter()
-            .map(|&(word, span)| (Construct::Word(word), Some(span)));
-        let compound = program.first_compound().map(|span| (Construct::Compounds, Some(span)));
-        let serial = (!program.delivery.serial.is_empty()).then_some((Construct::Serial, None));
-        compound.into_iter().chain(words).chain(serial).find_map(|(construct, span)| {
-            let (_, reason) =
-                self.lacks.iter().find(|(lacking, _)| lacking.contains(&construct))?;
-            let message = format!("{} does not support {}", self.subject, construct.name());
-            let finding = match span {
-                Some(span) => Diagnostic::at(construct.code(), span, message, "not supported here"),
-                None => Diagnostic::new(construct.code(), message),
-            };
-            Some(finding.help(*reason).help(self.instead))
-        })
+        used_constructs(program)
+            .into_iter()
+            .find_map(|(construct, span)| self.error_for(construct, span))
     }
+
+    /// Returns `None` if the construct is supported.
+    fn error_for(&self, construct: Construct, span: Option<Span>) -> Option<Diagnostic> {
+        let (_, reason) = self.lacks.iter().find(|(group, _)| group.contains(&construct))?;
+        let message = format!("{} does not support {}", self.subject, construct.name());
+        let error = match span {
+            Some(span) => Diagnostic::at(construct.code(), span, message, "not supported here"),
+            None => Diagnostic::new(construct.code(), message),
+        };
+        Some(error.help(*reason).help(self.instead))
+    }
+}
+
+/// Lists the constructs that a program uses, with their positions where those are known.
+fn used_constructs(program: &Program) -> Vec<(Construct, Option<Span>)> {
+    let mut constructs = Vec::new();
+    if let Some(span) = program.first_compound() {
+        constructs.push((Construct::Compounds, Some(span)));
+    }
+    for &(word, span) in &program.environment.words {
+        constructs.push((Construct::Word(word), Some(span)));
+    }
+    if !program.delivery.serial.is_empty() {
+        constructs.push((Construct::Serial, None));
+    }
+    constructs
 }
 
 const TIMER: Construct = Construct::Word(Word::Timer);
@@ -82,7 +97,7 @@ const RESTARTED: Construct = Construct::Word(Word::Restarted);
 const CRASHED: Construct = Construct::Word(Word::Crashed);
 const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
 
-/// `faults` in synchronous rounds.
+/// What `faults` rejects in synchronous rounds.
 pub const ROUNDS: Gap = Gap {
     subject: "`faults`",
     lacks: &[
@@ -99,7 +114,7 @@ pub const ROUNDS: Gap = Gap {
     instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
 };
 
-/// `coordinate`.
+/// What `coordinate` rejects.
 pub const COORDINATE: Gap = Gap {
     subject: "`coordinate`",
     lacks: &[
@@ -109,7 +124,7 @@ pub const COORDINATE: Gap = Gap {
     instead: "write the inputs as events, such as `put(#a, 1)@1;`",
 };
 
-/// `reclaim`.
+/// What `reclaim` rejects.
 pub const RECLAIM: Gap = Gap {
     subject: "`reclaim`",
     lacks: &[(
@@ -119,7 +134,7 @@ pub const RECLAIM: Gap = Gap {
     instead: "reclaim the rules of the store in a file of their own, and include the result",
 };
 
-/// `equiv`.
+/// What `equiv` rejects.
 pub const EQUIV: Gap = Gap {
     subject: "`equiv`",
     lacks: &[
@@ -135,7 +150,7 @@ pub const EQUIV: Gap = Gap {
     instead: "`explore` lists the outcomes of each program",
 };
 
-/// `flow`, for a graph that is derived from a program.
+/// What `flow` rejects if it derives its graph from a program.
 pub const FLOW: Gap = Gap {
     subject: "`flow`",
     lacks: &[(
@@ -145,7 +160,7 @@ pub const FLOW: Gap = Gap {
     instead: "annotate the components in the YAML file, or use `check`",
 };
 
-/// `run --semantics stratified`.
+/// What `run --semantics stratified` rejects.
 pub const STRATIFIED: Gap = Gap {
     subject: "`run --semantics stratified`",
     lacks: &[(
@@ -155,14 +170,14 @@ pub const STRATIFIED: Gap = Gap {
     instead: "run the program without `--semantics`",
 };
 
-/// A search for all values of unknown inputs.
+/// What a search over all values of unknown inputs rejects.
 pub const UNKNOWN_INPUTS: Gap = Gap {
     subject: "a search with unknown inputs",
     lacks: &[(&[Construct::Compounds], "the solver has only integers and symbols")],
     instead: "give values with `--valuation`",
 };
 
-/// A search for all values of unknown constants.
+/// What a search over all values of unknown constants rejects.
 pub const UNKNOWN_CONSTANTS: Gap = Gap {
     subject: "a search with unknown constants",
     lacks: &[(
@@ -172,7 +187,7 @@ pub const UNKNOWN_CONSTANTS: Gap = Gap {
     instead: "give values with `--valuation`, or use `maybe`",
 };
 
-/// All gaps. The other commands support every construct.
+/// The lists of all commands and options that have one. The others support every construct.
 pub const ALL: &[&Gap] = &[
     &ROUNDS,
     &COORDINATE,

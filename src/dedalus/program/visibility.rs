@@ -1,4 +1,9 @@
 //! Which facts of a node a snapshot shows (semantics §3, *Snapshots*).
+//!
+//! If a server stores a value and acknowledges it in one step, no property should see the
+//! acknowledgment without the value. A snapshot therefore combines the events *during* a node's
+//! latest step with its state *after* that step. It reads this state from the *idle step*, which
+//! the node would take next if nothing arrived.
 
 use super::{Kind, Program, RelationId, Rule, RuleKind, When};
 use std::collections::BTreeSet;
@@ -18,7 +23,7 @@ pub enum Visibility {
 
 impl Program {
     /// Returns whether a relation is an event relation: one that can hold only when something
-    /// happens.
+    /// happens, such as a message, a timer, or a view of those.
     pub fn is_event(&self, relation: RelationId) -> bool {
         self.environment.events.contains(&relation)
     }
@@ -27,63 +32,79 @@ impl Program {
     pub fn visibility(&self) -> Vec<Visibility> {
         let readers = self.deductive_readers();
         let mut visibility = vec![Visibility::After; self.relations.len()];
-        let arriving = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        let mut open: Vec<RelationId> = arriving.map(|rule| rule.head.relation).collect();
-        while let Some(RelationId(relation)) = open.pop() {
-            if std::mem::replace(&mut visibility[relation as usize], Visibility::Mixed)
-                == Visibility::After
-            {
-                open.extend(readers[relation as usize].iter().map(|rule| rule.head.relation));
+
+        // An arrival can change the heads of `@async` rules, and all that is deduced from them.
+        let sending = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+        let mut worklist: Vec<RelationId> = sending.map(|rule| rule.head.relation).collect();
+        while let Some(relation) = worklist.pop() {
+            if visibility[relation] == Visibility::After {
+                visibility[relation] = Visibility::Mixed;
+                worklist.extend(readers[relation].iter().map(|rule| rule.head.relation));
             }
         }
-        for event in &self.environment.events {
-            visibility[event.0 as usize] = Visibility::During;
+
+        for &event in &self.environment.events {
+            visibility[event] = Visibility::During;
         }
         visibility
     }
 
-    /// Finds the event relations. They are the greatest set that satisfies the definition, so a
-    /// recursive view of messages belongs to them.
+    /// Finds the event relations, as a greatest fixpoint so that recursive views of messages count.
+    /// A relation drops out once one of its deductive rules has no positive atom of an event.
     pub(super) fn find_events(&self) -> BTreeSet<RelationId> {
-        let ids = || (0..self.relations.len() as u32).map(RelationId);
-        let mut is_event = vec![true; self.relations.len()];
-        let is_lasting =
-            |&id: &RelationId| self.relation(id).kind == Kind::Static || self.relation(id).observer;
-        let needs_no_event = |rule: &&Rule| match rule.kind {
-            RuleKind::Inductive => true,
-            RuleKind::Deductive => rule.positive.is_empty(),
-            RuleKind::Async => false,
-        };
-        let mut open: Vec<RelationId> = ids().filter(is_lasting).collect();
-        open.extend(self.rules.iter().filter(needs_no_event).map(|rule| rule.head.relation));
-        open.extend(
-            self.given_in_any_instance()
-                .filter(|(_, when)| *when == When::Always)
-                .map(|(id, _)| id),
-        );
         let readers = self.deductive_readers();
-        while let Some(RelationId(relation)) = open.pop() {
-            if std::mem::replace(&mut is_event[relation as usize], false) {
-                let lacks_event = |rule: &&&Rule| {
-                    !rule.positive.iter().any(|atom| is_event[atom.relation.0 as usize])
-                };
-                open.extend(
-                    readers[relation as usize]
-                        .iter()
-                        .filter(lacks_event)
-                        .map(|rule| rule.head.relation),
-                );
+        let mut is_event = vec![true; self.relations.len()];
+        let mut non_events = self.obvious_non_events();
+        while let Some(relation) = non_events.pop() {
+            if !is_event[relation] {
+                continue;
+            }
+            is_event[relation] = false;
+
+            for rule in &readers[relation] {
+                let needs_event = rule.positive.iter().any(|atom| is_event[atom.relation]);
+                if !needs_event {
+                    non_events.push(rule.head.relation);
+                }
             }
         }
-        ids().filter(|id| is_event[id.0 as usize]).collect()
+        RelationId::range(self.relations.len()).filter(|&relation| is_event[relation]).collect()
     }
 
-    /// Returns for each relation the deductive rules of nodes that read it.
+    /// Returns the relations that cannot be event relations, whatever the other relations are.
+    fn obvious_non_events(&self) -> Vec<RelationId> {
+        let mut non_events = Vec::new();
+        for (id, relation) in RelationId::enumerate(&self.relations) {
+            if relation.kind == Kind::Static || relation.observer {
+                non_events.push(id);
+            }
+        }
+
+        for rule in &self.rules {
+            let holds_without_event = match rule.kind {
+                RuleKind::Inductive => true,
+                RuleKind::Deductive => rule.positive.is_empty(),
+                RuleKind::Async => false,
+            };
+            if holds_without_event {
+                non_events.push(rule.head.relation);
+            }
+        }
+
+        for (relation, when) in self.given_in_any_instance() {
+            if when == When::Always {
+                non_events.push(relation);
+            }
+        }
+        non_events
+    }
+
+    /// Returns for each relation the operational deductive rules that read it.
     fn deductive_readers(&self) -> Vec<Vec<&Rule>> {
         let mut readers = vec![Vec::new(); self.relations.len()];
         for rule in self.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
             for relation in rule.reads() {
-                readers[relation.0 as usize].push(rule);
+                readers[relation].push(rule);
             }
         }
         readers
