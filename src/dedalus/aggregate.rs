@@ -1,8 +1,8 @@
 //! The aggregate functions (semantics §1, *Aggregates*).
 //!
 //! To add one, define it here: its name, its [`Behavior`] and, if it is arithmetic, its fold. The
-//! parser, all evaluators, the analyses and the searches follow from that. The questions about
-//! unknown values know only the arithmetic function `sum`, and say so for others.
+//! parser, all evaluators, the analyses and the searches follow from that. The exception is
+//! the search with unknown inputs, which rejects arithmetic functions other than `sum`.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -22,19 +22,20 @@ pub enum AggregateFunction {
 
 /// How the result of an aggregate function depends on the tuples of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: AggregateBehavior
 pub enum Behavior {
     /// The number of tuples. It grows with the group.
     Count,
-    /// The best of the values. A value is better than another if it compares to it like this.
+    /// The minimum for `Less`, and the maximum for `Greater`.
     Best(Ordering),
     /// An integer that is computed from integers. The evaluation fails for symbols and beyond 64
     /// bits.
     Arithmetic,
 }
 
-/// What an arithmetic function remembers of the values that it has read. Equal totals have equal
-/// results.
+/// The accumulator of an arithmetic function, which alone determines the result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: AggregateTotals
 pub struct Totals {
     /// The sum, which is exact because a group has fewer than 2⁶⁴ tuples.
     sum: i128,

@@ -1,9 +1,8 @@
-//! Diagnostics: errors, warnings and notes about the user's input, with a code, a position and
-//! help.
+//! Diagnostics: errors and warnings about the user's input, with a code, a position and help.
 //!
-//! Every stage up to [`crate::program`] returns its result together with a list of diagnostics, and
-//! never fails. [`codes`] is the table of all codes, and [`render`] formats diagnostics for a
-//! terminal.
+//! Parsing and name resolution do not stop at the first error, but return their result together
+//! with a list of diagnostics. [`codes`] lists all codes and explains how to add one, and
+//! [`render`] formats diagnostics for a terminal.
 
 pub mod codes;
 pub mod render;
@@ -33,6 +32,7 @@ impl Severity {
 
 /// A position in the source, with a short text about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+// RENAME: SpanLabel
 pub struct Label {
     /// The position.
     pub span: Span,
@@ -77,8 +77,9 @@ impl Diagnostic {
         Diagnostic { primary: Some(Label { span, text: label.into() }), ..Self::new(code, message) }
     }
 
-    /// Adds another position.
+    /// Adds a secondary label, such as "first declared here".
     #[must_use]
+    // RENAME: with_label
     pub fn with(mut self, span: Span, text: impl Into<String>) -> Self {
         self.secondary.push(Label { span, text: text.into() });
         self
@@ -86,6 +87,7 @@ impl Diagnostic {
 
     /// Sets the primary position, unless the diagnostic has one already.
     #[must_use]
+    // RENAME: or_at
     pub fn about(mut self, span: Span, label: impl Into<String>) -> Self {
         self.primary.get_or_insert(Label { span, text: label.into() });
         self

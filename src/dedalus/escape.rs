@@ -5,52 +5,62 @@
 //! differently than it is. This module calls them *hidden* characters, together with all others
 //! that are invisible or look like a space. Output contains them only as escape sequences.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::fmt::Write as _;
 
 /// Returns whether a character is hidden: a control character, a bidirectional mark, an invisible
 /// character, or any white space other than the plain space.
 pub fn is_hidden(c: char) -> bool {
-    let ignorable = matches!(c,
-        '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{115f}' | '\u{1160}' | '\u{17b4}' | '\u{17b5}' | '\u{180b}'..='\u{180f}'
-        | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{2800}' | '\u{3164}'
-        | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}' | '\u{fff0}'..='\u{fffb}' | '\u{fffe}' | '\u{ffff}'
-        | '\u{1bca0}'..='\u{1bca3}' | '\u{1d173}'..='\u{1d17a}' | '\u{e0000}'..='\u{e0fff}');
-    c.is_control() || ignorable || (c.is_whitespace() && c != ' ')
+    let is_invisible = matches!(c,
+        // Bidirectional controls, zero-width characters, and separators.
+        '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+        | '\u{2060}'..='\u{206f}' | '\u{feff}'
+        // Blank characters of Hangul, Khmer and Braille.
+        | '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}' | '\u{17b4}' | '\u{17b5}' | '\u{2800}'
+        // Variation selectors and tags.
+        | '\u{180b}'..='\u{180f}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0000}'..='\u{e0fff}'
+        // Other format controls, and noncharacters.
+        | '\u{fff0}'..='\u{fffb}' | '\u{fffe}' | '\u{ffff}' | '\u{1bca0}'..='\u{1bca3}'
+        | '\u{1d173}'..='\u{1d17a}');
+    c.is_control() || is_invisible || (c.is_whitespace() && c != ' ')
 }
 
-/// Returns `text`, with every hidden character that is not in `kept` written by `escape`.
-fn escaped(text: &str, kept: &[char], escape: impl Fn(&mut String, char)) -> String {
-    // An answer can have megabytes, and most are plain ASCII.
-    if text
-        .as_bytes()
-        .iter()
-        .all(|&byte| matches!(byte, b' '..=b'~') || (byte == b'\n' && kept.contains(&'\n')))
-    {
+/// Copies `text`, but lets `push_escape` write each hidden character that is not in `kept`.
+fn escape_hidden(text: &str, kept: &[char], push_escape: impl Fn(&mut String, char)) -> String {
+    // A fast path, because an answer can have megabytes, and most are plain ASCII.
+    let keeps_line_breaks = kept.contains(&'\n');
+    let is_plain = |&byte: &u8| matches!(byte, b' '..=b'~') || (byte == b'\n' && keeps_line_breaks);
+    if text.as_bytes().iter().all(is_plain) {
         return text.to_string();
     }
-    let mut shown = String::with_capacity(text.len());
+
+    let mut output = String::with_capacity(text.len());
     for c in text.chars() {
-        if is_hidden(c) && !kept.contains(&c) { escape(&mut shown, c) } else { shown.push(c) }
+        if is_hidden(c) && !kept.contains(&c) {
+            push_escape(&mut output, c);
+        } else {
+            output.push(c);
+        }
     }
-    shown
+    output
 }
 
-fn as_rust(shown: &mut String, c: char) {
+fn push_rust_escape(output: &mut String, c: char) {
     let _ = match c {
-        '\n' => write!(shown, "\\n"),
-        '\t' => write!(shown, "\\t"),
-        c => write!(shown, "{}", c.escape_unicode()),
+        '\n' => write!(output, "\\n"),
+        '\t' => write!(output, "\\t"),
+        c => write!(output, "{}", c.escape_unicode()),
     };
 }
 
 /// Escapes text for a single line of output. Line breaks become `\n`.
 pub fn line(text: &str) -> String {
-    escaped(text, &[], as_rust)
+    escape_hidden(text, &[], push_rust_escape)
 }
 
 /// Escapes text of several lines. Line breaks stay. This is also the form for HTML and SVG.
 pub fn lines(text: &str) -> String {
-    escaped(text, &['\n'], as_rust)
+    escape_hidden(text, &['\n'], push_rust_escape)
 }
 
 /// Escapes a complete output for a terminal.
@@ -58,30 +68,42 @@ pub fn lines(text: &str) -> String {
 /// Line breaks and color sequences stay, because only Watershed writes them: user text has already
 /// passed through [`line()`].
 pub fn terminal(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
+    let mut output = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(at) = rest.find("\u{1b}[") {
-        let parameters =
-            rest[at + 2..].find(|c: char| !c.is_ascii_digit() && c != ';').unwrap_or(0);
-        let end = at + 2 + parameters;
-        shown.push_str(&lines(&rest[..at]));
-        if rest[end..].starts_with('m') {
-            shown.push_str(&rest[at..=end]);
-            rest = &rest[end + 1..];
+    while let Some(start) = rest.find(ESCAPE) {
+        output.push_str(&lines(&rest[..start]));
+        rest = &rest[start..];
+
+        if let Some(color) = leading_color_sequence(rest) {
+            output.push_str(color);
+            rest = &rest[color.len()..];
         } else {
-            as_rust(&mut shown, '\u{1b}');
-            rest = &rest[at + 1..];
+            push_rust_escape(&mut output, ESCAPE);
+            rest = &rest[ESCAPE.len_utf8()..];
         }
     }
-    shown + &lines(rest)
+    output + &lines(rest)
+}
+
+/// The character `ESC`, which starts a command to the terminal.
+const ESCAPE: char = '\u{1b}';
+
+/// Returns the ANSI color sequence with which `text` starts, such as `ESC[1;31m`.
+fn leading_color_sequence(text: &str) -> Option<&str> {
+    let rest = text
+        .strip_prefix(ESCAPE)?
+        .strip_prefix('[')?
+        .trim_start_matches(|c: char| c.is_ascii_digit() || c == ';')
+        .strip_prefix('m')?;
+    Some(&text[..text.len() - rest.len()])
 }
 
 /// Escapes hidden characters in JSON text. The value stays the same, because these characters occur
 /// only inside strings.
 pub fn json(text: &str) -> String {
-    escaped(text, &['\n'], |shown, c| {
+    escape_hidden(text, &['\n'], |output, c| {
         for unit in c.encode_utf16(&mut [0; 2]) {
-            let _ = write!(shown, "\\u{unit:04x}");
+            let _ = write!(output, "\\u{unit:04x}");
         }
     })
 }
@@ -94,36 +116,31 @@ pub fn dot(text: &str) -> String {
 /// Returns a word that a shell reads as `text`. Hidden characters use the `$'…'` notation of Bash
 /// and POSIX 2024.
 pub fn shell(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "_-./,:+@%=".contains(c);
-    if !text.is_empty() && text.chars().all(plain) {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./,:+@%=".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
         return text.to_string();
     }
     if !text.contains(is_hidden) {
         return format!("'{}'", text.replace('\'', r"'\''"));
     }
+
     let quoted = text.replace('\\', r"\\").replace('\'', r"\'");
-    let bytes = |shown: &mut String, c: char| {
+    let push_octal_bytes = |output: &mut String, c: char| {
         for byte in c.encode_utf8(&mut [0; 4]).bytes() {
-            let _ = write!(shown, "\\{byte:03o}");
+            let _ = write!(output, "\\{byte:03o}");
         }
     };
-    format!("$'{}'", escaped(&quoted, &[], bytes))
+    format!("$'{}'", escape_hidden(&quoted, &[], push_octal_bytes))
 }
 
 /// Returns a file name as a percent-encoded URI reference. Absolute paths get the scheme `file`.
 pub fn uri(file: &str) -> String {
-    let mut text = String::from(if file.starts_with('/') { "file://" } else { "" });
-    for byte in file.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' | b'/' => {
-                text.push(char::from(byte))
-            }
-            _ => {
-                let _ = write!(text, "%{byte:02X}");
-            }
-        }
-    }
-    text
+    /// Everything but `/` and the unreserved characters of RFC 3986.
+    const ENCODED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+    let scheme = if file.starts_with('/') { "file://" } else { "" };
+    format!("{scheme}{}", utf8_percent_encode(file, ENCODED))
 }
 
 #[cfg(test)]
@@ -150,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn json_says_the_same() {
+    fn json_escapes_use_utf16() {
         assert_eq!(
             json("{\"a\": \"\u{202e}\u{e0041}ä\"}\n"),
             "{\"a\": \"\\u202e\\udb40\\udc41ä\"}\n"

@@ -1,7 +1,7 @@
 //! Reads and writes files. No other module does this.
 //!
-//! A write replaces the whole file or leaves it unchanged. Every call that can fail goes through
-//! [`access`], so that a test can make each call fail in turn (`tests/cli/file_errors.rs`).
+//! A write replaces the whole file or leaves it unchanged. Every call that can fail is preceded by
+//! a [`fail_point`], so that a test can make each call fail in turn.
 #![expect(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -22,25 +22,27 @@ use std::path::{Path, PathBuf};
 /// # Errors
 /// Returns an error that names the caller if this call has to fail.
 #[track_caller]
-fn access() -> io::Result<()> {
+fn fail_point() -> io::Result<()> {
     if !cfg!(debug_assertions) {
         return Ok(());
     }
     let Some(log) = std::env::var_os("WATERSHED_FILE_LOG") else { return Ok(()) };
-    let place = Location::caller();
+
+    let caller = Location::caller();
+    let call_site = format!("{}:{}", caller.file(), caller.line());
     let mut log = OpenOptions::new().append(true).read(true).create(true).open(log)?;
-    writeln!(log, "{}:{}", place.file(), place.line())?;
+    writeln!(log, "{call_site}")?;
+
+    // The log also serves as the counter of calls.
     log.rewind()?;
     let mut calls = String::new();
     log.read_to_string(&mut calls)?;
-    let failing =
+    let call_number = calls.lines().count();
+
+    let failing_call =
         std::env::var("WATERSHED_FILE_FAILURE").ok().and_then(|number| number.parse().ok());
-    if failing == Some(calls.lines().count()) {
-        return Err(io::Error::other(format!(
-            "injected failure at {}:{}",
-            place.file(),
-            place.line()
-        )));
+    if failing_call == Some(call_number) {
+        return Err(io::Error::other(format!("injected failure at {call_site}")));
     }
     Ok(())
 }
@@ -56,7 +58,7 @@ impl File {
     /// Returns the error of the operating system.
     #[track_caller]
     pub fn open(path: &Path) -> io::Result<File> {
-        access()?;
+        fail_point()?;
         fs::File::open(path).map(File)
     }
 
@@ -66,21 +68,21 @@ impl File {
     /// Returns the error of the operating system.
     #[track_caller]
     pub fn metadata(&self) -> io::Result<Metadata> {
-        access()?;
+        fail_point()?;
         self.0.metadata()
     }
 }
 
 impl Read for File {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        access()?;
+        fail_point()?;
         self.0.read(bytes)
     }
 }
 
 impl Write for File {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        access()?;
+        fail_point()?;
         self.0.write(bytes)
     }
 
@@ -91,7 +93,7 @@ impl Write for File {
 
 impl Seek for File {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        access()?;
+        fail_point()?;
         self.0.seek(to)
     }
 }
@@ -102,7 +104,7 @@ impl Seek for File {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn metadata(path: &Path) -> io::Result<Metadata> {
-    access()?;
+    fail_point()?;
     fs::metadata(path)
 }
 
@@ -112,7 +114,7 @@ pub fn metadata(path: &Path) -> io::Result<Metadata> {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
-    access()?;
+    fail_point()?;
     fs::canonicalize(path)
 }
 
@@ -122,10 +124,11 @@ pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    access()?;
-    let mut paths = fs::read_dir(directory)?
-        .map(|entry| Ok(entry?.path()))
-        .collect::<io::Result<Vec<PathBuf>>>()?;
+    fail_point()?;
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        paths.push(entry?.path());
+    }
     paths.sort();
     Ok(paths)
 }
@@ -136,7 +139,7 @@ pub fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn create_directory(path: &Path) -> io::Result<()> {
-    access()?;
+    fail_point()?;
     fs::create_dir_all(path)
 }
 
@@ -149,13 +152,15 @@ pub fn create_temporary_directory() -> io::Result<PathBuf> {
     let mut builder = fs::DirBuilder::new();
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+
     let mut attempt = 0;
     loop {
         let path = std::env::temp_dir().join(format!("watershed-{}-{attempt}", std::process::id()));
-        access()?;
+        fail_point()?;
         match builder.create(&path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => attempt += 1,
-            created => return created.map(|()| path),
+            Err(error) => return Err(error),
+            Ok(()) => return Ok(path),
         }
     }
 }
@@ -166,7 +171,7 @@ pub fn create_temporary_directory() -> io::Result<PathBuf> {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn remove_directory(path: &Path) -> io::Result<()> {
-    access()?;
+    fail_point()?;
     fs::remove_dir_all(path)
 }
 
@@ -176,7 +181,7 @@ pub fn remove_directory(path: &Path) -> io::Result<()> {
 /// Returns the error of the operating system.
 #[track_caller]
 pub fn remove(path: &Path) -> io::Result<()> {
-    access()?;
+    fail_point()?;
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -189,40 +194,51 @@ pub fn remove(path: &Path) -> io::Result<()> {
 /// # Errors
 /// Returns the error of the operating system.
 pub fn is_same(first: &Path, second: &Path) -> io::Result<bool> {
-    let (Some(first), Some(second)) = (identity(first)?, identity(second)?) else {
-        return Ok(false);
-    };
-    Ok(first == second)
+    let first = identity(first)?;
+    let second = identity(second)?;
+    Ok(first.is_some() && first == second)
 }
 
-/// Returns a value that identifies a file, or `None` if its directory does not exist.
-fn identity(path: &Path) -> io::Result<Option<(PathBuf, Option<[u64; 2]>)>> {
-    let found = |result: io::Result<PathBuf>| match result {
+/// What two paths have in common if they refer to the same file.
+#[derive(PartialEq)]
+enum FileIdentity {
+    /// An existing file on Unix, where hard links share these numbers but not their path.
+    #[cfg(unix)]
+    Inode { device: u64, inode: u64 },
+    /// Any other file.
+    CanonicalPath(PathBuf),
+}
+
+/// Returns the identity of a file, or `None` if its directory does not exist.
+fn identity(path: &Path) -> io::Result<Option<FileIdentity>> {
+    if let Some(canonical) = none_if_missing(canonicalize(path))? {
+        let inode = inode(&metadata(&canonical)?);
+        return Ok(Some(inode.unwrap_or(FileIdentity::CanonicalPath(canonical))));
+    }
+
+    let Some(name) = path.file_name() else { return Ok(None) };
+    let directory = none_if_missing(canonicalize(directory_of(path)))?;
+    Ok(directory.map(|directory| FileIdentity::CanonicalPath(directory.join(name))))
+}
+
+fn none_if_missing(result: io::Result<PathBuf>) -> io::Result<Option<PathBuf>> {
+    match result {
+        Ok(path) => Ok(Some(path)),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
-        result => result.map(Some),
-    };
-    if let Some(real) = found(canonicalize(path))? {
-        // Hard links to a file share its device and inode number, so the path is not compared.
-        return Ok(Some(match number(&metadata(&real)?) {
-            Some(number) => (PathBuf::new(), Some(number)),
-            None => (real, None),
-        }));
+        Err(error) => Err(error),
     }
-    let Some(name) = path.file_name() else { return Ok(None) };
-    Ok(found(canonicalize(directory_of(path)))?.map(|directory| (directory.join(name), None)))
 }
 
-/// The device number and inode number of a file.
 #[cfg(unix)]
-fn number(metadata: &Metadata) -> Option<[u64; 2]> {
+fn inode(metadata: &Metadata) -> Option<FileIdentity> {
     use std::os::unix::fs::MetadataExt as _;
-    Some([metadata.dev(), metadata.ino()])
+    Some(FileIdentity::Inode { device: metadata.dev(), inode: metadata.ino() })
 }
 
 #[cfg(not(unix))]
-fn number(_: &Metadata) -> Option<[u64; 2]> {
+fn inode(_: &Metadata) -> Option<FileIdentity> {
     None
 }
 
@@ -240,35 +256,42 @@ pub fn directory_of(path: &Path) -> &Path {
 /// Returns the error of `write` or of the operating system.
 #[track_caller]
 pub fn replace<T>(path: &Path, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-    let (path, before) = match canonicalize(path) {
-        Ok(real) => (real.clone(), Some(metadata(&real)?)),
+    let (path, old_metadata) = match canonicalize(path) {
+        Ok(target) => (target.clone(), Some(metadata(&target)?)),
         Err(error) if error.kind() == ErrorKind::NotFound => (path.to_path_buf(), None),
         Err(error) => return Err(error),
     };
-    if before.as_ref().is_some_and(|before| !before.is_file()) {
-        access()?;
+
+    let is_special_file = old_metadata.as_ref().is_some_and(|old| !old.is_file());
+    if is_special_file {
+        fail_point()?;
         return write(&mut File(OpenOptions::new().write(true).open(&path)?));
     }
-    let (part, file) = create_beside(&path)?;
-    let written = fill(file, write).and_then(|result| {
-        if let Some(before) = before {
-            access()?;
-            fs::set_permissions(&part, before.permissions())?;
+
+    // Renaming is atomic, so nobody ever sees a half-written file.
+    let (temporary, file) = create_beside(&path)?;
+    let written = write_and_sync(file, write).and_then(|result| {
+        if let Some(old) = old_metadata {
+            fail_point()?;
+            fs::set_permissions(&temporary, old.permissions())?;
         }
-        access()?;
-        fs::rename(&part, &path)?;
+        fail_point()?;
+        fs::rename(&temporary, &path)?;
         Ok(result)
     });
     if written.is_err() {
         // The first error is returned, so an error here is ignored.
-        let _ = fs::remove_file(&part);
+        let _ = fs::remove_file(&temporary);
     }
     written
 }
 
-fn fill<T>(mut file: File, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
+fn write_and_sync<T>(
+    mut file: File,
+    write: impl FnOnce(&mut File) -> io::Result<T>,
+) -> io::Result<T> {
     let result = write(&mut file)?;
-    access()?;
+    fail_point()?;
     file.0.sync_all()?;
     Ok(result)
 }
@@ -279,13 +302,14 @@ fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
     let name = path.file_name().ok_or(ErrorKind::InvalidInput)?;
     let mut attempt = 0;
     loop {
-        let mut part = OsString::from(name);
-        part.push(format!(".{}-{attempt}.part", std::process::id()));
-        let part = path.with_file_name(part);
-        access()?;
-        match OpenOptions::new().write(true).create_new(true).open(&part) {
+        let mut temporary_name = OsString::from(name);
+        temporary_name.push(format!(".{}-{attempt}.part", std::process::id()));
+        let temporary = path.with_file_name(temporary_name);
+        fail_point()?;
+        match OpenOptions::new().write(true).create_new(true).open(&temporary) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => attempt += 1,
-            file => return Ok((part, File(file?))),
+            Err(error) => return Err(error),
+            Ok(file) => return Ok((temporary, File(file))),
         }
     }
 }

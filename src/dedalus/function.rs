@@ -1,10 +1,13 @@
-//! Functions on values: tuples, sets and maps, and what rules can ask of them.
+//! The functions that rules can apply to values: constructors of tuples, sets and maps, built-in
+//! functions such as `size`, and those that a program declares (lattices §1 and §6).
 //!
-//! To add a function that programs can call, define it here: its name, its [`Role`] and its result.
-//! The parser, all evaluators and the checks follow from that.
+//! To add a built-in function, give it a variant of [`Function`], a name in [`Function::NAMED`], a
+//! result in [`Function::apply`], and, if it is monotone, an arm in [`Function::of_lattice`]. The
+//! parser, all evaluators and the checks follow from that.
 
-use crate::lattice::Lattice;
+use crate::lattice::{Lattice, bottom};
 use crate::value::{Shape, TooLarge, Value};
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use std::any::Any;
 use std::cmp::Ordering;
@@ -40,7 +43,7 @@ pub enum RuntimeError {
     /// A function or `in` reads a value that is neither a set nor a map.
     #[error("uses a value that is not a set as a set")]
     NotASet,
-    /// `sum(S)` meets a negative element. So the sum could shrink when the set grows.
+    /// `sum(S)` reads a negative element. This is forbidden so that the sum grows with the set.
     #[error("adds up a set that has a negative element")]
     NegativeElement,
     /// A map gives two values to one key.
@@ -71,7 +74,8 @@ impl From<TooLarge> for RuntimeError {
     }
 }
 
-/// A join or a function that a program declares.
+/// The executable body of a join or a function that a program declares.
+// RENAME: Callable
 pub trait Call: Any + std::fmt::Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
     /// Computes the function.
     ///
@@ -80,12 +84,13 @@ pub trait Call: Any + std::fmt::Debug + Send + Sync + UnwindSafe + RefUnwindSafe
     fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError>;
 }
 
-/// Something that a program declares. Its name identifies it within the program.
+/// A type or a function that a program declares. It is compared and hashed by its name alone.
 #[derive(Debug)]
 pub struct Declared<T> {
     /// The name in the program.
     pub name: Arc<str>,
     /// What the name stands for.
+    // RENAME: definition
     pub meaning: Arc<T>,
 }
 
@@ -136,32 +141,51 @@ impl<T> Hash for Declared<T> {
 
 /// A function that a program declares.
 #[derive(Debug)]
+// RENAME: UserFunction
 pub struct OwnFunction {
     /// The types of the parameters, where declared.
     pub parameters: Vec<Option<Lattice>>,
     /// The type of the result, where declared.
     pub result: Option<Lattice>,
-    /// How the result depends on each argument, if the program promises that.
+    /// The law that the program promises with `monotone` or `morphism`, if any.
+    // RENAME: monotonicity
     pub role: Option<Role>,
     /// The function itself.
     pub body: Arc<dyn Call>,
     /// Set if the promise is proved for all values.
     pub proved: OnceLock<()>,
-    /// Without a proof, the arguments so far: the first [`MAX_MET`] in their order.
-    /// `Program::broken_law` checks the promise on them.
+    /// Without a proof, a sample of the arguments of the calls so far, on which
+    /// `Program::broken_law` tests the promise.
+    // RENAME: samples
     pub met: Mutex<BTreeSet<Vec<Value>>>,
 }
 
-/// The maximum number of values of a declared type or function to remember, on which its laws are
-/// checked.
-pub const MAX_MET: usize = 40;
+impl OwnFunction {
+    fn has_unproved_law(&self) -> bool {
+        self.role.is_some() && self.proved.get().is_none()
+    }
 
-/// Adds to values that are remembered, and keeps the first ones.
-pub fn meet<T: Ord>(met: &Mutex<BTreeSet<T>>, more: impl IntoIterator<Item = T>) {
-    let mut met = met.lock().unwrap_or_else(PoisonError::into_inner);
-    met.extend(more);
-    while met.len() > MAX_MET {
-        met.pop_last();
+    fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
+        if self.has_unproved_law() {
+            record_samples(&self.met, [arguments.to_vec()]);
+        }
+        self.body.call(arguments)
+    }
+}
+
+/// How many samples are kept for testing the laws of a declared type or function.
+const MAX_SAMPLES: usize = 40;
+
+/// Adds samples, and keeps the [`MAX_SAMPLES`] smallest. Which ones remain therefore does not
+/// depend on the order in which threads add them.
+pub(crate) fn record_samples<T: Ord>(
+    samples: &Mutex<BTreeSet<T>>,
+    new: impl IntoIterator<Item = T>,
+) {
+    let mut samples = samples.lock().unwrap_or_else(PoisonError::into_inner);
+    samples.extend(new);
+    while samples.len() > MAX_SAMPLES {
+        samples.pop_last();
     }
 }
 
@@ -185,26 +209,29 @@ pub enum Function {
     /// The pairs of keys and values of a map, as a set. `at(M, k)` is the `X` of
     /// `(k, X) in entries(M)`.
     Entries,
-    /// Whether the first value is equal to the second or above it in a lattice: 1 or 0.
+    /// For the arguments a and b, 1 if b ⊑ a in this lattice, and 0 otherwise.
     Above(Lattice),
-    /// The least value that is above all arguments in a lattice.
+    /// The join (least upper bound) of the arguments in this lattice.
     Join(Lattice),
-    /// `V | W`, before it is known in which lattice.
+    /// `V | W`, until the resolver infers the lattice and replaces it with [`Function::Join`].
     Merge,
-    /// `versions(V)`: the join of all versions. Their type is not known before names are resolved.
+    /// `versions(V)`: the join of all versions in a [`Lattice::Dom`]. The lattice of the versions
+    /// is `None` until the resolver infers it.
     Versions(Option<Box<Lattice>>),
     /// `values(V)`: the elements of the values of all versions, as a set.
     Values,
     /// A function that the program declares.
+    // RENAME: UserDefined
     Own(Declared<OwnFunction>),
 }
 
 /// How the result of a function depends on an argument that grows in a lattice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: Monotonicity
 pub enum Role {
-    /// It grows, too, and the result for a join is the join of the results. (Bloom^L: a morphism.)
+    /// The function preserves joins: f(a ⊔ b) = f(a) ⊔ f(b). This implies that it is monotone.
     Morphism,
-    /// It grows, too.
+    /// The function preserves the order: a ⊑ b implies f(a) ⊑ f(b). An example is `size`.
     Monotone,
 }
 
@@ -213,7 +240,7 @@ impl Function {
     /// has no proof (W1703).
     pub fn has_unproved_law(&self) -> bool {
         match self {
-            Function::Own(own) => own.meaning.role.is_some() && own.meaning.proved.get().is_none(),
+            Function::Own(declared) => declared.meaning.has_unproved_law(),
             Function::Above(lattice) | Function::Join(lattice) => !lattice.is_proved(),
             Function::Versions(Some(lattice)) => !lattice.is_proved(),
             _ => false,
@@ -244,24 +271,28 @@ impl Function {
 
     /// Returns the function with this name, and the number of its arguments.
     pub fn named(name: &str) -> Option<(Function, usize)> {
-        let found = Self::NAMED.iter().find(|(known, ..)| *known == name);
-        found.map(|(_, function, arguments)| (function.clone(), *arguments))
+        let (_, function, arity) = Self::NAMED.iter().find(|(known, ..)| *known == name)?;
+        Some((function.clone(), *arity))
     }
 
-    /// Returns the function for an argument of this type, if its result depends on the type.
+    /// Specializes `|` or `versions` to an argument of type `lattice`. Returns `None` for functions
+    /// that need no type, or do not accept this one.
+    // RENAME: specialize
     pub fn for_type(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
             (Function::Merge, _) => Some(Function::Join(lattice.clone())),
             (Function::Versions(None), Lattice::Dom(types)) => {
-                Some(Function::Versions(Some(types.0.clone().into())))
+                let (versions, _) = &**types;
+                Some(Function::Versions(Some(versions.clone().into())))
             }
             _ => None,
         }
     }
 
-    /// Returns the type of the result if the argument with this number has the type `lattice`, and
-    /// how the result depends on it. The other arguments must not change. Returns `None` if the
-    /// result does not grow with the argument.
+    /// Returns the lattice in which the result grows, and how, if the argument with index
+    /// `argument` grows in `lattice` while the others stay fixed. For example, `size` is monotone
+    /// from `set` to `max`. Returns `None` if the result is not known to grow.
+    // RENAME: monotonicity_in
     pub fn of_lattice(&self, argument: usize, lattice: &Lattice) -> Option<(Lattice, Role)> {
         match (self, lattice) {
             (Function::Size, Lattice::Set | Lattice::Map(_)) | (Function::Sum, Lattice::Set) => {
@@ -273,6 +304,7 @@ impl Function {
             (Function::Min | Function::Max, Lattice::Max | Lattice::Min) => {
                 Some((lattice.clone(), Role::Morphism))
             }
+            // Keys and values alternate, so this argument is a value.
             (Function::Map, _) if argument % 2 == 1 => {
                 Some((Lattice::Map(lattice.clone().into()), Role::Morphism))
             }
@@ -280,14 +312,16 @@ impl Function {
                 Some((lattice.clone(), Role::Morphism))
             }
             (Function::Merge, _) => Some((lattice.clone(), Role::Morphism)),
-            (Function::Versions(_), Lattice::Dom(types)) => Some((types.0.clone(), Role::Morphism)),
-            (Function::Own(own), _) => {
-                let is_expected = own.meaning.parameters.get(argument)?.as_ref() == Some(lattice);
-                if is_expected {
-                    Some((own.meaning.result.clone()?, own.meaning.role?))
-                } else {
-                    None
+            (Function::Versions(_), Lattice::Dom(types)) => {
+                let (versions, _) = &**types;
+                Some((versions.clone(), Role::Morphism))
+            }
+            (Function::Own(declared), _) => {
+                let parameter_type = declared.meaning.parameters.get(argument)?.as_ref()?;
+                if parameter_type != lattice {
+                    return None;
                 }
+                Some((declared.meaning.result.clone()?, declared.meaning.role?))
             }
             _ => None,
         }
@@ -296,105 +330,120 @@ impl Function {
     /// Computes the function.
     ///
     /// # Errors
-    /// Fails if an argument is no set or map, and on the conditions that [`RuntimeError`]
-    /// describes.
+    /// Fails if an argument is outside the function's domain, or if the result is too large.
+    ///
+    /// # Panics
+    /// Panics on a wrong number of arguments, or if the resolver has not inferred a needed lattice.
     pub fn apply(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
         match (self, arguments) {
             (Function::Tuple, _) => Ok(Value::tuple(arguments.to_vec())?),
             (Function::Set, _) => Ok(Value::set(arguments.to_vec())?),
-            (Function::Map, _) => {
-                let mut entries: Vec<(Value, Value)> =
-                    arguments.chunks_exact(2).map(|one| (one[0], one[1])).collect();
-                entries.sort_unstable();
-                entries.dedup();
-                if entries.windows(2).any(|pair| pair[0].0 == pair[1].0) {
-                    return Err(RuntimeError::KeyTwice);
-                }
-                Ok(Value::map(entries)?)
-            }
-            (Function::Size, &[all]) => Ok(Value::Int(members(all)?.len() as i64)),
-            (Function::Sum, &[all]) => {
-                let mut sum = 0i64;
-                let values: Vec<Value> = match all.elements() {
-                    Some(elements) => elements.to_vec(),
-                    None => all
-                        .entries()
-                        .ok_or(RuntimeError::NotASet)?
-                        .map(|(_, value)| value)
-                        .collect(),
-                };
-                for value in values {
-                    let value = value.integer().ok_or(RuntimeError::ArithmeticOnSymbol)?;
-                    if value < 0 {
-                        return Err(RuntimeError::NegativeElement);
-                    }
-                    sum = sum.checked_add(value).ok_or(RuntimeError::IntegerBeyond64Bits)?;
-                }
-                Ok(Value::Int(sum))
-            }
+            (Function::Map, _) => build_map(arguments),
+            (Function::Size, &[collection]) => Ok(Value::Int(members(collection)?.len() as i64)),
+            (Function::Sum, &[collection]) => match collection.elements() {
+                Some(elements) => sum(elements.iter().copied()),
+                None => sum(entries(collection)?.map(|(_, value)| value)),
+            },
             (Function::Min, &[a, b]) => Ok(a.min(b)),
             (Function::Max, &[a, b]) => Ok(a.max(b)),
-            (Function::Entries, &[all]) => {
-                let entries = all.entries().ok_or(RuntimeError::NotASet)?;
-                let pairs: Result<Vec<Value>, TooLarge> =
-                    entries.map(|(key, value)| Value::tuple(vec![key, value])).collect();
-                Ok(Value::set(pairs?)?)
-            }
+            (Function::Entries, &[map]) => set_of_entries(map),
             (Function::Above(lattice), &[a, b]) => {
-                let admitted = (lattice.admit(a)?, lattice.admit(b)?);
-                Ok(Value::Int(i64::from(match admitted {
-                    (_, None) => true,
-                    (None, Some(_)) => false,
-                    (Some(a), Some(b)) => lattice.join(a, b)? == a,
-                })))
+                Ok(Value::Int(if is_above(lattice, a, b)? { 1 } else { 0 }))
             }
-            (Function::Join(lattice), _) => {
-                let mut joined = None;
-                for &argument in arguments {
-                    joined = match (joined, lattice.admit(argument)?) {
-                        (Some(a), Some(b)) => Some(lattice.join(a, b)?),
-                        (a, b) => a.or(b),
-                    };
-                }
-                joined.map_or_else(|| Ok(Value::set(Vec::new())?), Ok)
+            (Function::Join(lattice), _) => join_all(lattice, arguments.iter().copied()),
+            (Function::Versions(Some(lattice)), &[map]) => {
+                join_all(lattice, entries(map)?.map(|(version, _)| version))
             }
-            (Function::Versions(Some(versions)), &[all]) => {
-                let all: Vec<Value> = all
-                    .entries()
-                    .ok_or(RuntimeError::NotASet)?
-                    .map(|(version, _)| version)
-                    .collect();
-                Function::Join((**versions).clone()).apply(&all)
-            }
-            (Function::Values, &[all]) => {
-                let values = all.entries().ok_or(RuntimeError::NotASet)?.map(|(_, value)| value);
-                let elements = values.flat_map(|value| {
-                    members(value).map_or_else(|_| vec![value], Iterator::collect)
-                });
-                Ok(Value::set(elements.collect())?)
-            }
-            (Function::Own(own), _) => {
-                if own.meaning.role.is_some() && own.meaning.proved.get().is_none() {
-                    meet(&own.meaning.met, [arguments.to_vec()]);
-                }
-                own.meaning.body.call(arguments)
-            }
+            (Function::Values, &[map]) => union_of_values(map),
+            (Function::Own(declared), _) => declared.meaning.call(arguments),
             _ => unreachable!("internal error: a function with a wrong number of arguments"),
         }
     }
+}
+
+/// Builds a map from alternating keys and values. A key may be repeated only with the same value.
+fn build_map(arguments: &[Value]) -> Result<Value, RuntimeError> {
+    let mut entries: Vec<(Value, Value)> =
+        arguments.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
+    entries.sort_unstable();
+    entries.dedup();
+
+    let keys = entries.iter().map(|(key, _)| key);
+    if keys.tuple_windows().any(|(key, next_key)| key == next_key) {
+        return Err(RuntimeError::KeyTwice);
+    }
+    Ok(Value::map(entries)?)
+}
+
+fn sum(values: impl Iterator<Item = Value>) -> Result<Value, RuntimeError> {
+    let mut sum = 0i64;
+    for value in values {
+        let value = value.integer().ok_or(RuntimeError::ArithmeticOnSymbol)?;
+        if value < 0 {
+            return Err(RuntimeError::NegativeElement);
+        }
+        sum = sum.checked_add(value).ok_or(RuntimeError::IntegerBeyond64Bits)?;
+    }
+    Ok(Value::Int(sum))
+}
+
+/// Turns `{a: 1, b: 2}` into `{(a, 1), (b, 2)}`.
+fn set_of_entries(map: Value) -> Result<Value, RuntimeError> {
+    let mut pairs = Vec::new();
+    for (key, value) in entries(map)? {
+        pairs.push(Value::tuple(vec![key, value])?);
+    }
+    Ok(Value::set(pairs)?)
+}
+
+/// Returns whether `b` ⊑ `a`, where either may be ⊥.
+fn is_above(lattice: &Lattice, a: Value, b: Value) -> Result<bool, RuntimeError> {
+    match (lattice.admit(a)?, lattice.admit(b)?) {
+        (_, None) => Ok(true),
+        (None, Some(_)) => Ok(false),
+        (Some(a), Some(b)) => Ok(lattice.join(a, b)? == a),
+    }
+}
+
+fn join_all(lattice: &Lattice, values: impl Iterator<Item = Value>) -> Result<Value, RuntimeError> {
+    let mut joined = None;
+    for value in values {
+        joined = lattice.join_optional(joined, lattice.admit(value)?)?;
+    }
+    Ok(joined.unwrap_or_else(bottom))
+}
+
+/// Turns `{v1: {a, b}, v2: c}` into `{a, b, c}`. A value that is neither a set nor a map counts as
+/// a single element.
+fn union_of_values(map: Value) -> Result<Value, RuntimeError> {
+    let mut union = Vec::new();
+    for (_, value) in entries(map)? {
+        match members(value) {
+            Ok(elements) => union.extend(elements),
+            Err(_) => union.push(value),
+        }
+    }
+    Ok(Value::set(union)?)
+}
+
+fn entries(map: Value) -> Result<impl Iterator<Item = (Value, Value)>, RuntimeError> {
+    map.entries().ok_or(RuntimeError::NotASet)
 }
 
 /// Returns the elements of a set, or the keys of a map.
 ///
 /// # Errors
 /// Fails if the value is neither.
-pub fn members(all: Value) -> Result<impl ExactSizeIterator<Item = Value> + Clone, RuntimeError> {
-    let compound = all
-        .compound()
-        .filter(|compound| compound.shape() != Shape::Tuple)
-        .ok_or(RuntimeError::NotASet)?;
-    let every = if compound.shape() == Shape::Map { 2 } else { 1 };
-    Ok(compound.parts().iter().copied().step_by(every))
+pub fn members(
+    collection: Value,
+) -> Result<impl ExactSizeIterator<Item = Value> + Clone, RuntimeError> {
+    let compound = collection.compound().ok_or(RuntimeError::NotASet)?;
+    let parts_per_member = match compound.shape() {
+        Shape::Set => 1,
+        Shape::Map => 2,
+        Shape::Tuple => return Err(RuntimeError::NotASet),
+    };
+    Ok(compound.parts().iter().copied().step_by(parts_per_member))
 }
 
 #[cfg(test)]

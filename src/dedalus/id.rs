@@ -1,5 +1,4 @@
-//! Defines a type for each kind of number, so that exchanging a node and a fact, for example, does
-//! not compile.
+//! Typed indices, so that passing the number of a node as that of a fact does not compile.
 
 /// Defines a type that wraps a `u32`, and can index vectors and slices.
 ///

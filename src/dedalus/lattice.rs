@@ -3,143 +3,96 @@
 //! A lattice is a set of values with a *join*, which merges two values. The join is associative,
 //! commutative and idempotent. It defines an order: a ⊑ b means that a joined with b is b. The
 //! least value ⊥ means "nothing yet". It is never stored: a relation has no fact for it.
+//! Programs write ⊥ as `{}`, and in this module, an `Option<Value>` is `None` for ⊥.
+//!
+//! The built-in types follow Bloom^L: Conway et al., *Logic and Lattices for Distributed
+//! Programming*, SoCC 2012, <https://doi.org/10.1145/2391229.2391230>.
 
-use crate::function::{Call, Declared, RuntimeError, meet};
+mod finite;
+
+use crate::function::{Call, Declared, RuntimeError, record_samples};
 use crate::value::Value;
+pub use finite::{NoOrder, Order};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 
+/// A part of a value is no larger than the whole, so it cannot exceed the size limit.
+const PART_TOO_LARGE: &str = "internal error: a part of a value is too large";
+
 /// The type of a column that merges.
+///
+/// ```
+/// use dedalus::lattice::Lattice;
+/// use dedalus::value::Value::{self, Int};
+///
+/// // A vector clock for the nodes 1 and 2 has the type `map<max>`.
+/// let lattice = Lattice::Map(Box::new(Lattice::Max));
+/// let clock = |first, second| Value::map([(Int(1), Int(first)), (Int(2), Int(second))]).unwrap();
+///
+/// assert_eq!(lattice.join(clock(5, 3), clock(4, 7)), Ok(clock(5, 7)));
+/// assert!(!lattice.is_below(clock(5, 3), clock(4, 7)));
+/// ```
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Lattice {
-    /// The greatest value, in the order of all values.
+    /// The greater value wins, in the order of all values.
     Max,
-    /// The smallest value.
+    /// The smaller value wins.
     Min,
-    /// Only this value, `true`: a condition that holds.
+    /// A flag, where ⊥ stands for false. The field is its only value, the program's symbol `true`.
     Bool(Value),
-    /// The union of finite sets.
+    /// Finite sets, merged by union.
     Set,
     /// Finite maps. The values of a key are merged with another lattice.
     Map(Box<Lattice>),
-    /// Maps from versions to values. Of two versions, a greater one replaces the smaller one. The
-    /// types are those of the versions and of the values.
+    /// Maps from versions to values, as in a multi-value register: a version *dominates* and
+    /// replaces all smaller ones. The pair has the lattice of the versions, and that of the values.
     Dom(Box<(Lattice, Lattice)>),
     /// A finite set of values with a declared order.
+    // RENAME: Finite
     Order(Declared<Order>),
     /// Tuples whose fields merge. `{}` stands for a field that is ⊥.
     Record(Vec<Lattice>),
     /// Tuples with a declared join.
+    // RENAME: UserDefined
     Own(Declared<OwnLattice>),
 }
 
 /// A type that a program declares by its join.
 #[derive(Debug)]
+// RENAME: UserLattice
 pub struct OwnLattice {
-    /// The types of the fields that have one.
+    /// The type of each field, where declared.
     pub fields: Vec<Option<Lattice>>,
     /// The join.
     pub join: Arc<dyn Call>,
     /// Set if the laws of the join are proved for all values.
     pub proved: OnceLock<()>,
-    /// Without a proof, the values that were joined so far: the first ones in their order.
-    /// [`Program::broken_law`] checks the laws on them.
+    /// Without a proof, a sample of the values joined so far, on which [`Program::broken_law`]
+    /// tests the laws.
     ///
     /// [`Program::broken_law`]: crate::program::Program::broken_law
+    // RENAME: samples
     pub met: Mutex<BTreeSet<Value>>,
 }
 
 impl OwnLattice {
+    /// Checks that a value is a tuple whose fields have the declared types.
+    fn check_fields(&self, value: Value) -> Result<(), RuntimeError> {
+        let fields = tuple_fields(value, self.fields.len())?;
+        for (lattice, &field) in self.fields.iter().zip(fields) {
+            if let Some(lattice) = lattice {
+                lattice.admit(field)?;
+            }
+        }
+        Ok(())
+    }
+
     fn join(&self, a: Value, b: Value) -> Result<Value, RuntimeError> {
         if self.proved.get().is_none() {
-            meet(&self.met, [a, b]);
+            record_samples(&self.met, [a, b]);
         }
         self.join.call(&[a, b])
-    }
-}
-
-/// A finite lattice.
-#[derive(Debug)]
-pub struct Order {
-    /// The values, sorted.
-    elements: Vec<Value>,
-    /// For each two elements, their join.
-    joins: Vec<Vec<usize>>,
-}
-
-/// Why an order is not a lattice.
-#[derive(Debug, PartialEq, Eq)]
-pub enum NoOrder {
-    /// Each value is below the next one, and the last one below the first.
-    Cycle(Vec<Value>),
-    /// Two values have these least common upper bounds, and not exactly one.
-    Bounds(Value, Value, Vec<Value>),
-}
-
-impl Order {
-    /// Creates a lattice from its values and from pairs of them, of which the first is below the
-    /// second.
-    ///
-    /// # Errors
-    /// Returns what is wrong with the order.
-    pub fn new(mut elements: Vec<Value>, pairs: &[(Value, Value)]) -> Result<Order, NoOrder> {
-        elements.sort_unstable();
-        elements.dedup();
-        let count = elements.len();
-        let index = |value: &Value| elements.binary_search(value).expect("an element of the order");
-        // The next element on a path from one element to another.
-        let mut next: Vec<Vec<Option<usize>>> = vec![vec![None; count]; count];
-        for (low, high) in pairs {
-            next[index(low)][index(high)] = Some(index(high));
-        }
-        for middle in 0..count {
-            for low in 0..count {
-                for high in 0..count {
-                    if next[low][high].is_none() && next[middle][high].is_some() {
-                        next[low][high] = next[low][middle];
-                    }
-                }
-            }
-        }
-        if let Some(start) = (0..count).find(|&at| next[at][at].is_some()) {
-            let mut cycle = vec![elements[start]];
-            let mut at = next[start][start];
-            while let Some(here) = at {
-                cycle.push(elements[here]);
-                at = if here == start { None } else { next[here][start] };
-            }
-            return Err(NoOrder::Cycle(cycle));
-        }
-        let is_below = |low: usize, high: usize| low == high || next[low][high].is_some();
-        let mut joins = vec![vec![0; count]; count];
-        for a in 0..count {
-            for b in 0..count {
-                let above: Vec<usize> =
-                    (0..count).filter(|&c| is_below(a, c) && is_below(b, c)).collect();
-                let least =
-                    above.iter().copied().find(|&c| above.iter().all(|&other| is_below(c, other)));
-                let Some(least) = least else {
-                    let is_minimal =
-                        |c: &usize| !above.iter().any(|other| other != c && is_below(*other, *c));
-                    let minimal =
-                        above.iter().copied().filter(is_minimal).map(|c| elements[c]).collect();
-                    return Err(NoOrder::Bounds(elements[a], elements[b], minimal));
-                };
-                joins[a][b] = least;
-            }
-        }
-        Ok(Order { elements, joins })
-    }
-
-    /// The values, sorted.
-    pub fn elements(&self) -> &[Value] {
-        &self.elements
-    }
-
-    fn join(&self, a: Value, b: Value) -> Option<Value> {
-        let index = |value: &Value| self.elements.binary_search(value).ok();
-        Some(self.elements[self.joins[index(&a)?][index(&b)?]])
     }
 }
 
@@ -147,66 +100,31 @@ impl Lattice {
     /// The names of the types in programs.
     pub const NAMES: [&'static str; 6] = ["max", "min", "bool", "set", "map", "dom"];
 
-    /// Returns a value as it is stored, or `None` if it is ⊥. `{}` is ⊥ in every type.
+    /// Checks the type of a value, and returns its normal form, or `None` if it is ⊥. `{}` is ⊥ in
+    /// every type.
     ///
     /// # Errors
     /// Fails if the value does not belong to this type.
+    // RENAME: normalize
     pub fn admit(&self, value: Value) -> Result<Option<Value>, RuntimeError> {
+        if value.elements() == Some(&[]) {
+            return Ok(None);
+        }
         match self {
-            _ if value.elements() == Some(&[]) => Ok(None),
             Lattice::Max | Lattice::Min => Ok(Some(value)),
-            Lattice::Bool(only) if *only == value => Ok(Some(value)),
-            Lattice::Bool(_) => Err(RuntimeError::OtherType),
-            Lattice::Order(order) => {
-                let is_element = order.meaning.elements.binary_search(&value).is_ok();
-                if is_element { Ok(Some(value)) } else { Err(RuntimeError::OtherType) }
-            }
-            Lattice::Record(fields) => {
-                let parts = value
-                    .fields()
-                    .filter(|parts| parts.len() == fields.len())
-                    .ok_or(RuntimeError::OtherType)?;
-                let admitted: Result<Vec<Option<Value>>, RuntimeError> =
-                    fields.iter().zip(parts).map(|(lattice, &part)| lattice.admit(part)).collect();
-                let admitted = admitted?;
-                if admitted.iter().all(Option::is_none) {
-                    Ok(None)
-                } else {
-                    record(admitted).map(Some)
-                }
-            }
-            Lattice::Own(own) => {
-                let fields = &own.meaning.fields;
-                let parts = value
-                    .fields()
-                    .filter(|parts| parts.len() == fields.len())
-                    .ok_or(RuntimeError::OtherType)?;
-                for (lattice, &part) in fields.iter().zip(parts) {
-                    lattice.as_ref().map_or(Ok(None), |lattice| lattice.admit(part))?;
-                }
+            Lattice::Bool(true_symbol) if *true_symbol == value => Ok(Some(value)),
+            Lattice::Order(order) if order.meaning.contains(value) => Ok(Some(value)),
+            Lattice::Set if value.elements().is_some() => Ok(Some(value)),
+            Lattice::Bool(_) | Lattice::Order(_) | Lattice::Set => Err(RuntimeError::OtherType),
+            Lattice::Record(types) => normalize_record(types, value),
+            Lattice::Own(declared) => {
+                declared.meaning.check_fields(value)?;
                 Ok(Some(value))
             }
-            Lattice::Set => value.elements().map(|_| Some(value)).ok_or(RuntimeError::OtherType),
-            Lattice::Map(values) => {
-                let entries = value.entries().ok_or(RuntimeError::OtherType)?;
-                let mut admitted = Vec::with_capacity(entries.len());
-                for (key, value) in entries {
-                    admitted.extend(values.admit(value)?.map(|value| (key, value)));
-                }
-                Ok(if admitted.is_empty() { None } else { Some(Value::map(admitted)?) })
-            }
+            Lattice::Map(values) => normalize_map(values, value),
             Lattice::Dom(types) => {
-                let entries = value.entries().ok_or(RuntimeError::OtherType)?;
-                let mut admitted = Vec::with_capacity(entries.len());
-                for (version, value) in entries {
-                    let version =
-                        types.0.admit(version)?.map_or_else(|| Value::set(Vec::new()), Ok)?;
-                    admitted.extend(types.1.admit(value)?.map(|value| (version, value)));
-                }
-                // Versions that were written differently may now be equal, or in another order.
-                let mut admitted = with_unique_keys(&types.1, admitted)?;
-                latest(&types.0, &mut admitted)?;
-                Ok(if admitted.is_empty() { None } else { Some(Value::map(admitted)?) })
+                let (versions, values) = &**types;
+                normalize_dom(versions, values, value)
             }
         }
     }
@@ -228,137 +146,103 @@ impl Lattice {
         }
     }
 
-    /// Merges two values, which must be as [`Lattice::admit`] returns them.
+    /// Merges two values, which must be in the normal form of [`Lattice::admit`].
     ///
     /// # Errors
-    /// Fails if the result is too large.
+    /// Fails if the result is too large, or if a declared join fails.
     pub fn join(&self, a: Value, b: Value) -> Result<Value, RuntimeError> {
-        Ok(match self {
-            Lattice::Max => a.max(b),
-            Lattice::Min => a.min(b),
-            Lattice::Bool(only) => *only,
-            _ if a == b => a,
-            Lattice::Order(order) => order.meaning.join(a, b).ok_or(RuntimeError::OtherType)?,
-            Lattice::Record(fields) => {
-                record(by_field(fields, a, b, |lattice, a, b| match (a, b) {
-                    (Some(a), Some(b)) => lattice.join(a, b).map(Some),
-                    (a, b) => Ok(a.or(b)),
-                })?)?
+        match self {
+            Lattice::Max => Ok(a.max(b)),
+            Lattice::Min => Ok(a.min(b)),
+            Lattice::Bool(true_symbol) => Ok(*true_symbol),
+            _ if a == b => Ok(a),
+            Lattice::Order(order) => order.meaning.join(a, b).ok_or(RuntimeError::OtherType),
+            Lattice::Record(types) => {
+                build_record(combine_fields(types, a, b, Lattice::join_optional)?)
             }
-            Lattice::Own(own) => own.meaning.join(a, b)?,
-            Lattice::Set => Value::set(
-                [a.elements(), b.elements()].into_iter().flatten().flatten().copied().collect(),
-            )?,
-            Lattice::Map(values) => Value::map(by_key(values, a, b)?)?,
+            Lattice::Own(declared) => declared.meaning.join(a, b),
+            Lattice::Set => {
+                let a = a.elements().unwrap_or_default();
+                let b = b.elements().unwrap_or_default();
+                Ok(Value::set([a, b].concat())?)
+            }
+            Lattice::Map(values) => Ok(Value::map(join_maps(values, a, b)?)?),
             Lattice::Dom(types) => {
-                let mut entries = by_key(&types.1, a, b)?;
-                latest(&types.0, &mut entries)?;
-                Value::map(entries)?
+                let (versions, values) = &**types;
+                let entries = join_maps(values, a, b)?;
+                Ok(Value::map(undominated(versions, &entries)?)?)
             }
-        })
+        }
     }
 
-    /// Returns the greatest value that is below both, or `None` if it is ⊥.
+    /// Like [`Lattice::join`], for values that may be ⊥.
+    pub(crate) fn join_optional(
+        &self,
+        a: Option<Value>,
+        b: Option<Value>,
+    ) -> Result<Option<Value>, RuntimeError> {
+        match (a, b) {
+            (Some(a), Some(b)) => self.join(a, b).map(Some),
+            _ => Ok(a.or(b)),
+        }
+    }
+
+    /// Returns the greatest lower bound of two values, or `None` if it is ⊥. For `dom` and declared
+    /// joins, the result is also `None` if the values are incomparable (see
+    /// [`Lattice::has_meets`]).
     pub fn meet(&self, a: Value, b: Value) -> Option<Value> {
         match self {
             Lattice::Max => Some(a.min(b)),
             Lattice::Min => Some(a.max(b)),
             _ if a == b => Some(a),
-            Lattice::Bool(only) => Some(*only),
-            Lattice::Order(order) => {
-                let Order { elements, .. } = &*order.meaning;
-                let is_below = |low: Value, high| order.meaning.join(low, high) == Some(high);
-                let lower = elements.iter().copied().filter(|&c| is_below(c, a) && is_below(c, b));
-                lower.reduce(|c, d| order.meaning.join(c, d).unwrap_or(c))
-            }
-            Lattice::Record(fields) => {
-                let meets = by_field(fields, a, b, |lattice, a, b| {
-                    Ok(a.zip(b).and_then(|(a, b)| lattice.meet(a, b)))
-                })
-                .ok()?;
-                if meets.iter().all(Option::is_none) { None } else { record(meets).ok() }
-            }
-            // Values of which none is below the other have no known meet.
-            Lattice::Own(_) | Lattice::Dom(_) => [(a, b), (b, a)]
-                .into_iter()
-                .find(|&(low, high)| self.join(low, high) == Ok(high))
-                .map(|(low, _)| low),
-            Lattice::Set => {
-                let (a, b) = (a.elements()?, b.elements()?);
-                let common: Vec<Value> =
-                    a.iter().copied().filter(|element| b.binary_search(element).is_ok()).collect();
-                (!common.is_empty()).then(|| {
-                    Value::set(common).expect("internal error: a part of a set is too large")
-                })
-            }
-            Lattice::Map(values) => {
-                let others = b.entries()?;
-                let common = a.entries()?.filter_map(|(key, value)| {
-                    let (_, other) = others.clone().find(|(other, _)| *other == key)?;
-                    Some((key, values.meet(value, other)?))
-                });
-                let common: Vec<(Value, Value)> = common.collect();
-                (!common.is_empty()).then(|| {
-                    Value::map(common).expect("internal error: a part of a map is too large")
-                })
+            Lattice::Bool(true_symbol) => Some(*true_symbol),
+            Lattice::Order(order) => order.meaning.meet(a, b),
+            Lattice::Record(types) => meet_records(types, a, b),
+            Lattice::Set => meet_sets(a.elements()?, b.elements()?),
+            Lattice::Map(values) => meet_maps(values, a, b),
+            Lattice::Own(_) | Lattice::Dom(_) => {
+                if self.join(a, b) == Ok(b) {
+                    Some(a)
+                } else if self.join(b, a) == Ok(a) {
+                    Some(b)
+                } else {
+                    None
+                }
             }
         }
     }
 
-    /// Returns values below `value` of which at least one is not below u, for each u that `value`
-    /// is not below. For a set, these are the sets with one of its elements. A declared join has
-    /// only `value` itself.
+    /// Returns a join decomposition of `value`: parts such that `value` ⊑ u if and only if all
+    /// parts are ⊑ u. For example, the set `{a, b}` has the parts `{a}` and `{b}`. A value that
+    /// cannot be split, such as one with a declared join, is returned whole.
+    // RENAME: decompose
     pub fn parts(&self, value: Value) -> Vec<Value> {
-        let small = "internal error: a part of a value is too large";
         match self {
             Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Own(_) | Lattice::Dom(_) => {
                 vec![value]
             }
-            Lattice::Order(order) => order
-                .meaning
-                .elements
-                .iter()
-                .copied()
-                .filter(|&element| self.is_below(element, value))
-                .collect(),
+            Lattice::Order(order) => {
+                let elements = order.meaning.elements().iter().copied();
+                elements.filter(|&element| self.is_below(element, value)).collect()
+            }
             Lattice::Set => {
                 let elements = value.elements().unwrap_or_default().iter();
-                elements.map(|&element| Value::set(vec![element]).expect(small)).collect()
+                elements.map(|&element| Value::set(vec![element]).expect(PART_TOO_LARGE)).collect()
             }
-            Lattice::Map(values) => {
-                let entries = value.entries().into_iter().flatten();
-                let parts = entries.flat_map(|(key, value)| {
-                    values.parts(value).into_iter().map(move |one| (key, one))
-                });
-                parts.map(|entry| Value::map(vec![entry]).expect(small)).collect()
-            }
-            Lattice::Record(fields) => {
-                let mut parts = Vec::new();
-                for (at, (lattice, &field)) in
-                    fields.iter().zip(value.fields().unwrap_or_default()).enumerate()
-                {
-                    for part in lattice
-                        .admit(field)
-                        .ok()
-                        .flatten()
-                        .map_or_else(Vec::new, |field| lattice.parts(field))
-                    {
-                        let alone =
-                            (0..fields.len()).map(|other| (other == at).then_some(part)).collect();
-                        parts.push(record(alone).expect(small));
-                    }
-                }
-                parts
-            }
+            Lattice::Map(values) => decompose_map(values, value),
+            Lattice::Record(types) => decompose_record(types, value),
         }
     }
 
     /// Returns the declared types whose joins merge values of this type.
     pub fn declared_joins(&self) -> Vec<&Declared<OwnLattice>> {
         match self {
-            Lattice::Own(own) => vec![own],
+            Lattice::Own(declared) => vec![declared],
             Lattice::Map(values) => values.declared_joins(),
-            Lattice::Dom(types) => [types.0.declared_joins(), types.1.declared_joins()].concat(),
+            Lattice::Dom(types) => {
+                let (versions, values) = &**types;
+                [versions.declared_joins(), values.declared_joins()].concat()
+            }
             Lattice::Record(fields) => fields.iter().flat_map(Lattice::declared_joins).collect(),
             _ => Vec::new(),
         }
@@ -368,17 +252,21 @@ impl Lattice {
     /// a declared join are checked on small values only.
     pub fn is_proved(&self) -> bool {
         match self {
-            Lattice::Own(own) => own.meaning.proved.get().is_some(),
+            Lattice::Own(declared) => declared.meaning.proved.get().is_some(),
             Lattice::Map(values) => values.is_proved(),
-            Lattice::Dom(types) => types.0.is_proved() && types.1.is_proved(),
+            Lattice::Dom(types) => {
+                let (versions, values) = &**types;
+                versions.is_proved() && values.is_proved()
+            }
             Lattice::Record(fields) => fields.iter().all(Lattice::is_proved),
             _ => true,
         }
     }
 
-    /// Returns whether each two values have a greatest lower bound, or only ⊥ below both. This is
-    /// not so for versions: below two versions of which none replaces the other, a common smaller
-    /// version can have any value.
+    /// Returns whether any two values are known to have a greatest lower bound, which may be ⊥.
+    ///
+    /// `dom` has none: if v1 and v2 are concurrent versions above v0, then `{v0: X}` is below both
+    /// `{v1: a}` and `{v2: b}` for every X, so no lower bound need be the greatest.
     pub fn has_meets(&self) -> bool {
         match self {
             Lattice::Own(_) | Lattice::Dom(_) => false,
@@ -393,152 +281,320 @@ impl Lattice {
         self.meet(a, b) == Some(a)
     }
 
-    /// Returns whether of two values always one is below the other. Then each function that keeps
-    /// the order also keeps joins.
+    /// Returns whether this is a built-in total order. On those, every monotone function is a
+    /// morphism.
     pub fn is_total(&self) -> bool {
         matches!(self, Lattice::Max | Lattice::Min | Lattice::Bool(_))
     }
 }
 
-/// Combines two records field by field. `None` stands for ⊥.
-fn by_field(
-    fields: &[Lattice],
+/// Returns `{}`, which stands for ⊥ where a value is needed.
+pub(crate) fn bottom() -> Value {
+    Value::set(Vec::new()).expect("internal error: the empty set is too large")
+}
+
+fn meet_sets(a: &[Value], b: &[Value]) -> Option<Value> {
+    let common: Vec<Value> =
+        a.iter().copied().filter(|element| b.binary_search(element).is_ok()).collect();
+    if common.is_empty() {
+        return None;
+    }
+    Some(Value::set(common).expect(PART_TOO_LARGE))
+}
+
+/// Returns the fields of a value that must be a tuple of this length.
+fn tuple_fields(value: Value, length: usize) -> Result<&'static [Value], RuntimeError> {
+    value.fields().filter(|fields| fields.len() == length).ok_or(RuntimeError::OtherType)
+}
+
+fn build_record(fields: Vec<Option<Value>>) -> Result<Value, RuntimeError> {
+    let bottom = bottom();
+    let fields = fields.into_iter().map(|field| field.unwrap_or(bottom));
+    Ok(Value::tuple(fields.collect())?)
+}
+
+/// Builds a record, which is ⊥ if all its fields are.
+fn record_or_bottom(fields: Vec<Option<Value>>) -> Result<Option<Value>, RuntimeError> {
+    if fields.iter().all(Option::is_none) {
+        return Ok(None);
+    }
+    build_record(fields).map(Some)
+}
+
+fn normalize_record(types: &[Lattice], record: Value) -> Result<Option<Value>, RuntimeError> {
+    let mut normalized = Vec::new();
+    for (lattice, &field) in types.iter().zip(tuple_fields(record, types.len())?) {
+        normalized.push(lattice.admit(field)?);
+    }
+    record_or_bottom(normalized)
+}
+
+/// Combines two records field by field.
+fn combine_fields(
+    types: &[Lattice],
     a: Value,
     b: Value,
     combine: impl Fn(&Lattice, Option<Value>, Option<Value>) -> Result<Option<Value>, RuntimeError>,
 ) -> Result<Vec<Option<Value>>, RuntimeError> {
-    let pairs = a.fields().unwrap_or_default().iter().zip(b.fields().unwrap_or_default());
-    let of =
-        |(lattice, (&a, &b)): (&Lattice, _)| combine(lattice, lattice.admit(a)?, lattice.admit(b)?);
-    fields.iter().zip(pairs).map(of).collect()
+    let a_fields = a.fields().unwrap_or_default();
+    let b_fields = b.fields().unwrap_or_default();
+    let mut combined = Vec::new();
+    for (lattice, &a, &b) in itertools::izip!(types, a_fields, b_fields) {
+        combined.push(combine(lattice, lattice.admit(a)?, lattice.admit(b)?)?);
+    }
+    Ok(combined)
 }
 
-/// Returns the entries of two maps, sorted by key. The values of a key are joined.
-fn by_key(values: &Lattice, a: Value, b: Value) -> Result<Vec<(Value, Value)>, RuntimeError> {
-    with_unique_keys(values, a.entries().into_iter().chain(b.entries()).flatten().collect())
+fn meet_records(types: &[Lattice], a: Value, b: Value) -> Option<Value> {
+    let fields = combine_fields(types, a, b, |lattice, a, b| match (a, b) {
+        (Some(a), Some(b)) => Ok(lattice.meet(a, b)),
+        _ => Ok(None),
+    });
+    fields.and_then(record_or_bottom).unwrap_or(None)
+}
+
+/// Splits a record into records in which all fields but one are ⊥.
+fn decompose_record(types: &[Lattice], record: Value) -> Vec<Value> {
+    let fields = record.fields().unwrap_or_default();
+    let mut parts = Vec::new();
+    for (index, (lattice, &field)) in types.iter().zip(fields).enumerate() {
+        let Ok(Some(field)) = lattice.admit(field) else { continue };
+        for field_part in lattice.parts(field) {
+            let mut part = vec![None; types.len()];
+            part[index] = Some(field_part);
+            parts.push(build_record(part).expect(PART_TOO_LARGE));
+        }
+    }
+    parts
+}
+
+/// A key with its value. In a [`Lattice::Dom`], the key is a version.
+type MapEntry = (Value, Value);
+
+/// Builds a map from sorted entries. It is ⊥ if there are none.
+fn map_or_bottom(entries: Vec<MapEntry>) -> Result<Option<Value>, RuntimeError> {
+    if entries.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(Value::map(entries)?))
+}
+
+/// Normalizes the values of a map, and drops the keys whose value is ⊥.
+fn normalize_map(values: &Lattice, map: Value) -> Result<Option<Value>, RuntimeError> {
+    let entries = map.entries().ok_or(RuntimeError::OtherType)?;
+    let mut normalized = Vec::with_capacity(entries.len());
+    for (key, value) in entries {
+        if let Some(value) = values.admit(value)? {
+            normalized.push((key, value));
+        }
+    }
+    map_or_bottom(normalized)
+}
+
+/// Returns the entries of two maps, sorted by key. The values of a shared key are joined.
+fn join_maps(values: &Lattice, a: Value, b: Value) -> Result<Vec<MapEntry>, RuntimeError> {
+    let entries = [a, b].into_iter().filter_map(Value::entries).flatten();
+    join_by_key(values, entries.collect())
 }
 
 /// Sorts entries by key, and joins the values of each key.
-fn with_unique_keys(
+fn join_by_key(
     values: &Lattice,
-    mut entries: Vec<(Value, Value)>,
-) -> Result<Vec<(Value, Value)>, RuntimeError> {
+    mut entries: Vec<MapEntry>,
+) -> Result<Vec<MapEntry>, RuntimeError> {
     entries.sort_unstable();
-    let mut joined: Vec<(Value, Value)> = Vec::with_capacity(entries.len());
+    let mut joined: Vec<MapEntry> = Vec::with_capacity(entries.len());
     for (key, value) in entries {
         match joined.last_mut() {
-            Some((last, known)) if *last == key => *known = values.join(*known, value)?,
+            Some((last_key, last_value)) if *last_key == key => {
+                *last_value = values.join(*last_value, value)?;
+            }
             _ => joined.push((key, value)),
         }
     }
     Ok(joined)
 }
 
-/// Removes each entry whose version is below another one. `{}` is the version ⊥.
-fn latest(versions: &Lattice, entries: &mut Vec<(Value, Value)>) -> Result<(), RuntimeError> {
-    let all: Vec<Value> = entries.iter().map(|(version, _)| *version).collect();
-    let is_replaced = |low: Value| -> Result<bool, RuntimeError> {
-        for &high in all.iter().filter(|high| **high != low) {
-            let is_below = match (versions.admit(low)?, versions.admit(high)?) {
-                (Some(low), Some(high)) => versions.join(low, high)? == high,
-                (low, _) => low.is_none(),
-            };
-            if is_below {
-                return Ok(true);
-            }
+fn meet_maps(values: &Lattice, a: Value, b: Value) -> Option<Value> {
+    let b_entries = b.entries()?;
+    let mut common = Vec::new();
+    for (key, a_value) in a.entries()? {
+        if let Some((_, b_value)) = b_entries.clone().find(|&(b_key, _)| b_key == key)
+            && let Some(meet) = values.meet(a_value, b_value)
+        {
+            common.push((key, meet));
         }
-        Ok(false)
-    };
-    let replaced: Vec<bool> =
-        all.iter().map(|version| is_replaced(*version)).collect::<Result<_, _>>()?;
-    let mut at = 0..;
-    entries.retain(|_| !replaced[at.next().unwrap_or(0)]);
-    Ok(())
+    }
+    map_or_bottom(common).expect(PART_TOO_LARGE)
 }
 
-fn record(fields: Vec<Option<Value>>) -> Result<Value, RuntimeError> {
-    let nothing = Value::set(Vec::new())?;
-    Ok(Value::tuple(fields.into_iter().map(|field| field.unwrap_or(nothing)).collect())?)
+/// Splits a map into maps with one entry each.
+fn decompose_map(values: &Lattice, map: Value) -> Vec<Value> {
+    let mut parts = Vec::new();
+    for (key, value) in map.entries().into_iter().flatten() {
+        for value_part in values.parts(value) {
+            parts.push(Value::map([(key, value_part)]).expect(PART_TOO_LARGE));
+        }
+    }
+    parts
+}
+
+/// Like [`normalize_map`], but also normalizes the versions, and drops the dominated ones.
+fn normalize_dom(
+    versions: &Lattice,
+    values: &Lattice,
+    map: Value,
+) -> Result<Option<Value>, RuntimeError> {
+    let entries = map.entries().ok_or(RuntimeError::OtherType)?;
+    let mut normalized = Vec::with_capacity(entries.len());
+    for (version, value) in entries {
+        let version = versions.admit(version)?.unwrap_or_else(bottom);
+        if let Some(value) = values.admit(value)? {
+            normalized.push((version, value));
+        }
+    }
+
+    // Versions that were written differently may now be equal, or in another order.
+    let normalized = join_by_key(values, normalized)?;
+    map_or_bottom(undominated(versions, &normalized)?)
+}
+
+/// Returns the entries whose version is not below that of another entry.
+fn undominated(versions: &Lattice, entries: &[MapEntry]) -> Result<Vec<MapEntry>, RuntimeError> {
+    let mut kept = Vec::with_capacity(entries.len());
+    for &(version, value) in entries {
+        if !is_dominated(versions, version, entries)? {
+            kept.push((version, value));
+        }
+    }
+    Ok(kept)
+}
+
+fn is_dominated(
+    versions: &Lattice,
+    version: Value,
+    entries: &[MapEntry],
+) -> Result<bool, RuntimeError> {
+    for &(rival, _) in entries {
+        if rival == version {
+            continue;
+        }
+        let is_below = match (versions.admit(version)?, versions.admit(rival)?) {
+            (None, _) => true,
+            (Some(_), None) => false,
+            (Some(version), Some(rival)) => versions.join(version, rival)? == rival,
+        };
+        if is_below {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use Value::Int;
+    use itertools::iproduct;
 
-    /// Checks the laws on all triples of some values.
-    #[test]
-    fn joins_and_meets_have_the_laws_of_a_lattice() {
-        let int = Value::Int;
-        let set = |elements: &[i64]| {
-            Value::set(elements.iter().map(|&element| int(element)).collect())
-                .expect("a small value")
-        };
-        let sets = vec![set(&[1]), set(&[2]), set(&[1, 2]), set(&[2, 3]), set(&[1, 2, 3])];
-        let maps = |values: &[Value]| -> Vec<Value> {
-            let entry = |key, value: &Value| (int(key), *value);
-            let one = values
-                .iter()
-                .flat_map(|value| [Value::map([entry(1, value)]), Value::map([entry(2, value)])]);
-            let two = values
-                .iter()
-                .flat_map(|a| values.iter().map(|b| Value::map([entry(1, a), entry(2, b)])));
-            one.chain(two).map(|value| value.expect("a small value")).collect()
-        };
-        let numbers = vec![int(-1), int(0), int(5)];
-        // `{}` is a field that is ⊥. The last tuple has no other field.
-        let records = |a: &[Value], b: &[Value]| -> Vec<Value> {
-            let [a, b] = [a, b].map(|values| [values, &[set(&[])]].concat());
-            let pairs = a.iter().flat_map(|&a| b.iter().map(move |&b| Value::tuple(vec![a, b])));
-            let mut all: Vec<Value> = pairs.map(|value| value.expect("a small value")).collect();
-            all.pop();
-            all
-        };
-        let all = [
-            (Lattice::Max, numbers.clone()),
-            (Lattice::Min, numbers.clone()),
-            (Lattice::Set, sets.clone()),
-            (Lattice::Map(Lattice::Max.into()), maps(&numbers)),
-            (Lattice::Map(Lattice::Set.into()), maps(&sets)),
-            (Lattice::Record(vec![Lattice::Max, Lattice::Max]), records(&numbers, &numbers)),
-            (Lattice::Record(vec![Lattice::Max, Lattice::Set]), records(&numbers, &sets)),
-        ];
-        let clock = |entries: &[(i64, i64)]| {
-            Value::map(entries.iter().map(|&(node, time)| (int(node), int(time))))
-                .expect("a small value")
-        };
-        let clocks =
-            [clock(&[(1, 1)]), clock(&[(2, 1)]), clock(&[(1, 1), (2, 1)]), clock(&[(1, 2)])];
-        let dom = Lattice::Dom((Lattice::Map(Lattice::Max.into()), Lattice::Set).into());
-        let one = clocks.iter().flat_map(|&a| sets.iter().map(move |&value| vec![(a, value)]));
-        let two = sets.iter().map(|&value| vec![(clocks[0], value), (clocks[1], sets[0])]);
-        let versions =
-            one.chain(two).map(|entries| Value::map(entries).expect("a small value")).collect();
-        for (lattice, values) in all.into_iter().chain([(dom, versions)]) {
-            let join = |a, b| lattice.join(a, b).expect("a small value");
-            for &a in &values {
-                assert_eq!(lattice.admit(a), Ok(Some(a)));
-                assert_eq!((join(a, a), lattice.meet(a, a)), (a, Some(a)));
-                let parts = lattice.parts(a);
-                assert!(parts.iter().all(|&part| lattice.is_below(part, a)));
-                for &b in &values {
-                    assert_eq!((join(a, b), lattice.meet(a, b)), (join(b, a), lattice.meet(b, a)));
-                    assert!(lattice.is_below(a, join(a, b)));
-                    assert_eq!(
-                        lattice.is_below(a, b),
-                        parts.iter().all(|&part| lattice.is_below(part, b))
-                    );
-                    assert_eq!(lattice.is_below(a, b), join(a, b) == b, "{lattice:?} {a:?} {b:?}");
-                    let (joined, meet) = (join(a, b), lattice.meet(a, b));
-                    for &c in &values {
-                        assert_eq!(join(joined, c), join(a, join(b, c)));
-                        let both = lattice.is_below(c, a) && lattice.is_below(c, b);
-                        assert!(
-                            !lattice.has_meets()
-                                || both == meet.is_some_and(|meet| lattice.is_below(c, meet))
-                        );
-                    }
+    const NUMBERS: [Value; 3] = [Int(-1), Int(0), Int(5)];
+
+    fn set(elements: &[i64]) -> Value {
+        Value::set(elements.iter().copied().map(Int).collect()).expect("a small value")
+    }
+
+    fn map(entries: &[MapEntry]) -> Value {
+        Value::map(entries.iter().copied()).expect("a small value")
+    }
+
+    fn sets() -> [Value; 5] {
+        [set(&[1]), set(&[2]), set(&[1, 2]), set(&[2, 3]), set(&[1, 2, 3])]
+    }
+
+    /// Returns all nonempty maps from the keys 1 and 2 to these values.
+    fn maps(values: &[Value]) -> Vec<Value> {
+        let one_key = iproduct!([1, 2], values).map(|(key, &value)| map(&[(Int(key), value)]));
+        let both_keys = iproduct!(values, values).map(|(&a, &b)| map(&[(Int(1), a), (Int(2), b)]));
+        one_key.chain(both_keys).collect()
+    }
+
+    /// Returns all pairs of these values, and those in which one field is ⊥ instead.
+    fn records(firsts: &[Value], seconds: &[Value]) -> Vec<Value> {
+        let pair = |a, b| Value::tuple(vec![a, b]).expect("a small value");
+        let mut records = Vec::new();
+        records.extend(iproduct!(firsts, seconds).map(|(&a, &b)| pair(a, b)));
+        records.extend(firsts.iter().map(|&a| pair(a, bottom())));
+        records.extend(seconds.iter().map(|&b| pair(bottom(), b)));
+        records
+    }
+
+    /// Checks the laws of a lattice on all these values, and on all pairs and triples of them.
+    fn assert_laws(lattice: &Lattice, values: &[Value]) {
+        let join = |a, b| lattice.join(a, b).expect("a small value");
+        let is_below = |a, b| lattice.is_below(a, b);
+
+        for &a in values {
+            assert_eq!(lattice.admit(a), Ok(Some(a)));
+            assert_eq!(join(a, a), a);
+            assert_eq!(lattice.meet(a, a), Some(a));
+            assert!(lattice.parts(a).iter().all(|&part| is_below(part, a)));
+        }
+
+        for (&a, &b) in iproduct!(values, values) {
+            let joined = join(a, b);
+            let meet = lattice.meet(a, b);
+            assert_eq!(joined, join(b, a));
+            assert_eq!(meet, lattice.meet(b, a));
+            assert!(is_below(a, joined));
+            assert_eq!(is_below(a, b), lattice.parts(a).iter().all(|&part| is_below(part, b)));
+            assert_eq!(is_below(a, b), joined == b, "{lattice:?} {a:?} {b:?}");
+
+            for &c in values {
+                assert_eq!(join(joined, c), join(a, join(b, c)));
+                if lattice.has_meets() {
+                    let is_lower_bound = is_below(c, a) && is_below(c, b);
+                    assert_eq!(is_lower_bound, meet.is_some_and(|meet| is_below(c, meet)));
                 }
             }
         }
+    }
+
+    #[test]
+    fn numbers_and_sets_obey_the_laws() {
+        assert_laws(&Lattice::Max, &NUMBERS);
+        assert_laws(&Lattice::Min, &NUMBERS);
+        assert_laws(&Lattice::Set, &sets());
+    }
+
+    #[test]
+    fn maps_obey_the_laws() {
+        assert_laws(&Lattice::Map(Lattice::Max.into()), &maps(&NUMBERS));
+        assert_laws(&Lattice::Map(Lattice::Set.into()), &maps(&sets()));
+    }
+
+    #[test]
+    fn records_obey_the_laws() {
+        use Lattice::{Max, Record, Set};
+        assert_laws(&Record(vec![Max, Max]), &records(&NUMBERS, &NUMBERS));
+        assert_laws(&Record(vec![Max, Set]), &records(&NUMBERS, &sets()));
+    }
+
+    #[test]
+    fn sets_with_vector_clocks_obey_the_laws() {
+        let left = map(&[(Int(1), Int(1))]);
+        let right = map(&[(Int(2), Int(1))]);
+        let merged = map(&[(Int(1), Int(1)), (Int(2), Int(1))]);
+        let later_left = map(&[(Int(1), Int(2))]);
+
+        let mut registers = Vec::new();
+        for value in sets() {
+            for clock in [left, right, merged, later_left] {
+                registers.push(map(&[(clock, value)]));
+            }
+            registers.push(map(&[(left, value), (right, set(&[1]))]));
+        }
+
+        let clocks = Lattice::Map(Lattice::Max.into());
+        assert_laws(&Lattice::Dom((clocks, Lattice::Set).into()), &registers);
     }
 }

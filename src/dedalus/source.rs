@@ -1,8 +1,8 @@
 //! Source text: files, byte spans, and the line and column numbers shown to users.
 //!
-//! All program text is in a [`SourceMap`], and every later stage refers to it with a [`Span`]. To
-//! find a line takes a binary search. To find a column takes constant time, even if the whole file
-//! is one line.
+//! All program text is in a [`SourceMap`], and every later stage refers to it with a [`Span`].
+//! Finding its line takes a binary search, and finding its column takes constant time, even if the
+//! whole file is one line.
 
 use crate::diagnostic::{Code, Diagnostic};
 use crate::escape;
@@ -27,8 +27,7 @@ pub struct Span {
 impl Span {
     /// Creates the range `start..end` of `file`. Offsets of 4 GiB and more become `u32::MAX`.
     pub fn new(file: FileId, start: usize, end: usize) -> Self {
-        let clamp = |offset: usize| u32::try_from(offset).unwrap_or(u32::MAX);
-        Span { file, start: clamp(start), end: clamp(end) }
+        Span { file, start: saturating_u32(start), end: saturating_u32(end) }
     }
 
     /// Returns the smallest range that covers both spans, or `self` if they are in different files.
@@ -45,6 +44,10 @@ impl Span {
     }
 }
 
+fn saturating_u32(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}
+
 /// A loaded file.
 #[derive(Debug, Clone)]
 pub struct SourceFile {
@@ -52,25 +55,30 @@ pub struct SourceFile {
     pub name: String,
     /// The whole text.
     pub text: String,
+    /// The byte offset of each line.
     line_starts: Vec<u32>,
-    /// Element `i` is the number of characters that start in the first `i * BLOCK` bytes.
-    characters: Vec<u32>,
+    /// Element `i` is the number of characters that start in the first `i * BLOCK_BYTES` bytes.
+    characters_before_block: Vec<u32>,
 }
 
 /// The size of a block, in bytes. Only within a block are characters counted one by one.
-const BLOCK: usize = 64;
+const BLOCK_BYTES: usize = 64;
 
 impl SourceFile {
     fn new(name: String, text: String) -> Self {
-        let offset = |at: usize| u32::try_from(at).unwrap_or(u32::MAX);
-        let ends = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n');
-        let line_starts = std::iter::once(0).chain(ends.map(|(at, _)| offset(at + 1))).collect();
-        let mut characters = vec![0];
-        for block in text.as_bytes().chunks(BLOCK) {
-            let before = characters.last().copied().unwrap_or(0);
-            characters.push(before + offset(starts(block)));
+        let mut line_starts = vec![0];
+        for (line_break, _) in text.match_indices('\n') {
+            line_starts.push(saturating_u32(line_break + 1));
         }
-        SourceFile { name, text, line_starts, characters }
+
+        let mut characters_before_block = vec![0];
+        let mut characters = 0;
+        for block in text.as_bytes().chunks(BLOCK_BYTES) {
+            characters += count_characters(block);
+            characters_before_block.push(saturating_u32(characters));
+        }
+
+        SourceFile { name, text, line_starts, characters_before_block }
     }
 
     /// Returns the line that contains a byte offset, counted from 0. A line includes its line
@@ -90,21 +98,24 @@ impl SourceFile {
 
     fn characters_before(&self, offset: usize) -> usize {
         let offset = offset.min(self.text.len());
-        let block = offset / BLOCK;
-        self.characters[block] as usize + starts(&self.text.as_bytes()[block * BLOCK..offset])
+        let block = offset / BLOCK_BYTES;
+        let within_block = count_characters(&self.text.as_bytes()[block * BLOCK_BYTES..offset]);
+        self.characters_before_block[block] as usize + within_block
     }
 }
 
-/// The number of characters that start in `bytes`: every byte except UTF-8 continuation bytes.
-fn starts(bytes: &[u8]) -> usize {
-    bytes.iter().filter(|&&byte| byte & 0xC0 != 0x80).count()
+/// Counts the UTF-8 characters that start in `bytes`.
+fn count_characters(bytes: &[u8]) -> usize {
+    let is_continuation = |byte: u8| matches!(byte, 0x80..=0xBF);
+    bytes.iter().filter(|&&byte| !is_continuation(byte)).count()
 }
 
 /// All files of a program, in the order of loading.
 #[derive(Debug, Clone, Default)]
 pub struct SourceMap {
     files: Vec<SourceFile>,
-    /// The warnings that `// allow:` comments silence, each with the item of its comment.
+    /// The warnings that `// allow:` comments silence, each with the span of the rule, fact or
+    /// declaration to which its comment applies.
     pub(crate) allowed: Vec<(Code, Span)>,
 }
 
@@ -117,7 +128,7 @@ impl SourceMap {
     /// Adds a file and returns its identifier. The caller must check that the text is shorter than
     /// 4 GiB.
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>) -> FileId {
-        let id = FileId(u32::try_from(self.files.len()).unwrap_or(u32::MAX));
+        let id = FileId(saturating_u32(self.files.len()));
         self.files.push(SourceFile::new(name.into(), text.into()));
         id
     }
@@ -132,7 +143,7 @@ impl SourceMap {
 
     /// Iterates over all files with their identifiers.
     pub fn files(&self) -> impl Iterator<Item = (FileId, &SourceFile)> {
-        self.files.iter().enumerate().map(|(i, f)| (FileId(i as u32), f))
+        self.files.iter().enumerate().map(|(index, file)| (FileId(index as u32), file))
     }
 
     /// Returns the text of a span, or an empty string if the span is not inside its file.
@@ -147,17 +158,14 @@ impl SourceMap {
         self.allowed.iter().any(|&(allowed, item)| allowed == code && contains(item))
     }
 
-    /// Returns whether a diagnostic is allowed at one of its positions. One without a position can
-    /// be allowed anywhere.
-    pub fn silences(&self, finding: &Diagnostic) -> bool {
-        match &finding.primary {
-            Some(first) => finding
-                .secondary
-                .iter()
-                .chain([first])
-                .any(|label| self.allows(finding.code, label.span)),
-            None => self.allowed_codes().any(|code| code == finding.code),
-        }
+    /// Returns whether an `// allow:` comment applies to one of the labels of a diagnostic. If the
+    /// diagnostic has no position, a comment anywhere in the program counts.
+    pub fn silences(&self, diagnostic: &Diagnostic) -> bool {
+        let Some(primary) = &diagnostic.primary else {
+            return self.allowed_codes().any(|code| code == diagnostic.code);
+        };
+        let mut labels = diagnostic.secondary.iter().chain([primary]);
+        labels.any(|label| self.allows(diagnostic.code, label.span))
     }
 
     /// Iterates over the codes in all comments `// allow:`.
@@ -166,8 +174,11 @@ impl SourceMap {
     }
 
     /// Returns the position of a span as `file:line`.
+    // RENAME: file_and_line
     pub fn place(&self, span: Span) -> String {
-        format!("{}:{}", escape::line(&self.file(span.file).name), self.line_column(span).0)
+        let file = escape::line(&self.file(span.file).name);
+        let (line, _) = self.line_column(span);
+        format!("{file}:{line}")
     }
 
     /// Returns the line and column of the first byte of a span. Both count from 1, and columns
@@ -175,8 +186,10 @@ impl SourceMap {
     pub fn line_column(&self, span: Span) -> (usize, usize) {
         let file = self.file(span.file);
         let line = file.line_of(span.start as usize);
-        let start = file.line_starts[line] as usize;
-        (line + 1, file.characters_before(span.start as usize) - file.characters_before(start) + 1)
+        let line_start = file.line_starts[line] as usize;
+        let column =
+            file.characters_before(span.start as usize) - file.characters_before(line_start);
+        (line + 1, column + 1)
     }
 }
 
@@ -188,8 +201,8 @@ mod tests {
     fn columns_count_characters_not_bytes() {
         let mut map = SourceMap::new();
         let file = map.add("a.ded", "p();\n¬q();\n");
-        let at = map.file(file).text.find('q').expect("q is there");
-        assert_eq!(map.line_column(Span::new(file, at, at + 1)), (2, 2));
+        let offset = map.file(file).text.find('q').expect("q is there");
+        assert_eq!(map.line_column(Span::new(file, offset, offset + 1)), (2, 2));
     }
 
     #[test]
@@ -197,13 +210,13 @@ mod tests {
         let text = format!("{}é¬\n{}\n\nx", "añ→".repeat(700), "→".repeat(800));
         let mut map = SourceMap::new();
         let file = map.add("a.ded", text.as_str());
-        for (at, _) in text.char_indices().chain([(text.len(), ' ')]) {
-            let line = text[..at].matches('\n').count();
-            let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
-            let end = text[at..].find('\n').map_or(text.len(), |end| at + end);
-            let column = text[start..at].chars().count();
-            assert_eq!(map.line_column(Span::new(file, at, at)), (line + 1, column + 1));
-            assert_eq!(map.file(file).line_of(at), line);
+        for (offset, _) in text.char_indices().chain([(text.len(), ' ')]) {
+            let line = text[..offset].matches('\n').count();
+            let start = text[..offset].rfind('\n').map_or(0, |end| end + 1);
+            let end = text[offset..].find('\n').map_or(text.len(), |end| offset + end);
+            let column = text[start..offset].chars().count();
+            assert_eq!(map.line_column(Span::new(file, offset, offset)), (line + 1, column + 1));
+            assert_eq!(map.file(file).line_of(offset), line);
             assert_eq!(map.file(file).line(line), start..end);
         }
     }

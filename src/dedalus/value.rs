@@ -1,6 +1,6 @@
-//! Values: integers, symbols, and values that consist of others. They have one total order
-//! (semantics §1): integers, then symbols by their bytes, then tuples, sets and maps by their
-//! parts.
+//! Values: integers, symbols, and the *compound* values, which are tuples, sets and maps. They have
+//! one total order (semantics §1): integers, then symbols by their bytes, then compound values by
+//! their shape and their parts.
 //!
 //! This file defines each kind of value, with its order, its text and its encoding. All other code
 //! either asks for an integer or a symbol, or passes values on.
@@ -26,7 +26,7 @@ pub enum Value {
     Int(i64),
     /// A symbol.
     Symbol(SymbolId),
-    /// A value that consists of others.
+    /// A tuple, a set or a map.
     Compound(Compound),
 }
 
@@ -46,73 +46,82 @@ impl<'de> Deserialize<'de> for Value {
     }
 }
 
-/// What a value that consists of others is. The derived order is the order of the language.
+/// The kind of a compound value, which determines the layout of its parts. The derived order is the
+/// order of the language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+// RENAME: CompoundShape
 pub enum Shape {
     /// `(a, b)`: two or more values.
     Tuple,
     /// `{a, b}`: distinct values, sorted. The empty set is also the empty map.
     Set,
-    /// `{a: 1, b: 2}`: alternating keys and values, sorted by key. There is at least one, and no
-    /// key occurs twice.
+    /// `{a: 1, b: 2}`: alternating keys and values, sorted by key. There is at least one key, and
+    /// no key occurs twice.
     Map,
 }
 
 /// A tuple, a set or a map.
 ///
-/// Equal ones are stored once, and are never freed. So a value can be copied, and equality takes
-/// constant time. A process needs memory for each tuple, set and map that it has ever created.
+/// Compound values are interned (hash-consed) in a global table, so they are `Copy`, and equality
+/// compares pointers. The price is that they are never freed.
 #[derive(Clone, Copy)]
 pub struct Compound(&'static Content);
 
 struct Content {
     shape: Shape,
     parts: Box<[Value]>,
+    /// The cached hash of `shape` and `parts`.
     hash: u64,
-    /// The number of values in the tree, and its height.
+    /// 1, plus the number of parts, plus the sizes of the compound parts.
     size: u32,
+    /// The depth of nesting, which is 1 if no part is compound.
     height: u32,
 }
 
-/// The maximum number of values in a [`Compound`], and the maximum height of its tree.
+// Limits on a `Content`, which keep recursion over a value from exhausting time or the stack.
 const MAX_SIZE: u32 = 1_000_000;
 const MAX_HEIGHT: u32 = 100;
 
-/// A value is too large to be stored.
+/// The error for a compound value that has too many parts, or is nested too deeply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ValueTooLarge
 pub struct TooLarge;
 
-static STORED: LazyLock<Mutex<HashSet<&'static Content, FxBuildHasher>>> =
+static INTERNED: LazyLock<Mutex<HashSet<&'static Content, FxBuildHasher>>> =
     LazyLock::new(Mutex::default);
 
 impl Compound {
-    /// Returns the value with these parts, which must be as [`Shape`] says.
+    /// Interns a value. Its parts must have the layout that [`Shape`] describes.
     fn new(shape: Shape, parts: Vec<Value>) -> Result<Compound, TooLarge> {
-        let inner = || parts.iter().filter_map(|part| part.compound());
-        let size =
-            inner().fold(parts.len() as u32 + 1, |size, part| size.saturating_add(part.0.size));
-        let height = inner().map(|part| part.0.height).max().unwrap_or(0) + 1;
+        let mut size = parts.len() as u32 + 1;
+        let mut height = 1;
+        for Compound(nested) in parts.iter().filter_map(|part| part.compound()) {
+            size = size.saturating_add(nested.size);
+            height = height.max(nested.height + 1);
+        }
         if size > MAX_SIZE || height > MAX_HEIGHT || parts.len() > MAX_SIZE as usize {
             return Err(TooLarge);
         }
+
         let mut hasher = FxHasher::default();
         (shape, &parts).hash(&mut hasher);
         let content = Content { shape, parts: parts.into(), hash: hasher.finish(), size, height };
-        let mut stored = STORED.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = stored.get(&content) {
+
+        let mut interned = INTERNED.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = interned.get(&content) {
             return Ok(Compound(known));
         }
         let content: &'static Content = Box::leak(Box::new(content));
-        stored.insert(content);
+        interned.insert(content);
         Ok(Compound(content))
     }
 
-    /// What this value is.
+    /// Returns whether this is a tuple, a set or a map.
     pub fn shape(self) -> Shape {
         self.0.shape
     }
 
-    /// The values that it consists of, as [`Shape`] says.
+    /// Returns the values that it consists of, in the layout that [`Shape`] describes.
     pub fn parts(self) -> &'static [Value] {
         &self.0.parts
     }
@@ -166,6 +175,13 @@ impl fmt::Debug for Compound {
         write!(f, "{:?}{:?}", self.shape(), self.parts())
     }
 }
+
+// The first word of an encoded value.
+const INTEGER_TAG: u64 = 0;
+const SYMBOL_TAG: u64 = 1;
+const TUPLE_TAG: u64 = 2;
+const SET_TAG: u64 = 3;
+const MAP_TAG: u64 = 4;
 
 impl Value {
     /// Returns the number, if this is an integer.
@@ -225,49 +241,71 @@ impl Value {
     pub fn entries(self) -> Option<impl ExactSizeIterator<Item = (Value, Value)> + Clone> {
         let compound = self.compound()?;
         let is_map = compound.shape() == Shape::Map || compound.parts().is_empty();
-        is_map.then(|| compound.parts().chunks_exact(2).map(|entry| (entry[0], entry[1])))
+        if !is_map {
+            return None;
+        }
+        Some(compound.parts().chunks_exact(2).map(|entry| (entry[0], entry[1])))
     }
 
     /// Returns a number for hashes. It is the same in every process with the same symbols.
     pub fn hash_word(self) -> u64 {
+        // These keep the other kinds of values from colliding with small integers.
+        const SYMBOL_SALT: u64 = 1 << 40;
+        const COMPOUND_SALT: u64 = 2 << 40;
+
         match self {
             Value::Int(integer) => integer as u64,
-            Value::Symbol(symbol) => u64::from(symbol.0) ^ 1 << 40,
-            Value::Compound(compound) => compound.0.hash ^ 2 << 40,
+            Value::Symbol(symbol) => u64::from(symbol.0) ^ SYMBOL_SALT,
+            Value::Compound(compound) => compound.0.hash ^ COMPOUND_SALT,
         }
     }
 
     /// Appends the value to `words`, for files and other processes. [`Value::decode`] reads it.
+    ///
+    /// The encoding is a tag and a payload. For a compound value, the payload is the number of
+    /// parts, whose encodings follow.
     pub fn encode(self, words: &mut Vec<u64>) {
         match self {
-            Value::Int(integer) => words.extend([0, integer as u64]),
-            Value::Symbol(symbol) => words.extend([1, u64::from(symbol.0)]),
+            Value::Int(integer) => words.extend([INTEGER_TAG, integer as u64]),
+            Value::Symbol(symbol) => words.extend([SYMBOL_TAG, u64::from(symbol.0)]),
             Value::Compound(compound) => {
-                words.extend([2 + compound.shape() as u64, compound.parts().len() as u64]);
-                compound.parts().iter().for_each(|part| part.encode(words));
+                let tag = match compound.shape() {
+                    Shape::Tuple => TUPLE_TAG,
+                    Shape::Set => SET_TAG,
+                    Shape::Map => MAP_TAG,
+                };
+                words.extend([tag, compound.parts().len() as u64]);
+                for part in compound.parts() {
+                    part.encode(words);
+                }
             }
         }
     }
 
-    /// Reads a value that [`Value::encode`] wrote. Returns `None` for other words.
+    /// Reads a value that [`Value::encode`] wrote. Returns `None` if the words are malformed.
     pub fn decode(words: &mut impl Iterator<Item = u64>) -> Option<Value> {
         Self::decode_within(words, MAX_HEIGHT + 1)
     }
 
-    fn decode_within(words: &mut impl Iterator<Item = u64>, height: u32) -> Option<Value> {
-        let (kind, content) = (words.next()?, words.next()?);
-        let shape = match kind {
-            0 => return Some(Value::Int(content as i64)),
-            1 => return u32::try_from(content).ok().map(|symbol| Value::Symbol(SymbolId(symbol))),
-            2 => Shape::Tuple,
-            3 => Shape::Set,
-            4 => Shape::Map,
+    /// `max_height` bounds the recursion, because the words may be corrupt.
+    fn decode_within(words: &mut impl Iterator<Item = u64>, max_height: u32) -> Option<Value> {
+        let tag = words.next()?;
+        let payload = words.next()?;
+        let shape = match tag {
+            INTEGER_TAG => return Some(Value::Int(payload as i64)),
+            SYMBOL_TAG => return Some(Value::Symbol(SymbolId(u32::try_from(payload).ok()?))),
+            TUPLE_TAG => Shape::Tuple,
+            SET_TAG => Shape::Set,
+            MAP_TAG => Shape::Map,
             _ => return None,
         };
-        let height = height.checked_sub(1)?;
-        let parts: Option<Vec<Value>> =
-            (0..content).map(|_| Self::decode_within(words, height)).collect();
-        Compound::new(shape, parts?).ok().map(Value::Compound)
+
+        let max_part_height = max_height.checked_sub(1)?;
+        let mut parts = Vec::new();
+        for _ in 0..payload {
+            parts.push(Self::decode_within(words, max_part_height)?);
+        }
+        Compound::new(shape, parts).ok().map(Value::Compound)
     }
 }
 
@@ -279,7 +317,7 @@ pub enum Constant {
     Int(i64),
     /// A symbol.
     Symbol(String),
-    /// A value that consists of others, with its parts.
+    /// A tuple, a set or a map, with its parts.
     Compound(Shape, Vec<Constant>),
 }
 
@@ -299,7 +337,11 @@ impl Constant {
         match self {
             Constant::Int(_) => {}
             Constant::Symbol(symbol) => visit(symbol),
-            Constant::Compound(_, parts) => parts.iter().for_each(|part| part.each_symbol(visit)),
+            Constant::Compound(_, parts) => {
+                for part in parts {
+                    part.each_symbol(visit);
+                }
+            }
         }
     }
 }
@@ -325,12 +367,13 @@ impl Display for Constant {
             Constant::Compound(shape, parts) => {
                 let (open, close) = if *shape == Shape::Tuple { ('(', ')') } else { ('{', '}') };
                 f.write_char(open)?;
-                for (at, part) in parts.iter().enumerate() {
-                    f.write_str(match at {
-                        0 => "",
-                        _ if *shape == Shape::Map && at % 2 == 1 => ": ",
-                        _ => ", ",
-                    })?;
+                for (index, part) in parts.iter().enumerate() {
+                    let follows_key = *shape == Shape::Map && index % 2 == 1;
+                    if follows_key {
+                        f.write_str(": ")?;
+                    } else if index > 0 {
+                        f.write_str(", ")?;
+                    }
                     part.fmt(f)?;
                 }
                 f.write_char(close)
@@ -343,10 +386,10 @@ impl Display for Constant {
 /// quotes with escapes.
 pub fn quote(symbol: &str) -> String {
     let mut chars = symbol.chars();
-    let plain = chars.next().is_some_and(|c| c.is_ascii_lowercase())
-        && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
-        && !matches!(symbol, "not" | "notin");
-    if plain { symbol.to_string() } else { in_quotes(symbol) }
+    let is_identifier = chars.next().is_some_and(|c| c.is_ascii_lowercase())
+        && chars.all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let is_keyword = matches!(symbol, "not" | "notin");
+    if is_identifier && !is_keyword { symbol.to_string() } else { in_quotes(symbol) }
 }
 
 /// Returns a text in quotes, with escapes.
@@ -368,6 +411,15 @@ pub fn in_quotes(value: &str) -> String {
 
 /// The symbols of a program, sorted by their bytes. Rules cannot create symbols, so the table never
 /// changes.
+///
+/// ```
+/// use dedalus::value::{Symbols, Value};
+///
+/// let symbols = Symbols::new(["bob".to_string(), "ann".to_string()]);
+/// let ann = Value::Symbol(symbols.get("ann").unwrap());
+/// let set = Value::set(vec![ann, Value::Int(7), ann]).unwrap();
+/// assert_eq!(symbols.show(set), "{7, ann}");
+/// ```
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Symbols {
     names: Vec<String>,
@@ -384,7 +436,8 @@ impl Symbols {
 
     /// Finds a symbol by name.
     pub fn get(&self, name: &str) -> Option<SymbolId> {
-        self.names.binary_search_by(|n| n.as_str().cmp(name)).ok().map(|i| SymbolId(i as u32))
+        let index = self.names.binary_search_by(|probe| probe.as_str().cmp(name)).ok()?;
+        Some(SymbolId(index as u32))
     }
 
     /// Returns the name of a symbol, which must be from this table.
@@ -436,10 +489,13 @@ impl Symbols {
         }
     }
 
-    /// Returns the text of a value, for languages that have no such values: the name of a symbol
-    /// without quotes, and other values in Dedalus syntax.
+    /// Like [`Symbols::show`], but never quotes a symbol. This suits formats with strings of their
+    /// own.
     pub fn text(&self, value: Value) -> String {
-        value.symbol().map_or_else(|| self.show(value), |id| self.name(id).to_string())
+        match value {
+            Value::Symbol(id) => self.name(id).to_string(),
+            _ => self.show(value),
+        }
     }
 }
 
@@ -458,6 +514,7 @@ mod tests {
         assert_eq!(set, Value::set(vec![symbol, int(1), int(2)]).expect("a small value"));
         assert_eq!(set.elements(), Some(&[int(1), int(2), symbol][..]));
         assert_eq!(Value::set(Vec::new()), Value::map([]));
+
         let pair = |a, b| Value::tuple(vec![int(a), int(b)]).expect("a small value");
         let map = Value::map([(int(1), int(2))]).expect("a small value");
         let sorted = [
@@ -470,23 +527,26 @@ mod tests {
             map,
         ];
         assert!(sorted.is_sorted());
+
         let mut words = Vec::new();
-        sorted.iter().for_each(|value| value.encode(&mut words));
+        for value in sorted {
+            value.encode(&mut words);
+        }
         let mut words = words.into_iter();
-        assert!(sorted.iter().all(|&value| Value::decode(&mut words) == Some(value)));
+        for value in sorted {
+            assert_eq!(Value::decode(&mut words), Some(value));
+        }
         assert_eq!(words.next(), None);
     }
 
     #[test]
     fn values_have_a_maximum_size() {
         let mut value = int(1);
-        let heights = (0..).take_while(|_| match Value::tuple(vec![value, value]) {
-            Ok(pair) => {
-                value = pair;
-                true
-            }
-            Err(TooLarge) => false,
-        });
-        assert_eq!(heights.count(), 18, "the next pair has 3 * (2^19 - 1) values");
+        let mut height = 0;
+        while let Ok(pair) = Value::tuple(vec![value, value]) {
+            value = pair;
+            height += 1;
+        }
+        assert_eq!(height, 18, "the next pair has 3 * (2^19 - 1) values");
     }
 }

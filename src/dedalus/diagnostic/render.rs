@@ -13,10 +13,10 @@ use std::ops::Range;
 
 /// Maximum length in bytes of a line that is drawn. For longer lines, only file, line and column
 /// are printed.
-const LONGEST_LINE: usize = 2000;
+const MAX_LINE_BYTES: usize = 2000;
 
 /// Maximum number of lines for a label. A longer label is drawn at its first line only.
-const MAX_LINES: usize = 12;
+const MAX_LABEL_LINES: usize = 12;
 
 /// Maximum distance in lines between labels of one window. Labels further apart are drawn in
 /// separate windows.
@@ -28,30 +28,33 @@ const WINDOW_GAP: usize = 10;
 /// `color`, the text contains ANSI color sequences. The text is empty if there are no diagnostics.
 pub fn render(sources: &SourceMap, diagnostics: &[Diagnostic], color: bool) -> String {
     let mut sorted: Vec<&Diagnostic> = diagnostics.iter().collect();
-    sorted.sort_by_key(|d| {
-        let place = d.primary.as_ref().map(|label| label.span);
-        (place.map(|span| (span.file, span.start)), d.code, place)
+    sorted.sort_by_key(|diagnostic| {
+        let span = diagnostic.primary.as_ref().map(|label| label.span);
+        let start = span.map(|span| (span.file, span.start));
+        (start, diagnostic.code, span)
     });
+
     let renderer = if color { Renderer::styled() } else { Renderer::plain() };
     let mut text = String::new();
     for diagnostic in sorted {
         if !text.is_empty() {
             text.push('\n');
         }
-        text.push_str(&renderer.render(&[group(sources, diagnostic)]));
+        text.push_str(&renderer.render(&[lay_out(sources, diagnostic)]));
         text.push('\n');
     }
     text
 }
 
-fn group<'a>(sources: &'a SourceMap, diagnostic: &'a Diagnostic) -> Group<'a> {
+/// Arranges the title, the source excerpts and the help of one diagnostic.
+fn lay_out<'a>(sources: &'a SourceMap, diagnostic: &'a Diagnostic) -> Group<'a> {
     let level = match diagnostic.severity() {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
-    let mut group = Group::with_title(
-        level.primary_title(escape::line(&diagnostic.message)).id(diagnostic.code.0),
-    );
+    let title = level.primary_title(escape::line(&diagnostic.message)).id(diagnostic.code.0);
+
+    let mut group = Group::with_title(title);
     for window in windows(sources, diagnostic) {
         group = group.element(window.draw(sources));
     }
@@ -66,8 +69,15 @@ struct Window<'a> {
     file: FileId,
     /// The byte range of the lines, without the last line break.
     lines: Range<usize>,
-    /// Each label with its byte range in the file, and whether it is the primary label.
-    labels: Vec<(Range<usize>, &'a Label, bool)>,
+    labels: Vec<ClippedLabel<'a>>,
+}
+
+/// A label with the part of its span that is underlined.
+struct ClippedLabel<'a> {
+    /// The byte range in the file.
+    bytes: Range<usize>,
+    text: &'a str,
+    is_primary: bool,
 }
 
 /// Groups the labels of a diagnostic into windows. The window of the primary label comes first,
@@ -76,71 +86,89 @@ fn windows<'a>(sources: &SourceMap, diagnostic: &'a Diagnostic) -> Vec<Window<'a
     let primary = diagnostic.primary.iter().map(|label| (label, true));
     let secondary = diagnostic.secondary.iter().map(|label| (label, false));
     let mut labels: Vec<(&Label, bool)> = primary.chain(secondary).collect();
-    labels.sort_by_key(|(label, primary)| (label.span, !primary));
+    labels.sort_by_key(|(label, _)| label.span);
+
     let mut windows: Vec<Window<'a>> = Vec::new();
-    for (label, primary) in labels {
+    for (label, is_primary) in labels {
         let file = sources.file(label.span.file);
         let bytes = clip(&file.text, label.span);
-        let lines =
-            file.line(file.line_of(bytes.start)).start..file.line(file.line_of(bytes.end)).end;
+        let first_line = file.line(file.line_of(bytes.start));
+        let last_line = file.line(file.line_of(bytes.end));
+        let lines = first_line.start..last_line.end;
+        let clipped = ClippedLabel { bytes, text: &label.text, is_primary };
+
         match windows.last_mut() {
-            Some(last) if last.file == label.span.file && near(file, &last.lines, &lines) => {
+            Some(last) if last.file == label.span.file && are_near(file, &last.lines, &lines) => {
                 last.lines.end = last.lines.end.max(lines.end);
-                last.labels.push((bytes, label, primary));
+                last.labels.push(clipped);
             }
-            _ => windows.push(Window {
-                file: label.span.file,
-                lines,
-                labels: vec![(bytes, label, primary)],
-            }),
+            _ => windows.push(Window { file: label.span.file, lines, labels: vec![clipped] }),
         }
     }
-    windows.sort_by_key(|window| !window.labels.iter().any(|(_, _, primary)| *primary));
+
+    windows.sort_by_key(|window| window.primary_label().is_none());
     windows
 }
 
-/// Whether at most [`WINDOW_GAP`] lines lie between two ranges. `first` must start first.
-fn near(file: &SourceFile, first: &Range<usize>, second: &Range<usize>) -> bool {
+/// Returns whether `second` starts at most [`WINDOW_GAP`] lines after the end of `first`.
+fn are_near(file: &SourceFile, first: &Range<usize>, second: &Range<usize>) -> bool {
     file.line_of(second.start).saturating_sub(file.line_of(first.end)) <= WINDOW_GAP
 }
 
-/// The byte range of a span, limited to the text and to character boundaries. If the span has more
-/// than [`MAX_LINES`] lines, only its part on the first line counts.
+/// Returns the byte range of a span, limited to the text and to character boundaries. A span of
+/// more than [`MAX_LABEL_LINES`] lines is cut at the end of its first line.
 fn clip(text: &str, span: Span) -> Range<usize> {
-    let boundary = |offset: usize| {
-        (0..=offset.min(text.len())).rev().find(|&at| text.is_char_boundary(at)).unwrap_or(0)
-    };
-    let start = boundary(span.start as usize);
-    let end = boundary(span.end as usize).max(start);
-    let lines = text[start..end].match_indices('\n').nth(MAX_LINES - 1);
-    if lines.is_none() {
-        return start..end;
+    let start = floor_char_boundary(text, span.start as usize);
+    let end = floor_char_boundary(text, span.end as usize).max(start);
+
+    let spanned = &text[start..end];
+    let is_too_long = spanned.split('\n').nth(MAX_LABEL_LINES).is_some();
+    if is_too_long && let Some(line_break) = spanned.find('\n') {
+        return start..start + line_break;
     }
-    start..text[start..end].find('\n').map_or(end, |at| start + at)
+    start..end
+}
+
+/// Rounds an offset down to a character boundary of `text`.
+fn floor_char_boundary(text: &str, offset: usize) -> usize {
+    let mut offset = offset.min(text.len());
+    while !text.is_char_boundary(offset) {
+        offset -= 1;
+    }
+    offset
 }
 
 impl<'a> Window<'a> {
+    fn primary_label(&self) -> Option<&ClippedLabel<'a>> {
+        self.labels.iter().find(|label| label.is_primary)
+    }
+
+    /// Returns the annotated lines, or only their position if one of them is too long to print.
     fn draw(&self, sources: &'a SourceMap) -> Element<'a> {
         let source = sources.file(self.file);
-        let lines = &source.text[self.lines.clone()];
         let name = escape::line(&source.name);
-        let at = |offset: usize| sources.line_column(Span::new(self.file, offset, offset));
-        let numbers = source.line_of(self.lines.start)..=source.line_of(self.lines.end);
-        if numbers.into_iter().any(|line| source.line(line).len() > LONGEST_LINE) {
-            let first = self.labels.iter().find(|(_, _, primary)| *primary).or(self.labels.first());
-            let (line, column) = at(first.map_or(self.lines.start, |(bytes, _, _)| bytes.start));
+        let first_line = source.line_of(self.lines.start);
+        let last_line = source.line_of(self.lines.end);
+
+        if (first_line..=last_line).any(|line| source.line(line).len() > MAX_LINE_BYTES) {
+            let label = self.primary_label().or(self.labels.first());
+            let offset = label.map_or(self.lines.start, |label| label.bytes.start);
+            let (line, column) = sources.line_column(Span::new(self.file, offset, offset));
             return Origin::path(name).line(line).char_column(column).into();
         }
-        let annotations = self.labels.iter().map(|(bytes, label, primary)| {
-            let kind = if *primary { AnnotationKind::Primary } else { AnnotationKind::Context };
-            let span = bytes.start - self.lines.start..bytes.end - self.lines.start;
-            let text = (!label.text.is_empty()).then(|| escape::line(&label.text));
-            kind.span(span).label(text)
-        });
-        Snippet::<Annotation<'_>>::source(lines)
-            .line_start(at(self.lines.start).0)
+
+        Snippet::source(&source.text[self.lines.clone()])
+            .line_start(first_line + 1)
             .path(name)
-            .annotations(annotations)
+            .annotations(self.labels.iter().map(|label| self.annotation(label)))
             .into()
+    }
+
+    fn annotation(&self, label: &ClippedLabel<'_>) -> Annotation<'a> {
+        let kind = if label.is_primary { AnnotationKind::Primary } else { AnnotationKind::Context };
+        let start = label.bytes.start - self.lines.start;
+        let end = label.bytes.end - self.lines.start;
+        let text = if label.text.is_empty() { None } else { Some(escape::line(label.text)) };
+        kind.span(start..end).label(text)
     }
 }
