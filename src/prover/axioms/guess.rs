@@ -305,7 +305,8 @@ impl Guesser<'_> {
 
 /// Returns the small sets of columns, ordered by size.
 fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
-    let subset_count = 1u32 << width.min(MAX_KEY_CANDIDATES);
+    let width = width.min(MAX_KEY_CANDIDATES);
+    let subset_count = 1u32 << width;
     let columns_in = |mask: u32| (0..width).filter(|column| (mask >> column) & 1 == 1).collect();
     let mut keys: Vec<Vec<usize>> = (0..subset_count).map(columns_in).collect();
     keys.retain(|key| key.len() <= MAX_KEY_SIZE);
