@@ -173,7 +173,7 @@ impl OutputRequest {
             format,
             output_file,
             run: raw_values(matches, "run").pop(),
-            is_silent: raw_values(matches, "rank").iter().any(|rank| rank != "0"),
+            is_silent: raw_values(matches, "rank").iter().any(|rank| rank.parse() != Ok(0u64)),
             denied: raw_values(matches, "deny"),
         }
     }
