@@ -1,39 +1,39 @@
-//! Converts syntax trees to a checked [`Program`]: names, columns, locations, types, safety,
-//! strata, facts and network.
+//! Converts syntax trees to a checked [`Program`]. This is the semantic analysis of the compiler.
 //!
 //! It reports all errors of all files at once, and returns a program only if there are none. Each
-//! stage skips parts in which an earlier stage found errors, so that one mistake is reported once:
+//! stage skips the parts in which an earlier stage found errors, so that a mistake is reported
+//! once:
 //!
-//! 1. `constants` and `relations` number symbols and relations, and separate locations from
-//!    columns.
-//! 2. `environment` reads timers, inputs and history. `location`, `network_wide`, `observers` and
-//!    `unlocated` find the location of each body, and distinguish rules of nodes from observer
-//!    rules.
-//! 3. `body`, `occurrences`, `safety` and `head` number the variables, and check that each is bound
-//!    before its use.
-//! 4. `persistence` removes repeated rules, and finds relations that only keep their first facts
-//!    and so are static.
-//! 5. `lattices`, `integers`, `projection` and `strata` find rules that can fail, sums that lose
-//!    values, and the order of evaluation.
-//! 6. `network`, `facts`, `declarations`, `deliveries`, `promises` and `premises` read the
-//!    instance, the outputs, the properties, how messages arrive, and the assumptions.
-//! 7. `moments` adds the hidden relations through which observer rules read one node at one moment.
-//!
-//! The time is linear in the size of the program, except for sorting.
+//! 1. `constants` numbers the symbols, and `user_types` reads the declared types and functions.
+//!    `drafts` numbers the relations, which gives the *drafts* on which later stages work.
+//! 2. `environment` reads timers, inputs and history. `location`, `observers` and `unlocated` find
+//!    where each body is evaluated: by one node (an *operational* rule), or on a snapshot of all
+//!    nodes (an *observer* rule).
+//! 3. `body`, `head` and `safety` number the variables, and check that each is bound before its
+//!    use.
+//! 4. `duplicates` removes repeated rules, and `persistence` finds the relations that only keep
+//!    their initial facts and so are static.
+//! 5. `lattices` checks that growing values are used monotonically, `integers` finds the rules that
+//!    can raise a runtime error, and `strata` finds the order of evaluation.
+//! 6. `network`, `facts`, `declarations`, `promises`, `deliveries` and `premises` read the
+//!    instance, the outputs, the properties, the restrictions on deliveries, and the assumptions.
+//! 7. `lints` warns about valid programs that probably do not mean what their author intended.
+//!    **To add a warning, start in `resolve/lints.rs`.**
+//! 8. `hints` reads the lemmas that only the prover uses, and `moments` adds the hidden relations
+//!    through which observer rules read one node at one moment.
 
 mod addresses;
 mod body;
 mod constants;
-mod crashes;
 mod declarations;
 mod deliveries;
-mod derivable;
+mod drafts;
+mod duplicates;
 mod environment;
 mod facts;
 pub mod forall;
 mod head;
 mod hints;
-mod ineffective;
 mod integers;
 mod lattices;
 mod laws;
@@ -46,45 +46,44 @@ mod network_wide;
 mod observers;
 mod occurrences;
 mod persistence;
+mod placement;
 mod premises;
-mod projection;
 mod promises;
-mod receivers;
-mod relations;
+mod rules;
 mod safety;
 mod sizes;
+mod small_values;
 mod strata;
 mod suggest;
 mod unlocated;
-mod unread;
 mod user_types;
 
-use super::{
-    Environment, Kind, Order, Premises, Program, Relation, RelationId, Rule, RuleKind, Spelling,
-};
+pub use placement::possible_locations;
+pub use suggest::nearest;
+pub use unlocated::ambiguous;
+
+use super::{Environment, Order, Premises, Program, Relation, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
-use crate::lattice::Lattice;
-use crate::program::unsupported;
-use crate::program::unsupported::Gap;
-use crate::source::SourceMap;
-use crate::syntax::ast::{self, Ast, TermKind};
+use crate::program::unsupported::{self, Gap};
+use crate::source::{SourceMap, Span};
+use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind};
 use crate::syntax::expand::Definitions;
 use crate::syntax::expand::environment::{Helper, with_helpers};
 use crate::syntax::expand::premises::{Generated, generate};
+use body::RuleContext;
 use constants::Constants;
+use drafts::Drafts;
 use integers::IntegerColumns;
-use observers::{Role, Roles};
 use promises::Promises;
-pub use receivers::possible_locations;
-use relations::Drafts;
+use rules::RulesByRole;
 use rustc_hash::FxHashSet;
+use std::borrow::Cow;
 use suggest::Suggestions;
-pub use suggest::nearest;
-pub use unlocated::ambiguous;
 use user_types::UserTypes;
 
 /// Options that change how a program is resolved.
 #[derive(Debug, Clone, Default)]
+// RENAME: ResolveOptions
 pub struct Options {
     /// Replaces the network of the program (`--nodes`). Names are written as in the program: `n1`,
     /// `"a b"`, `3`.
@@ -93,9 +92,9 @@ pub struct Options {
     pub outputs: Option<Vec<String>>,
     /// Additional symbols. Programs that are evaluated together need the same symbols.
     pub symbols: Vec<String>,
-    /// The inputs that count as having a static fact, because they have one in the instance that
-    /// this one replaces. Otherwise snapshots would read them as events in some instances only, and
-    /// a proof about one reading would not cover the other.
+    /// Input relations to treat as if they had a static fact. When the program's own instance is
+    /// replaced, these are the inputs that had one there. Otherwise snapshots would read them as
+    /// events in some instances only, and a proof about one reading would not cover the other.
     pub lasting: Vec<String>,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<Order>,
@@ -110,12 +109,13 @@ pub struct Options {
     /// join across nodes and read `r(X)@k`, and facts may be outside the network. Each of these
     /// leads to a warning.
     pub synchronous: bool,
-    /// What is an error, because the command does not support it.
+    /// Language features that the calling command rejects.
     pub gap: Option<&'static Gap>,
 }
 
 /// The maximum number of faults of each kind in a run ([`crate::program::FaultLimits`]).
 #[derive(Debug, Clone, Default)]
+// RENAME: FaultOptions
 pub struct Faults {
     /// The maximum number of omissions (`--omissions`).
     pub omissions: u32,
@@ -138,44 +138,68 @@ pub fn resolve(
     trees: &[Ast],
     options: &Options,
 ) -> (Option<Program>, Vec<Diagnostic>) {
-    // A lemma remembers the facts of nodes, but reads observers directly. A first pass finds out
-    // which relations those are.
-    let is_lemma = |item: &ast::Item| {
-        matches!(item.kind, ast::ItemKind::Declaration(ast::Declaration::Lemma(_)))
-    };
-    let has_lemmas = trees.iter().flat_map(|tree| &tree.items).any(is_lemma);
-    let first =
-        has_lemmas.then(|| with_generated_rules(sources, trees, &|_| true, options).0.relations);
-    let is_observer = |name: &str| {
-        first.iter().flatten().any(|relation| relation.observer && relation.name == name)
-    };
-    let (mut program, mut diagnostics) =
-        with_generated_rules(sources, trees, &is_observer, options);
+    let observers = observers_for_lemmas(sources, trees, options);
+    let is_observer = |name: &str| observers.contains(name);
+    let (mut program, mut diagnostics) = expand_and_build(sources, trees, &is_observer, options);
+
     program.environment.events = program.find_events();
-    // Lemmas are about the steps that a run has taken, and a crashed node never takes its next one.
+    // Lemmas are about the steps that a run has taken. Their helpers count as events, so that a
+    // snapshot shows them as of the latest step, not the next one, which a crash may prevent.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
+
     if !any_error(&diagnostics) {
         super::columns::read(&mut program, trees, &mut diagnostics);
     }
     if !options.synchronous && !any_error(&diagnostics) {
-        diagnostics.extend(environment::impossible_inputs(&program));
+        lints::impossible_inputs::check(&program, &mut diagnostics);
         hints::read(&mut program, trees, &mut diagnostics);
         moments::align(&mut program, &mut diagnostics);
-        diagnostics.extend(crashes::vacuous_premises(&program));
+        lints::crashes::check(&program, &mut diagnostics);
     }
     if !any_error(&diagnostics) {
-        diagnostics.extend(unread::warnings(&program, options));
+        lints::unread::check(&program, options, &mut diagnostics);
     }
-    diagnostics
-        .sort_by_key(|d| d.primary.as_ref().map(|label| (label.span.file, label.span.start)));
+
+    diagnostics.sort_by_key(|diagnostic| {
+        diagnostic.primary.as_ref().map(|label| (label.span.file, label.span.start))
+    });
     // Shorthands repeat literals, and with them their mistakes.
     diagnostics.dedup();
     let program = if any_error(&diagnostics) { None } else { Some(program) };
     (program, diagnostics)
 }
 
+/// Returns the names of the observer relations if the program has lemmas.
+///
+/// A lemma expands to rules that remember the facts of nodes but read observer relations directly.
+/// Only resolution can tell the two apart, so this takes a preliminary pass.
+fn observers_for_lemmas(
+    sources: &SourceMap,
+    trees: &[Ast],
+    options: &Options,
+) -> FxHashSet<String> {
+    let mut items = trees.iter().flat_map(|tree| &tree.items);
+    if !items.any(|item| matches!(item.kind, ItemKind::Declaration(Declaration::Lemma(_)))) {
+        return FxHashSet::default();
+    }
+    let (preliminary, _) = expand_and_build(sources, trees, &|_| true, options);
+    let observers = preliminary.relations.into_iter().filter(|relation| relation.observer);
+    observers.map(|relation| relation.name).collect()
+}
+
+/// Syntax trees that include the rules for which declarations stand, and what those rules are for.
+struct Expanded<'a> {
+    trees: &'a [Ast],
+    /// The relations that were generated for `may` and `must` rules, and for canceling timers.
+    environment_helpers: &'a [Helper],
+    /// The `key` and `seal` declarations.
+    promises: &'a Promises,
+    /// What was generated for assumptions, lemmas and facts with a body.
+    premises: Option<&'a Generated>,
+}
+
 /// Adds the rules that declarations stand for, and resolves the result.
-fn with_generated_rules(
+fn expand_and_build(
     sources: &SourceMap,
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
@@ -183,116 +207,118 @@ fn with_generated_rules(
 ) -> (Program, Vec<Diagnostic>) {
     let mut diagnostics = Vec::new();
     let promises = Promises::read(trees, &mut diagnostics);
-    let generated = generate(trees, is_observer, &mut diagnostics);
-    let added: Vec<Ast> = promises
-        .checks()
-        .into_iter()
-        .chain(generated.as_ref().map(|made| made.tree.clone()))
-        .collect();
-    let with_checks = (!added.is_empty()).then(|| [trees, &added].concat());
-    let (trees, implied) =
-        (with_checks.as_deref().unwrap_or(trees), (&promises, generated.as_ref()));
-    let program = match with_helpers(trees) {
-        Some((trees, helpers)) => {
-            checked(sources, (&trees, &helpers), implied, options, &mut diagnostics)
-        }
-        None => checked(sources, (trees, &[]), implied, options, &mut diagnostics),
+    let premises = generate(trees, is_observer, &mut diagnostics);
+
+    let mut trees = Cow::Borrowed(trees);
+    if let Some(checks) = promises.checks() {
+        trees.to_mut().push(checks);
+    }
+    if let Some(premises) = &premises {
+        trees.to_mut().push(premises.tree.clone());
+    }
+    let mut environment_helpers = Vec::new();
+    if let Some((rewritten, helpers)) = with_helpers(&trees) {
+        trees = Cow::Owned(rewritten);
+        environment_helpers = helpers;
+    }
+
+    let expanded = Expanded {
+        trees: &trees,
+        environment_helpers: &environment_helpers,
+        promises: &promises,
+        premises: premises.as_ref(),
     };
+    let program = build_program(sources, &expanded, options, &mut diagnostics);
     (program, diagnostics)
 }
 
 /// Resolves the program as far as possible, even if there are errors.
-fn checked(
+fn build_program(
     sources: &SourceMap,
-    (trees, of_rules): (&[Ast], &[Helper]),
-    (promises, generated): (&Promises, Option<&Generated>),
+    expanded: &Expanded<'_>,
     options: &Options,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Program {
+    // Names: constants, symbols, types and relations.
+    let trees = expanded.trees;
     let definitions = Definitions::of(trees);
-    let given = options
-        .nodes
-        .as_ref()
-        .and_then(|names| network::read_names(names, &definitions, diagnostics));
-    let helpers = trees.iter().flat_map(|tree| &tree.helpers).map(String::as_str).collect();
-    let constants = constants(trees, given.as_deref(), options);
-    let mut own = UserTypes::collect(trees, &constants, diagnostics);
-    let mut drafts = Drafts::collect(trees, &constants, &mut own, diagnostics);
+    let given_nodes = network::parse_nodes_option(options, &definitions, diagnostics);
+    let given_nodes = given_nodes.as_deref();
+    let helpers: FxHashSet<&str> =
+        trees.iter().flat_map(|tree| &tree.helpers).map(String::as_str).collect();
+    let constants = collect_constants(trees, given_nodes, options);
+    let mut types = UserTypes::collect(trees, &constants, diagnostics);
+    let mut drafts = Drafts::collect(trees, &constants, &mut types, diagnostics);
     let suggestions = &mut Suggestions::default();
-    declarations::events(&mut drafts, &options.lasting, suggestions, diagnostics);
-    let mut environment = environment::read(&drafts, of_rules, suggestions, diagnostics);
-    let (places, roles) =
-        place_rules(&mut drafts, &mut environment, &constants, options, diagnostics);
-    let context = body::Context {
-        constants: &constants,
-        functions: &own.functions,
-        spelling: drafts.spelling,
-    };
-    own.define(&context, diagnostics);
-    let mut rules = rules(&mut drafts, &places, &roles, &context, diagnostics);
-    let normalised = normalise(&drafts, &mut rules.operational);
-    let relations = relations(&drafts, &roles, &normalised, environment.restarted);
+    declarations::record_events(&mut drafts, &options.lasting, suggestions, diagnostics);
 
+    // Rules.
+    let mut environment =
+        environment::read(&drafts, expanded.environment_helpers, suggestions, diagnostics);
+    let (mut rules, relations) =
+        resolve_rules(&mut drafts, &mut environment, &constants, &types, options, diagnostics);
     let integers = IntegerColumns::infer(&relations, &rules);
-    let seen = premises::seen(&drafts, generated);
-    rules.finish(&relations, &seen, &integers, &environment, diagnostics);
-    let (strata, observer_strata) = rules.stratify(&drafts, diagnostics);
-    let senders = rules.senders(&environment.history);
-    let network =
-        network::network(&drafts, given.as_deref(), options, senders, &constants, diagnostics);
-    diagnostics.extend(network::replaced_roles(
-        &drafts,
-        given.as_deref(),
-        &definitions,
-        &constants,
-    ));
-    let (nodes, spelling, in_rounds) = (network.nodes, drafts.spelling, options.synchronous);
-    let instance = facts::Instance {
+    let seen = premises::lemma_helpers(&drafts, expanded.premises);
+    rules.check_values(&relations, &seen, &integers, diagnostics);
+    environment::adjust_rules(&environment, &mut rules.operational);
+    let protocol = rules.operational.iter().chain(&rules.synchronous);
+    let strata = strata::stratify(&drafts.relations, protocol, diagnostics);
+    let observer_strata = strata::stratify(&drafts.relations, &rules.observers, diagnostics);
+
+    // The instance: network and facts.
+    let reader = network::NetworkReader { drafts: &drafts, constants: &constants, rules: &rules };
+    let network = reader.read(given_nodes, options, &environment.history, diagnostics);
+    diagnostics.extend(reader.replaced_roles(given_nodes, &definitions));
+    let nodes = network.nodes;
+    let reader = facts::FactReader {
+        drafts: &drafts,
+        constants: &constants,
         nodes: &nodes,
         relations: &relations,
         integers: &integers,
-        spelling,
-        in_rounds,
+        is_synchronous: options.synchronous,
     };
-    let (facts, written) = facts::facts(&drafts, &instance, &constants, diagnostics);
-    underived(&drafts, &normalised, &environment, suggestions, diagnostics);
-    let outputs = options.outputs.as_deref();
-    let mut declared =
-        declarations::read(&drafts, &relations, (outputs, &helpers), suggestions, diagnostics);
+    let (facts, written_facts) = reader.read(diagnostics);
+    lints::underived::check(&drafts, &relations, &environment, suggestions, diagnostics);
+
+    // What to check, and in which runs.
+    let mut goals =
+        declarations::read_goals(&drafts, &relations, options, &helpers, suggestions, diagnostics);
     let (promised, keys) =
-        promises.properties(&drafts, &relations, &rules.operational, diagnostics);
-    declared.properties.extend(promised);
-    let restricted =
+        expanded.promises.properties(&drafts, &relations, &rules.operational, diagnostics);
+    goals.properties.extend(promised);
+    let restrictions =
         deliveries::read(&drafts, &nodes, &constants, options, suggestions, diagnostics);
-    let faults = deliveries::limits(&options.faults, &nodes, &constants, &definitions, diagnostics);
+    let faults =
+        deliveries::fault_limits(&options.faults, &nodes, &constants, &definitions, diagnostics);
 
     let mut program = Program {
         files: sources.files().map(|(_, file)| file.name.clone()).collect(),
-        spelling,
+        spelling: drafts.spelling,
         symbols: constants.symbols.clone(),
         constant_names: definitions.names().map(str::to_string).collect(),
         given_constants: definitions.given,
-        helpers: relations_named(&drafts, &helpers),
-        computed_facts: facts::computed(trees, &drafts, &relations),
+        helpers: drafts.ids().filter(|&id| helpers.contains(drafts.entry(id).name)).collect(),
+        computed_facts: facts::first_computed(trees, &drafts, &relations),
         relations,
         rules: rules.operational,
         observers: rules.observers,
         synchronous: rules.synchronous,
         nodes,
-        nodes_inferred: network.inferred,
-        order: restricted.order,
-        delivery: restricted.delivery,
-        durable: restricted.durable,
+        nodes_inferred: network.is_inferred,
+        order: restrictions.order,
+        delivery: restrictions.delivery,
+        durable: restrictions.durable,
         environment,
         faults,
         facts,
-        outputs: declared.outputs,
-        outputs_declared: declared.outputs_declared,
-        properties_declared: declared.properties.iter().any(|property| property.promise.is_none()),
-        choices: declared.choices,
-        properties: declared.properties,
+        outputs: goals.outputs,
+        outputs_declared: goals.outputs_declared,
+        properties_declared: goals.properties.iter().any(|property| property.promise.is_none()),
+        choices: goals.choices,
+        properties: goals.properties,
         premises: Premises {
-            facts: written,
+            facts: written_facts,
             seen,
             constants: definitions.used,
             ..Premises::default()
@@ -305,57 +331,47 @@ fn checked(
         observer_strata,
         integers: integers.columns(),
     };
-    premises::read(&mut program, &drafts, (generated, &definitions.roles), &constants, diagnostics);
-    check_whole(&program, &drafts, options, diagnostics);
+    premises::read(&mut program, &drafts, expanded.premises, &definitions.roles, diagnostics);
+    check_whole_program(&program, &drafts, options, diagnostics);
     program
 }
 
-/// Removes the persistence rules of the relations that count as static, and returns for each
-/// relation whether it does.
-fn normalise(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
-    let normalised = persistence::normalised(drafts, rules);
-    rules.retain(|rule| !normalised[rule.head.relation.0 as usize]);
-    normalised
-}
-
-/// Numbers the symbols of the program, of the nodes that an option gives, and of
-/// [`Options::symbols`].
-fn constants<'a>(
+/// Numbers the symbols of the program, of `--nodes`, and of [`Options::symbols`].
+fn collect_constants<'a>(
     trees: &'a [Ast],
-    nodes: Option<&'a [TermKind]>,
+    given_nodes: Option<&'a [TermKind]>,
     options: &'a Options,
 ) -> Constants<'a> {
-    let of_nodes = nodes.into_iter().flatten().filter_map(TermKind::symbol);
-    Constants::collect(trees, of_nodes.chain(options.symbols.iter().map(String::as_str)))
+    let node_names = given_nodes.into_iter().flatten().filter_map(TermKind::symbol);
+    Constants::collect(trees, node_names.chain(options.symbols.iter().map(String::as_str)))
 }
 
-/// Finds out where the body of each rule is evaluated, and whether a node or an observer does that.
-fn place_rules<'a>(
+/// Resolves the locations and variables of all rules, from which the kind of each relation follows.
+fn resolve_rules<'a>(
     drafts: &mut Drafts<'a>,
     environment: &mut Environment,
-    Constants { symbols, .. }: &Constants<'_>,
+    constants: &Constants<'a>,
+    types: &UserTypes<'a>,
     options: &Options,
     diagnostics: &mut Vec<Diagnostic>,
-) -> (Vec<location::BodyLocation<'a>>, Roles) {
-    let mut places = location::locate(drafts, diagnostics);
-    let roles = observers::assign(
-        drafts,
-        &places,
-        (environment, symbols),
-        options.synchronous,
-        diagnostics,
-    );
-    unlocated::assign(drafts, &mut places, (&roles, symbols), environment, diagnostics);
-    (places, roles)
+) -> (RulesByRole, Vec<Relation>) {
+    let symbols = &constants.symbols;
+    let mut locations = location::locate_bodies(drafts, diagnostics);
+    let roles =
+        observers::assign_roles(drafts, &locations, environment, symbols, options, diagnostics);
+    unlocated::fill_in_locations(drafts, &mut locations, &roles, symbols, environment, diagnostics);
+
+    let context = RuleContext { constants, functions: &types.functions, spelling: drafts.spelling };
+    types.define(&context, diagnostics);
+    let mut rules = RulesByRole::resolve(drafts, &locations, &roles, &context, diagnostics);
+
+    let is_normalized = persistence::normalize(drafts, &mut rules.operational);
+    let relations = rules::checked_relations(drafts, &roles, &is_normalized, environment.restarted);
+    (rules, relations)
 }
 
-fn relations_named(drafts: &Drafts<'_>, names: &FxHashSet<&str>) -> Vec<RelationId> {
-    let all = (0..drafts.relations.len() as u32).map(RelationId);
-    all.filter(|id| names.contains(drafts.entry(*id).name)).collect()
-}
-
-/// Runs the checks that need the whole program.
-fn check_whole(
+/// Reports the errors that only the assembled program shows. If it is valid, runs the lints.
+fn check_whole_program(
     program: &Program,
     drafts: &Drafts<'_>,
     options: &Options,
@@ -363,193 +379,37 @@ fn check_whole(
 ) {
     diagnostics.extend(ambiguous(program, &[]));
     if !options.synchronous {
-        diagnostics.extend(observers::unknown_to_searches(program, observers::crash(drafts)));
+        observers::reject_round_features(program, observers::molly_crash(drafts), diagnostics);
     }
-    // The facts of such an input come from elsewhere, and can have sets.
-    let mut relations = drafts.relations.iter().zip(&program.relations);
-    if !relations.any(|(entry, relation)| {
-        entry.declared_input.is_some() || relation.normalised && entry.fact.is_none()
-    }) {
-        diagnostics.extend(lattices::without_sets(program));
+
+    // Facts that come from elsewhere can have sets, even if the program text has none.
+    let has_external_facts =
+        drafts.relations.iter().zip(&program.relations).any(|(entry, relation)| {
+            entry.declared_input.is_some() || (relation.normalised && entry.first_fact.is_none())
+        });
+    if !has_external_facts {
+        diagnostics.extend(lattices::elements_without_sets(program));
     }
+
     let gap = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
     diagnostics.extend(gap.and_then(|gap| gap.refusal(program)));
-    diagnostics.extend(
-        environment::unlimited_inputs(program).chain(unlocated::unequal_conditions(program)),
-    );
+    diagnostics.extend(environment::unlimited_inputs(program));
+    diagnostics.extend(unlocated::mismatched_pre_and_post(program));
+
     if any_error(diagnostics) {
-        diagnostics.retain(|finding| finding.code != codes::SMALL_VALUES_ONLY);
+        // This warning qualifies an answer, and an invalid program gets none.
+        diagnostics.retain(|diagnostic| diagnostic.code != codes::SMALL_VALUES_ONLY);
     } else {
-        lints::warnings(program, diagnostics);
-        ineffective::warnings(program, drafts, diagnostics);
+        lints::check_program(program, drafts, diagnostics);
     }
 }
 
-struct Rules {
-    operational: Vec<Rule>,
-    observers: Vec<Rule>,
-    synchronous: Vec<Rule>,
+/// Iterates over the operational, observer and synchronous rules, in this order.
+fn all_rules(program: &Program) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().chain(&program.observers).chain(&program.synchronous)
 }
 
-impl Rules {
-    /// Returns the strata of the protocol and those of the observers.
-    fn stratify(
-        &self,
-        drafts: &Drafts<'_>,
-        diagnostics: &mut Vec<Diagnostic>,
-    ) -> (Vec<usize>, Vec<usize>) {
-        let protocol = strata::strata(
-            &drafts.relations,
-            self.operational.iter().chain(&self.synchronous),
-            diagnostics,
-        );
-        let observers = strata::strata(&drafts.relations, &self.observers, diagnostics);
-        (protocol, observers)
-    }
-
-    /// Checks how the rules compute with their values, and marks those that can raise a runtime
-    /// error.
-    fn finish(
-        &mut self,
-        relations: &[Relation],
-        seen: &[(RelationId, RelationId)],
-        integers: &IntegerColumns,
-        environment: &Environment,
-        diagnostics: &mut Vec<Diagnostic>,
-    ) {
-        // The number is 1 if the first term of each atom is its location.
-        for (rules, skip) in
-            [(&mut self.operational, 0), (&mut self.observers, 1), (&mut self.synchronous, 1)]
-        {
-            for rule in rules {
-                lattices::check(rule, relations, seen, diagnostics);
-                integers.mark(rule, skip);
-                // A value can have another type than the column into which it is merged.
-                let merged = &relations[rule.head.relation.0 as usize].lattice;
-                rule.can_err |= merged
-                    .as_ref()
-                    .is_some_and(|lattice| !matches!(lattice, Lattice::Max | Lattice::Min));
-                projection::warn(rule, diagnostics);
-            }
-        }
-        self.operational.iter_mut().for_each(|rule| environment::finish_rule(environment, rule));
-    }
-
-    fn senders<'r>(&'r self, history: &'r [RelationId]) -> network::Senders<'r> {
-        let Rules { operational, observers, synchronous } = self;
-        network::Senders { operational, synchronous, observers, history }
-    }
-}
-
-fn rules<'a>(
-    drafts: &mut Drafts<'a>,
-    places: &[location::BodyLocation<'a>],
-    roles: &Roles,
-    context: &body::Context<'_, 'a>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Rules {
-    let mut rules =
-        Rules { operational: Vec::new(), observers: Vec::new(), synchronous: Vec::new() };
-    for ((draft, place), role) in drafts.rules.iter_mut().zip(places).zip(&roles.rules) {
-        let made = body::rule(context, draft, place, *role, diagnostics);
-        draft.sound &= made.is_some();
-        let Some(rule) = made.filter(|_| draft.sound) else { continue };
-        match role {
-            Role::Operational => rules.operational.push(rule),
-            Role::Observer => rules.observers.push(rule),
-            Role::History => rules.observers.push(Rule { kind: RuleKind::Inductive, ..rule }),
-            Role::Synchronous => rules.synchronous.push(rule),
-        }
-    }
-    Rules {
-        operational: persistence::remove_repeated(rules.operational),
-        observers: persistence::remove_repeated(rules.observers),
-        synchronous: persistence::remove_repeated(rules.synchronous),
-    }
-}
-
-fn relations(
-    drafts: &Drafts<'_>,
-    roles: &Roles,
-    normalised: &[bool],
-    restarted: Option<RelationId>,
-) -> Vec<Relation> {
-    let kind = |i: usize| {
-        let entry = &drafts.relations[i];
-        if entry.builtin || normalised[i] {
-            Kind::Static
-        } else if entry.derived.is_some() {
-            Kind::Idb
-        } else if entry.event.is_some()
-            || entry.first_step_fact
-            || entry.declared_event.is_some()
-            || restarted == Some(RelationId(i as u32))
-        {
-            Kind::Event
-        } else {
-            Kind::Static
-        }
-    };
-    drafts
-        .relations
-        .iter()
-        .enumerate()
-        .map(|(i, entry)| Relation {
-            name: entry.name.split('#').next().unwrap_or_default().to_string(),
-            arity: entry.arity,
-            kind: kind(i),
-            lattice: entry.lattice.as_ref().map(|(lattice, _)| lattice.clone()),
-            observer: roles.relations[i],
-            builtin: entry.builtin,
-            normalised: normalised[i],
-            span: entry.span,
-        })
-        .collect()
-}
-
-/// Warns about each relation that rules read, but that can have no facts.
-fn underived(
-    drafts: &Drafts<'_>,
-    normalised: &[bool],
-    environment: &Environment,
-    suggestions: &mut Suggestions,
-    diagnostics: &mut Vec<Diagnostic>,
-) {
-    let built_in = [observers::crash(drafts), environment.crashed, environment.restarted];
-    for (i, entry) in drafts.relations.iter().enumerate() {
-        let Some(read) = entry.read else { continue };
-        let given = entry.fact.or(entry.declared_input).or(entry.declared_event).is_some();
-        let derived = entry.derived.is_some() && !normalised[i];
-        if given || derived || entry.builtin || built_in.contains(&Some(RelationId(i as u32))) {
-            continue;
-        }
-        if entry.name == "node" && entry.arity <= 1 && drafts.spelling == Spelling::Hash {
-            diagnostics.push(
-                Diagnostic::at(
-                    codes::LOCATED_NODE,
-                    read,
-                    "the built-in `node(P)` has no location",
-                    "not the built-in",
-                )
-                .help("write `node(P)`: it is true for every node P, at every node"),
-            );
-            continue;
-        }
-        let message = format!("nothing derives `{}` and it has no facts", entry.name);
-        let mut diagnostic = Diagnostic::at(codes::NEVER_DERIVED, read, message, "always empty")
-            .help(format!(
-                "if its facts come from elsewhere, declare it: `input {}(…);` or `event {0};`",
-                entry.name
-            ));
-        if entry.name == "crash" && drafts.spelling == Spelling::Hash {
-            diagnostic = diagnostic
-                .help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`");
-        }
-        if ["crashed", "restarted"].contains(&entry.name) {
-            diagnostic = diagnostic.help(
-                "the built-in `crashed(#N)` and `restarted()` have a location, but no column",
-            );
-        }
-        diagnostics.push(suggestions.unknown(drafts, entry.name, diagnostic));
-    }
+/// Returns whether the source text of `inner` starts inside that of `outer`.
+fn starts_within(inner: Span, outer: Span) -> bool {
+    inner.file == outer.file && (outer.start..outer.end).contains(&inner.start)
 }

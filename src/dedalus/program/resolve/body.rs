@@ -1,22 +1,21 @@
-//! Resolves the literals and the head of one rule. It numbers the variables and checks that each is
-//! bound before its use.
+//! Resolves the body of one rule: numbers its variables, and checks that each is bound before its
+//! use, which Datalog calls *safety* or *range restriction*.
 //!
-//! A positive atom binds the variables that are its arguments. If an argument is an expression, a
-//! new variable takes its place, and a condition equates the two. A variable that occurs only in
-//! one negated atom is existential in that atom.
+//! A positive atom binds the variables that are its arguments. An argument that is an expression
+//! moves into a condition, so `p(X + 1)` becomes `p(_1), _1 == X + 1`. A variable that occurs only
+//! in one negated atom is existential there, so `notin p(X, Y)` then means `notin p(X, _)`.
 
 use super::constants::{Constants, symbol_operand};
+use super::drafts::{AtomDraft, LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
-use super::observers::Role;
-use super::occurrences::Occurrences;
-use super::relations::{Draft, Literal, Located, LocationTerm};
-use super::safety::{Order, Pending};
+use super::observers::RuleRole;
+use super::occurrences::{Occurrences, visit_variables};
+use super::safety::{ConditionOrder, PendingCondition};
 use super::suggest::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::program::{
-    Atom, Condition, Destination, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling,
-    Term, VariableId,
+    Atom, Expr, Head, NegatedAtom, NegatedTerm, Pattern, Rule, Spelling, Term, VariableId,
 };
 use crate::source::Span;
 use crate::syntax::ast::{self, Argument, Comparator, ExprKind, TermKind, Time};
@@ -24,7 +23,7 @@ use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
 /// Data that all rules of a program share.
-pub struct Context<'c, 'a> {
+pub struct RuleContext<'c, 'a> {
     pub constants: &'c Constants<'a>,
     /// The functions that the program declares.
     pub functions: &'c BTreeMap<String, Function>,
@@ -33,91 +32,102 @@ pub struct Context<'c, 'a> {
 
 /// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets `can_err` and
 /// `checked` later, when all rules are known.
-pub fn rule<'a>(
-    context: &Context<'_, 'a>,
-    draft: &Draft<'a>,
-    place: &BodyLocation<'a>,
-    role: Role,
+pub fn resolve_rule<'a>(
+    context: &RuleContext<'_, 'a>,
+    draft: &RuleDraft<'a>,
+    body_location: &BodyLocation<'a>,
+    role: RuleRole,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<Rule> {
-    let mut body = Body {
+    let mut resolver = RuleResolver {
         context,
-        place,
-        located: role != Role::Operational,
-        observes: matches!(role, Role::Observer | Role::History),
-        occurrences: Occurrences::read(draft, place, role != Role::Operational),
+        body_location,
+        role,
+        occurrences: Occurrences::read(draft, body_location, role),
         names: Vec::new(),
-        made_up: 0,
-        own: None,
+        generated_count: 0,
+        implicit_node: None,
         bound: Vec::new(),
         pending: Vec::new(),
         uses: Vec::new(),
-        sound: true,
+        is_valid: true,
         diagnostics,
     };
-    let location = body.location(draft, role);
-    let (positive, negative) = body.literals(draft);
-    let head = body.head(draft);
-    let (conditions, destination) = body.bind(draft, location)?;
-    let made = Rule {
+    let location = resolver.location(draft);
+    let (positive, negative) = resolver.literals(draft);
+    let terms = resolver.head_terms(draft);
+
+    let pending = std::mem::take(&mut resolver.pending);
+    if let Some(Term::Variable(node)) = location {
+        resolver.bind_location(draft, node, &pending);
+    }
+    let order = ConditionOrder::new(&resolver.bound, &pending);
+    let destination = resolver.destination(draft, &order);
+    resolver.report_unbound_variables(draft, &order, &pending);
+    if !resolver.is_valid {
+        return None;
+    }
+
+    Some(Rule {
         kind: draft.kind,
-        head: Head { destination, ..head? },
+        head: Head {
+            relation: draft.head.relation,
+            destination: destination?,
+            terms: terms?,
+            span: draft.head.span,
+        },
         location,
         positive,
-        conditions,
+        conditions: order.conditions(pending)?,
         negative,
-        variables: body.names,
+        variables: resolver.names,
         can_err: false,
         span: draft.span,
-    };
-    body.sound.then_some(made)
+    })
 }
 
-/// A use of a variable that must be bound elsewhere.
-pub struct Use {
-    pub variable: VariableId,
-    pub span: Span,
-}
-
-/// The state of resolving one rule.
-pub struct Body<'b, 'c, 'a> {
-    pub context: &'b Context<'c, 'a>,
-    pub place: &'b BodyLocation<'a>,
-    /// Whether each body atom has its location as first term.
-    pub located: bool,
-    /// Whether the head has its location as first term, too.
-    pub observes: bool,
-    /// The generated variable for the location of the rule, if it has no name.
-    pub own: Option<VariableId>,
-    pub uses: Vec<Use>,
+/// The state of resolving one rule. The methods for its head are in [`super::head`].
+///
+/// A method that is named after a part of a rule returns its checked form, or `None` after an
+/// error.
+pub struct RuleResolver<'b, 'c, 'a> {
+    pub context: &'b RuleContext<'c, 'a>,
+    pub body_location: &'b BodyLocation<'a>,
+    pub role: RuleRole,
+    /// A generated variable for the node of the atoms without `#`, if the rule does not name it.
+    pub implicit_node: Option<VariableId>,
     pub diagnostics: &'b mut Vec<Diagnostic>,
     pub occurrences: Occurrences<'a>,
+    /// The name of each variable.
     names: Vec<String>,
-    made_up: usize,
+    generated_count: usize,
     /// Whether a positive atom or the location binds each variable.
     bound: Vec<bool>,
-    pending: Vec<Pending>,
-    sound: bool,
+    /// The occurrences of variables that must be bound elsewhere.
+    uses: Vec<(VariableId, Span)>,
+    /// The conditions, in source order.
+    pending: Vec<PendingCondition>,
+    is_valid: bool,
 }
 
-impl<'a> Body<'_, '_, 'a> {
+impl<'a> RuleResolver<'_, '_, 'a> {
     /// Reports an error, so that the rule has no checked form.
-    pub fn refuse(&mut self, diagnostic: Diagnostic) {
-        self.sound = false;
+    pub fn reject(&mut self, diagnostic: Diagnostic) {
+        self.is_valid = false;
         self.diagnostics.push(diagnostic);
     }
 
     /// Returns the number of a named variable.
     pub fn variable(&mut self, name: &'a str) -> VariableId {
-        if let Some(id) = self.occurrences.of(name).number {
+        if let Some(id) = self.occurrences.entry(name).number {
             return id;
         }
-        let id = self.fresh(name.to_string());
-        self.occurrences.of(name).number = Some(id);
+        let id = self.add_variable(name.to_string());
+        self.occurrences.entry(name).number = Some(id);
         id
     }
 
-    fn fresh(&mut self, name: String) -> VariableId {
+    fn add_variable(&mut self, name: String) -> VariableId {
         let id = VariableId(u32::try_from(self.names.len()).expect("a program shorter than 4 GiB"));
         self.names.push(name);
         self.bound.push(false);
@@ -125,91 +135,74 @@ impl<'a> Body<'_, '_, 'a> {
     }
 
     /// Creates a variable whose name does not occur in the rule.
-    fn make_up(&mut self) -> VariableId {
+    fn generate_variable(&mut self) -> VariableId {
         loop {
-            self.made_up += 1;
-            let name = format!("_{}", self.made_up);
+            self.generated_count += 1;
+            let name = format!("_{}", self.generated_count);
             if self.occurrences.get(&name).is_none() {
-                return self.fresh(name);
+                return self.add_variable(name);
             }
         }
     }
 
-    /// Returns the location of the body. Also creates a variable for the location of the rule if it
-    /// needs one.
-    fn location(&mut self, draft: &Draft<'a>, role: Role) -> Option<Term> {
-        if self.located {
-            let shared = draft
-                .atoms()
-                .chain([&draft.head])
-                .any(|atom| matches!(atom.place, LocationTerm::Unwritten));
-            if shared && matches!(self.place.own, LocationTerm::Unwritten | LocationTerm::Anonymous)
-            {
-                self.own = Some(self.make_up());
+    /// Records that the body must bind a variable that is used at `span`.
+    pub fn require_bound(&mut self, variable: VariableId, span: Span) {
+        self.uses.push((variable, span));
+    }
+
+    /// Returns [`Rule::location`], and creates the `implicit_node` if the rule needs one.
+    fn location(&mut self, draft: &RuleDraft<'a>) -> Option<Term> {
+        if self.role.has_located_body() {
+            let omits_location =
+                draft.atoms().chain([&draft.head]).any(|atom| !atom.location.is_written());
+            let is_unnamed = matches!(
+                self.body_location.term,
+                LocationTerm::Unwritten | LocationTerm::Anonymous
+            );
+            if omits_location && is_unnamed {
+                self.implicit_node = Some(self.generate_variable());
             }
-            if role != Role::History {
+            if self.role != RuleRole::History {
                 return None;
             }
         }
-        match self.place.own {
+
+        match self.body_location.term {
             LocationTerm::Variable(name) => Some(Term::Variable(self.variable(name))),
             LocationTerm::Constant(value) => Some(Term::Constant(value)),
             LocationTerm::Unwritten | LocationTerm::Anonymous | LocationTerm::Computed(_) => {
-                self.own.map(Term::Variable)
+                self.implicit_node.map(Term::Variable)
             }
         }
     }
 
-    fn bind_term(&mut self, term: Term) -> Term {
-        if let Term::Variable(id) = term {
-            self.bound[id.0 as usize] = true;
-        }
-        term
-    }
-
-    fn literals(&mut self, draft: &Draft<'a>) -> (Vec<Atom>, Vec<NegatedAtom>) {
-        let (mut positive, mut negative) = (Vec::new(), Vec::new());
-        for (i, literal) in draft.body.iter().enumerate() {
+    /// Returns the atoms of the body, and adds its conditions to `pending`.
+    fn literals(&mut self, draft: &RuleDraft<'a>) -> (Vec<Atom>, Vec<NegatedAtom>) {
+        let mut positive = Vec::new();
+        let mut negative = Vec::new();
+        for (index, literal) in draft.body.iter().enumerate() {
             match literal {
-                Literal::Positive(atom) => {
-                    let mut terms = Vec::with_capacity(atom.columns.len() + 1);
-                    if self.located {
-                        let term = self.written(atom, i);
-                        terms.push(self.bind_term(term));
-                    }
-                    for argument in atom.columns {
-                        let term = self.argument(argument);
-                        terms.push(self.bind_term(term));
-                    }
-                    let (relation, exact, span) = (atom.relation, atom.exact, atom.span);
-                    positive.push(Atom { relation, terms, time: round(atom), exact, span });
-                }
-                Literal::Negative(atom) => {
-                    let terms = self.negated(atom, i);
-                    negative.push(NegatedAtom {
-                        relation: atom.relation,
-                        terms,
-                        time: round(atom),
-                        span: atom.span,
-                    });
-                }
-                Literal::Comparison(left, comparator, right, span) => {
+                LiteralDraft::Positive(atom) => positive.push(self.positive_atom(atom, index)),
+                LiteralDraft::Negative(atom) => negative.push(self.negated_atom(atom, index)),
+                &LiteralDraft::Comparison(left, comparator, right, span) => {
                     if let (Some(left), Some(right)) = (self.expr(left), self.expr(right)) {
-                        self.pending.push(Pending::Compare {
-                            comparator: *comparator,
+                        self.pending.push(PendingCondition::Compare {
+                            comparator,
                             left,
                             right,
-                            span: *span,
+                            span,
                         });
                     }
                 }
-                Literal::Member(pattern, all, span) => {
-                    if let (Some(pattern), Some(value)) = (self.pattern(pattern), self.expr(all)) {
-                        self.pending.push(Pending::Member {
+                &LiteralDraft::Member(pattern, collection, span) => {
+                    if let (Some(pattern), Some(value)) =
+                        (self.pattern(pattern), self.expr(collection))
+                    {
+                        self.pending.push(PendingCondition::Member {
                             pattern,
                             value,
                             each: true,
-                            span: *span,
+                            span,
                         });
                     }
                 }
@@ -218,18 +211,40 @@ impl<'a> Body<'_, '_, 'a> {
         (positive, negative)
     }
 
-    /// Returns the location of an atom as its first term.
-    fn written(&mut self, atom: &Located<'a>, literal: usize) -> Term {
-        let place = match atom.place {
-            LocationTerm::Unwritten => self.place.own,
-            place => place,
-        };
-        let shared = matches!(atom.place, LocationTerm::Unwritten)
-            || self.place.own_literal == Some(literal);
-        match (place, self.own) {
+    /// Resolves the positive atom with this index in the body, and marks its variables as bound.
+    fn positive_atom(&mut self, atom: &AtomDraft<'a>, index: usize) -> Atom {
+        let mut terms = Vec::with_capacity(atom.columns.len() + 1);
+        if self.role.has_located_body() {
+            terms.push(self.atom_location(atom, index));
+        }
+        for argument in atom.columns {
+            terms.push(self.argument(argument));
+        }
+
+        for term in &terms {
+            if let Term::Variable(variable) = term {
+                self.bound[variable.0 as usize] = true;
+            }
+        }
+        Atom {
+            relation: atom.relation,
+            terms,
+            time: round(atom),
+            exact: atom.exact,
+            span: atom.span,
+        }
+    }
+
+    /// Returns the term for the location of the atom with this index in the body.
+    fn atom_location(&mut self, atom: &AtomDraft<'a>, index: usize) -> Term {
+        let location =
+            if atom.location.is_written() { atom.location } else { self.body_location.term };
+        let is_at_body_location =
+            !atom.location.is_written() || self.body_location.literal == Some(index);
+        match (location, self.implicit_node) {
             (LocationTerm::Variable(name), _) => Term::Variable(self.variable(name)),
             (LocationTerm::Constant(value), _) => Term::Constant(value),
-            (_, Some(own)) if shared => Term::Variable(own),
+            (_, Some(node)) if is_at_body_location => Term::Variable(node),
             _ => Term::Anonymous,
         }
     }
@@ -239,7 +254,7 @@ impl<'a> Body<'_, '_, 'a> {
         let expr = match argument {
             Argument::Expr(expr) => expr,
             Argument::Aggregate(aggregate) => {
-                self.refuse(misplaced(aggregate.span));
+                self.reject(misplaced_aggregate(aggregate.span));
                 return Term::Anonymous;
             }
         };
@@ -250,18 +265,25 @@ impl<'a> Body<'_, '_, 'a> {
                 Some(value) => Term::Constant(value),
                 None => Term::Anonymous,
             },
+            // `p((X, Y))` becomes `p(_1)`, and a condition that matches `_1` with `(X, Y)`.
             ExprKind::Apply(ast::Function::Tuple, _) => {
                 let Some(pattern) = self.pattern(expr) else { return Term::Anonymous };
-                let id = self.make_up();
+                let id = self.generate_variable();
                 let value = Expr::Variable(id);
-                self.pending.push(Pending::Member { pattern, value, each: false, span: expr.span });
+                self.pending.push(PendingCondition::Member {
+                    pattern,
+                    value,
+                    each: false,
+                    span: expr.span,
+                });
                 Term::Variable(id)
             }
+            // `p(X + 1)` becomes `p(_1), _1 == X + 1`.
             _ => {
                 let Some(right) = self.expr(expr) else { return Term::Anonymous };
-                let id = self.make_up();
+                let id = self.generate_variable();
                 let left = Expr::Variable(id);
-                self.pending.push(Pending::Compare {
+                self.pending.push(PendingCondition::Compare {
                     comparator: Comparator::Eq,
                     left,
                     right,
@@ -278,6 +300,7 @@ impl<'a> Body<'_, '_, 'a> {
             ExprKind::Term(TermKind::Variable(name)) => Some(Pattern::Bind(self.variable(name))),
             ExprKind::Term(TermKind::Anonymous) => Some(Pattern::Any),
             ExprKind::Apply(ast::Function::Tuple, parts) => {
+                // All parts are resolved first, so that one error does not hide the next.
                 let parts: Vec<Option<Pattern>> =
                     parts.iter().map(|part| self.pattern(part)).collect();
                 parts.into_iter().collect::<Option<_>>().map(Pattern::Tuple)
@@ -287,144 +310,115 @@ impl<'a> Body<'_, '_, 'a> {
     }
 
     /// Resolves `at(M, K)`: the X for which (K, X) is an entry of M.
-    fn entry(&mut self, parts: &'a [ast::Expr], span: Span) -> Option<Expr> {
+    fn map_lookup(&mut self, parts: &'a [ast::Expr], span: Span) -> Option<Expr> {
         let [map, key] = parts else {
             let message = format!("`at` takes 2 arguments, found {}", parts.len());
-            let finding =
+            let diagnostic =
                 Diagnostic::at(codes::UNKNOWN_LATTICE, span, message, "not a function call");
-            self.refuse(finding.help("write `at(M, K)` for the value of the key K in the map M"));
+            self.reject(
+                diagnostic.help("write `at(M, K)` for the value of the key K in the map M"),
+            );
             return None;
         };
-        let (map, key) = (self.expr(map)?, self.expr(key)?);
-        let found = self.make_up();
-        let pattern = Pattern::Tuple(vec![Pattern::Equal(key), Pattern::Bind(found)]);
+
+        let map = self.expr(map)?;
+        let key = self.expr(key)?;
+        let result = self.generate_variable();
+        let pattern = Pattern::Tuple(vec![Pattern::Equal(key), Pattern::Bind(result)]);
         let value = Expr::Apply(Function::Entries, [map].into());
-        self.pending.push(Pending::Member { pattern, value, each: true, span });
-        Some(Expr::Variable(found))
+        self.pending.push(PendingCondition::Member { pattern, value, each: true, span });
+        Some(Expr::Variable(result))
     }
 
-    fn negated(&mut self, atom: &Located<'a>, literal: usize) -> Vec<NegatedTerm> {
-        let mut existentials: Vec<&'a str> = Vec::new();
-        let mut anonymous = 0;
+    /// Resolves the negated atom with this index in the body.
+    fn negated_atom(&mut self, atom: &AtomDraft<'a>, index: usize) -> NegatedAtom {
+        let mut existentials = Existentials::default();
         let mut terms = Vec::with_capacity(atom.columns.len() + 1);
-        let mut numbers: FxHashMap<&'a str, u32> = FxHashMap::default();
-        let mut existential = |name: Option<&'a str>| {
-            let next = (existentials.len() + anonymous) as u32;
-            match name {
-                None => {
-                    anonymous += 1;
-                    NegatedTerm::Existential(next)
-                }
-                Some(name) => NegatedTerm::Existential(*numbers.entry(name).or_insert_with(|| {
-                    existentials.push(name);
-                    next
-                })),
-            }
-        };
-        if self.located {
-            terms.push(match atom.place {
-                LocationTerm::Variable(name) if self.occurrences.existential(name, literal) => {
-                    existential(Some(name))
-                }
-                _ => match self.written(atom, literal) {
-                    Term::Variable(variable) => {
-                        self.uses.push(Use { variable, span: atom.place_span });
-                        NegatedTerm::Expr(Expr::Variable(variable))
-                    }
-                    Term::Constant(value) => NegatedTerm::Expr(Expr::Constant(value)),
-                    Term::Anonymous => existential(None),
-                },
-            });
+        if self.role.has_located_body() {
+            terms.push(self.negated_location(atom, index, &mut existentials));
         }
+
         for argument in atom.columns {
             let expr = match argument {
                 Argument::Expr(expr) => expr,
                 Argument::Aggregate(aggregate) => {
-                    self.refuse(misplaced(aggregate.span));
+                    self.reject(misplaced_aggregate(aggregate.span));
                     continue;
                 }
             };
             match &expr.kind {
-                ExprKind::Term(TermKind::Anonymous) => terms.push(existential(None)),
+                ExprKind::Term(TermKind::Anonymous) => terms.push(existentials.fresh()),
                 ExprKind::Term(TermKind::Variable(name))
-                    if self.occurrences.existential(name, literal) =>
+                    if self.occurrences.is_existential(name, index) =>
                 {
-                    terms.push(existential(Some(name)));
+                    terms.push(existentials.named(name));
                 }
-                _ => {
-                    if let Some(value) = self.used(expr) {
-                        terms.push(NegatedTerm::Expr(value));
-                    }
-                }
+                _ => terms.extend(self.bound_expr(expr).map(NegatedTerm::Expr)),
             }
         }
-        terms
+        NegatedAtom { relation: atom.relation, terms, time: round(atom), span: atom.span }
+    }
+
+    fn negated_location(
+        &mut self,
+        atom: &AtomDraft<'a>,
+        index: usize,
+        existentials: &mut Existentials<'a>,
+    ) -> NegatedTerm {
+        if let LocationTerm::Variable(name) = atom.location
+            && self.occurrences.is_existential(name, index)
+        {
+            return existentials.named(name);
+        }
+        match self.atom_location(atom, index) {
+            Term::Variable(variable) => {
+                self.require_bound(variable, atom.location_span);
+                NegatedTerm::Expr(Expr::Variable(variable))
+            }
+            Term::Constant(value) => NegatedTerm::Expr(Expr::Constant(value)),
+            Term::Anonymous => existentials.fresh(),
+        }
     }
 
     /// Resolves an expression and records that its variables must be bound.
-    pub fn used(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
-        self.note_uses(expr);
+    pub fn bound_expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
+        visit_variables(expr, &mut |name, span| {
+            let variable = self.variable(name);
+            self.require_bound(variable, span);
+        });
         self.expr(expr)
     }
 
-    fn note_uses(&mut self, expr: &'a ast::Expr) {
-        match &expr.kind {
-            ExprKind::Term(TermKind::Variable(name)) => {
-                let variable = self.variable(name);
-                self.uses.push(Use { variable, span: expr.span });
-            }
-            ExprKind::Term(_) => {}
-            ExprKind::Negate(operand) => self.note_uses(operand),
-            ExprKind::Apply(_, parts) => parts.iter().for_each(|part| self.note_uses(part)),
-            ExprKind::Binary(_, left, right) => {
-                self.note_uses(left);
-                self.note_uses(right);
-            }
-        }
-    }
-
+    /// Resolves an expression. It goes on after an error in one operand, to report all of them.
     fn expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
         match &expr.kind {
             ExprKind::Term(TermKind::Variable(name)) => Some(Expr::Variable(self.variable(name))),
-            ExprKind::Term(term) => match self.context.constants.value(term) {
-                Some(value) => Some(Expr::Constant(value)),
-                None => {
-                    self.refuse(
-                        Diagnostic::at(
-                            codes::ANONYMOUS_VALUE,
-                            expr.span,
-                            "`_` is used where a value is needed",
-                            "has no value",
-                        )
-                        .help("`_` can only be a whole argument of a body atom; give the variable a name"),
-                    );
-                    None
-                }
-            },
+            ExprKind::Term(term) => {
+                let Some(value) = self.context.constants.value(term) else {
+                    self.reject(anonymous_value(expr.span));
+                    return None;
+                };
+                Some(Expr::Constant(value))
+            }
             ExprKind::Apply(ast::Function::Named(name), parts) if name.text == "at" => {
-                self.entry(parts, expr.span)
+                self.map_lookup(parts, expr.span)
             }
             ExprKind::Apply(function, parts) => {
-                let function =
-                    super::names::function(function, parts.len(), self.context.functions);
                 let parts: Vec<Option<Expr>> = parts.iter().map(|part| self.expr(part)).collect();
-                match function {
-                    Ok(function) => parts
-                        .into_iter()
-                        .collect::<Option<_>>()
-                        .map(|parts| Expr::Apply(function, parts)),
-                    Err(diagnostic) => {
-                        self.refuse(*diagnostic);
+                match super::names::function(function, parts.len(), self.context.functions) {
+                    Ok(function) => {
+                        Some(Expr::Apply(function, parts.into_iter().collect::<Option<_>>()?))
+                    }
+                    Err(error) => {
+                        self.reject(*error);
                         None
                     }
                 }
             }
-            ExprKind::Negate(operand) => {
-                let operand = self.operand(operand)?;
-                Some(Expr::Negate(Box::new(operand)))
-            }
+            ExprKind::Negate(operand) => Some(Expr::Negate(Box::new(self.operand(operand)?))),
             ExprKind::Binary(operator, left, right) => {
-                let (left, right) = (self.operand(left), self.operand(right));
+                let left = self.operand(left);
+                let right = self.operand(right);
                 Some(Expr::Binary(*operator, Box::new(left?), Box::new(right?)))
             }
         }
@@ -435,119 +429,140 @@ impl<'a> Body<'_, '_, 'a> {
         if let ExprKind::Term(TermKind::Constant(constant)) = &expr.kind
             && constant.integer().is_none()
         {
-            self.refuse(symbol_operand(&constant.to_string(), expr));
+            self.reject(symbol_operand(&constant.to_string(), expr));
             return None;
         }
         self.expr(expr)
     }
 
-    /// Sorts the conditions, determines the destination of the head, and reports all variables that
-    /// nothing binds.
-    fn bind(
+    /// Marks the variable for the location of the rule as bound, or has it reported as unbound.
+    ///
+    /// Evaluation always binds it to the node that takes the step. Nevertheless, the text must bind
+    /// it like any other variable if no body atom names it, or if a body in the first-column
+    /// spelling has no positive atom. The exception is `N == N`, the idiom for "at every node N".
+    fn bind_location(
         &mut self,
-        draft: &Draft<'a>,
-        location: Option<Term>,
-    ) -> Option<(Vec<Condition>, Destination)> {
-        let pending = std::mem::take(&mut self.pending);
-        // In two cases, a positive atom or an equation must bind the location, as it must bind any
-        // other variable. The first is a location that no atom of the body has. The second is the
-        // first-column spelling if the body has no positive atom. During evaluation the location is
-        // already bound to the node, so such an equation is only compared. The body `N == N` is an
-        // exception, which is how the first-column spelling says "at every node N".
-        let mut unbound_location = None;
-        if let Some(Term::Variable(own)) = location {
-            let free = self.place.own_literal.is_none()
-                || (self.context.spelling == Spelling::FirstColumn
-                    && !draft.body.iter().any(|literal| matches!(literal, Literal::Positive(_))));
-            let is_own = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == own);
-            let is_everywhere = matches!(&pending[..], [Pending::Compare { comparator: Comparator::Eq, left, right, .. }]
-                if is_own(left) && is_own(right));
-            if free && !is_everywhere && !Order::of(&self.bound, &pending).binds(own) {
-                unbound_location = Some(own);
-            } else {
-                self.bound[own.0 as usize] = true;
+        draft: &RuleDraft<'a>,
+        node: VariableId,
+        pending: &[PendingCondition],
+    ) {
+        let has_positive_atom =
+            draft.body.iter().any(|literal| matches!(literal, LiteralDraft::Positive(_)));
+        let needs_binding = self.body_location.literal.is_none()
+            || (self.context.spelling == Spelling::FirstColumn && !has_positive_atom);
+        let is_node = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == node);
+        let is_at_every_node = match pending {
+            [PendingCondition::Compare { comparator: Comparator::Eq, left, right, .. }] => {
+                is_node(left) && is_node(right)
             }
+            _ => false,
+        };
+
+        if needs_binding
+            && !is_at_every_node
+            && !ConditionOrder::new(&self.bound, pending).binds(node)
+        {
+            self.require_bound(node, self.body_location.span);
+        } else {
+            self.bound[node.0 as usize] = true;
         }
-        let order = Order::of(&self.bound, &pending);
-        if let Some(variable) = unbound_location {
-            self.uses.push(Use { variable, span: self.place.own_span });
-        }
-        let destination = self.destination(draft, &order);
-        let mut reported = vec![false; self.names.len()];
-        let uses = std::mem::take(&mut self.uses);
-        let stuck = order.stuck(&pending);
-        let times: Vec<&str> =
+    }
+
+    /// Reports each variable that nothing binds, once.
+    fn report_unbound_variables(
+        &mut self,
+        draft: &RuleDraft<'a>,
+        order: &ConditionOrder,
+        pending: &[PendingCondition],
+    ) {
+        // A variable in a suffix `@N` already has an error of its own.
+        let time_variables: Vec<&str> =
             draft.atoms().chain([&draft.head]).filter_map(time_variable).collect();
-        for (variable, span) in stuck.into_iter().chain(uses.iter().map(|u| (u.variable, u.span))) {
-            let i = variable.0 as usize;
-            // The suffix `@N` with this variable has been reported.
+        let mut is_reported: Vec<bool> =
+            self.names.iter().map(|name| time_variables.contains(&name.as_str())).collect();
+
+        let mut uses = order.unbound_uses(pending);
+        uses.append(&mut self.uses);
+        for (variable, span) in uses {
             if order.binds(variable)
-                || order.waits(variable)
-                || times.contains(&self.names[i].as_str())
+                || order.is_waiting(variable)
+                || is_reported[variable.0 as usize]
             {
                 continue;
             }
-            if !std::mem::replace(&mut reported[i], true) {
-                let diagnostic = self.unsafe_variable(variable, span);
-                self.refuse(diagnostic);
-            }
+            is_reported[variable.0 as usize] = true;
+            self.reject(self.unbound_variable(variable, span));
         }
-        let conditions = order.conditions(pending)?;
-        Some((conditions, destination?))
     }
 
-    fn unsafe_variable(&self, variable: VariableId, span: Span) -> Diagnostic {
-        if Some(variable) == self.own {
-            return Diagnostic::at(
-                codes::UNSAFE_VARIABLE,
-                span,
-                "the rule's own location is unbound",
-                "which node is this?",
-            )
-            .help("a rule that observes several nodes needs a positive atom at each location it names");
+    fn unbound_variable(&self, variable: VariableId, span: Span) -> Diagnostic {
+        if Some(variable) == self.implicit_node {
+            let message = "the rule's own location is unbound";
+            let help = "a rule that observes several nodes needs a positive atom at each \
+                        location it names";
+            return Diagnostic::at(codes::UNSAFE_VARIABLE, span, message, "which node is this?")
+                .help(help);
         }
+
         let name = &self.names[variable.0 as usize];
-        let mut diagnostic = Diagnostic::at(
-            codes::UNSAFE_VARIABLE,
-            span,
-            format!("unbound variable `{name}`"),
-            "not bound",
-        );
-        if let Some(at) = self
-            .occurrences
-            .get(name)
-            .and_then(|occurrence| occurrence.negated)
-            .filter(|at| at.end <= span.start || span.end <= at.start)
-        {
-            diagnostic = diagnostic.with(at, "a negated atom does not bind its variables");
+        let message = format!("unbound variable `{name}`");
+        let mut error = Diagnostic::at(codes::UNSAFE_VARIABLE, span, message, "not bound");
+        if let Some(negation) = self.occurrences.get(name).and_then(|usage| usage.first_negation) {
+            let is_elsewhere = negation.end <= span.start || span.end <= negation.start;
+            if is_elsewhere {
+                error = error.with(negation, "a negated atom does not bind its variables");
+            }
         }
-        // Short names are too similar for a useful suggestion.
-        let bound = self
-            .names
-            .iter()
-            .zip(&self.bound)
-            .filter(|(_, bound)| **bound)
+
+        let candidates = std::iter::zip(&self.names, &self.bound)
+            .filter(|&(name, &is_bound)| is_bound && !name.starts_with('_'))
             .map(|(name, _)| name.as_str());
+        // Short names are too similar for a useful suggestion.
         if name.chars().count() > 2
-            && let Some(near) = nearest(name, bound.filter(|name| !name.starts_with('_')))
+            && let Some(near) = nearest(name, candidates)
         {
-            diagnostic = diagnostic.help(format!("did you mean `{near}`?"));
+            error = error.help(format!("did you mean `{near}`?"));
         }
-        diagnostic.help(format!(
-            "use `{name}` as an argument of a positive body atom, or equate it to an expression over bound variables"
+        error.help(format!(
+            "use `{name}` as an argument of a positive body atom, or equate it to an expression \
+             over bound variables"
         ))
     }
 }
 
+/// Numbers the existential variables of one negated atom.
+#[derive(Default)]
+struct Existentials<'a> {
+    count: u32,
+    numbers: FxHashMap<&'a str, u32>,
+}
+
+impl<'a> Existentials<'a> {
+    fn fresh(&mut self) -> NegatedTerm {
+        let term = NegatedTerm::Existential(self.count);
+        self.count += 1;
+        term
+    }
+
+    fn named(&mut self, name: &'a str) -> NegatedTerm {
+        if let Some(&number) = self.numbers.get(name) {
+            return NegatedTerm::Existential(number);
+        }
+        self.numbers.insert(name, self.count);
+        self.fresh()
+    }
+}
+
 /// Returns the variable of a suffix `@N`.
-fn time_variable<'a>(atom: &Located<'a>) -> Option<&'a str> {
+fn time_variable<'a>(atom: &AtomDraft<'a>) -> Option<&'a str> {
     match atom.time {
         Some((Time::Variable(name), _)) => Some(name),
         _ => None,
     }
 }
 
-fn round(atom: &Located<'_>) -> Option<u64> {
+/// Returns the number in a suffix such as `@3`.
+fn round(atom: &AtomDraft<'_>) -> Option<u64> {
     match atom.time {
         Some((Time::At(step), _)) => Some(*step),
         _ => None,
@@ -555,7 +570,7 @@ fn round(atom: &Located<'_>) -> Option<u64> {
 }
 
 /// The error for an aggregate outside a head.
-pub fn misplaced(span: Span) -> Diagnostic {
+pub fn misplaced_aggregate(span: Span) -> Diagnostic {
     Diagnostic::at(
         codes::MISPLACED_AGGREGATE,
         span,
@@ -563,4 +578,10 @@ pub fn misplaced(span: Span) -> Diagnostic {
         "not allowed here",
     )
     .help("compute the aggregate in a separate rule, and read its result here")
+}
+
+fn anonymous_value(span: Span) -> Diagnostic {
+    let message = "`_` is used where a value is needed";
+    Diagnostic::at(codes::ANONYMOUS_VALUE, span, message, "has no value")
+        .help("`_` can only be a whole argument of a body atom; give the variable a name")
 }

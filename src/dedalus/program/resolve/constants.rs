@@ -4,9 +4,10 @@
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{SymbolId, Symbols, Value};
-use crate::syntax::ast::{Ast, BinaryOperator, Expr, ExprKind, TermKind};
+use crate::syntax::ast::{Argument, Ast, BinaryOperator, Expr, ExprKind, TermKind};
 use crate::syntax::visit::read::{Part, parts};
-use rustc_hash::FxHashMap;
+use itertools::Itertools;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
 /// All symbols of a program.
@@ -17,25 +18,23 @@ pub struct Constants<'a> {
 }
 
 impl<'a> Constants<'a> {
-    /// Collects the symbols of the syntax trees and of `others`.
-    pub fn collect(trees: &'a [Ast], others: impl IntoIterator<Item = &'a str>) -> Self {
-        let mut found = Found::default();
-        for name in others {
-            found.symbol(name);
-        }
+    /// Collects the symbols of the syntax trees, along with `extra_symbols`.
+    pub fn collect(trees: &'a [Ast], extra_symbols: impl IntoIterator<Item = &'a str>) -> Self {
+        let mut names: FxHashSet<&'a str> = extra_symbols.into_iter().collect();
+        let mut add = |name: &'a str| {
+            names.insert(name);
+        };
         parts(trees.iter().flat_map(|tree| &tree.items), |part| match part {
-            Part::Term(TermKind::Constant(constant), _) => {
-                constant.each_symbol(&mut |name| found.symbol(name))
-            }
-            Part::Type(name) if name == "bool" => found.symbol("true"),
+            Part::Term(TermKind::Constant(constant), _) => constant.each_symbol(&mut add),
+            // The type `bool` needs its only value, even if the program never writes it.
+            Part::Type(name) if name == "bool" => add("true"),
             _ => {}
         });
-        let symbols = Symbols::new(found.names.iter().map(|name| (*name).to_string()));
-        let mut ids = found.numbers;
-        for name in found.names {
-            let id = symbols.get(name).expect("the table was made of these names");
-            ids.insert(name, id);
-        }
+
+        // The table sorts the names, so the order of the hash set does not matter.
+        let symbols = Symbols::new(names.iter().map(|name| (*name).to_string()));
+        let id_of = |name: &str| symbols.get(name).expect("the table was made of these names");
+        let ids = names.into_iter().map(|name| (name, id_of(name))).collect();
         Constants { ids, symbols }
     }
 
@@ -64,68 +63,43 @@ impl<'a> Constants<'a> {
     /// Returns a diagnostic if the expression has no value.
     pub fn evaluate(&self, expr: &Expr) -> Result<Value, Box<Diagnostic>> {
         match &expr.kind {
-            ExprKind::Term(term) => self.value(term).ok_or_else(|| {
-                if let TermKind::Unknown(name) = term {
-                    let message = format!(
-                        "a fact has the unknown constant `?{name}`, but a value is needed here"
-                    );
-                    return Box::new(Diagnostic::at(
-                        codes::VALUES_NEEDED,
-                        expr.span,
-                        message,
-                        "not known",
-                    ));
-                }
-                let name = match term {
-                    TermKind::Variable(name) => name.as_str(),
-                    _ => "_",
-                };
-                let message = format!("a fact cannot contain the variable `{name}`");
-                Box::new(
-                    Diagnostic::at(codes::VARIABLE_IN_FACT, expr.span, message, "not a constant")
-                        .help("symbols start with a lower-case letter or are quoted"),
-                )
-            }),
-            ExprKind::Apply(function, parts) => {
-                let function = super::names::function(function, parts.len(), &BTreeMap::new())?;
-                let parts: Result<Vec<Value>, _> =
-                    parts.iter().map(|part| self.evaluate(part)).collect();
-                function.apply(&parts?).map_err(|error| {
-                    let message = format!("a fact {error}");
-                    Box::new(Diagnostic::at(
-                        codes::CONSTANT_WITHOUT_VALUE,
-                        expr.span,
-                        message,
-                        "has no value",
-                    ))
-                })
+            ExprKind::Term(term) => self.value(term).ok_or_else(|| not_constant(term, expr).into()),
+            ExprKind::Apply(function, arguments) => {
+                let function = super::names::function(function, arguments.len(), &BTreeMap::new())?;
+                let values: Vec<Value> =
+                    arguments.iter().map(|argument| self.evaluate(argument)).try_collect()?;
+                function
+                    .apply(&values)
+                    .map_err(|error| undefined(expr, &format!("a fact {error}")).into())
             }
             ExprKind::Negate(operand) => {
                 let value = self.integer(operand)?;
-                value.checked_neg().map(Value::Int).ok_or_else(|| beyond(expr))
+                value.checked_neg().map(Value::Int).ok_or_else(|| overflow(expr))
             }
             ExprKind::Binary(operator, left, right) => {
-                let (left, right_value) = (self.integer(left)?, self.integer(right)?);
-                if right_value == 0
-                    && matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder)
-                {
-                    return Err(Box::new(Diagnostic::at(
-                        codes::CONSTANT_WITHOUT_VALUE,
-                        expr.span,
-                        "a fact divides by zero",
-                        "has no value",
-                    )));
-                }
+                let left = self.integer(left)?;
+                let right = self.integer(right)?;
                 let value = match operator {
-                    BinaryOperator::Add => left.checked_add(right_value),
-                    BinaryOperator::Subtract => left.checked_sub(right_value),
-                    BinaryOperator::Multiply => left.checked_mul(right_value),
-                    BinaryOperator::Divide => left.checked_div(right_value),
+                    BinaryOperator::Add => left.checked_add(right),
+                    BinaryOperator::Subtract => left.checked_sub(right),
+                    BinaryOperator::Multiply => left.checked_mul(right),
+                    BinaryOperator::Divide | BinaryOperator::Remainder if right == 0 => {
+                        return Err(undefined(expr, "a fact divides by zero").into());
+                    }
+                    BinaryOperator::Divide => left.checked_div(right),
                     // `i64::MIN % -1` overflows the processor instruction, but its value is 0.
-                    BinaryOperator::Remainder => Some(left.wrapping_rem(right_value)),
+                    BinaryOperator::Remainder => Some(left.wrapping_rem(right)),
                 };
-                value.map(Value::Int).ok_or_else(|| beyond(expr))
+                value.map(Value::Int).ok_or_else(|| overflow(expr))
             }
+        }
+    }
+
+    /// Evaluates an argument of a fact. Returns `None` on an error, which [`super::facts`] reports.
+    pub fn argument_value(&self, argument: &Argument) -> Option<Value> {
+        match argument {
+            Argument::Expr(expr) => self.evaluate(expr).ok(),
+            Argument::Aggregate(_) => None,
         }
     }
 
@@ -142,29 +116,27 @@ pub fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
         .help("only integers can be added, subtracted, multiplied and divided")
 }
 
-fn beyond(expr: &Expr) -> Box<Diagnostic> {
-    Box::new(
-        Diagnostic::at(
-            codes::CONSTANT_WITHOUT_VALUE,
-            expr.span,
-            "a constant exceeds 64 bits",
-            "has no value",
-        )
-        .help("integers range from -9223372036854775808 to 9223372036854775807"),
-    )
-}
-
-/// Distinct names, in the order in which they are found.
-#[derive(Default)]
-struct Found<'a> {
-    names: Vec<&'a str>,
-    numbers: FxHashMap<&'a str, SymbolId>,
-}
-
-impl<'a> Found<'a> {
-    fn symbol(&mut self, name: &'a str) {
-        if self.numbers.insert(name, SymbolId(0)).is_none() {
-            self.names.push(name);
-        }
+/// The error for a variable, `_` or `?x` in a fact.
+fn not_constant(term: &TermKind, expr: &Expr) -> Diagnostic {
+    if let TermKind::Unknown(name) = term {
+        let message =
+            format!("a fact has the unknown constant `?{name}`, but a value is needed here");
+        return Diagnostic::at(codes::VALUES_NEEDED, expr.span, message, "not known");
     }
+    let name = match term {
+        TermKind::Variable(name) => name.as_str(),
+        _ => "_",
+    };
+    let message = format!("a fact cannot contain the variable `{name}`");
+    Diagnostic::at(codes::VARIABLE_IN_FACT, expr.span, message, "not a constant")
+        .help("symbols start with a lower-case letter or are quoted")
+}
+
+fn undefined(expr: &Expr, message: &str) -> Diagnostic {
+    Diagnostic::at(codes::CONSTANT_WITHOUT_VALUE, expr.span, message, "has no value")
+}
+
+fn overflow(expr: &Expr) -> Box<Diagnostic> {
+    let help = "integers range from -9223372036854775808 to 9223372036854775807";
+    Box::new(undefined(expr, "a constant exceeds 64 bits").help(help))
 }

@@ -1,85 +1,88 @@
 //! Checks the declarations `output`, `choice`, `event`, `input`, `never` and `finally`.
 
-use super::relations::Drafts;
+use super::Options;
+use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Kind, Property, Relation, RelationId, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Declaration, Name};
+use itertools::Itertools;
 use rustc_hash::FxHashSet;
 
-/// Records the `event` declarations and [`super::Options::lasting`], which are needed before the
+/// Records the `event` declarations and [`Options::lasting`], which are needed before the
 /// kinds of relations are known.
-pub fn events(
+pub fn record_events(
     drafts: &mut Drafts<'_>,
     lasting: &[String],
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     for entry in &mut drafts.relations {
-        entry.static_fact |= lasting.iter().any(|name| name == entry.name);
+        if lasting.iter().any(|name| name == entry.name) {
+            entry.has_static_fact = true;
+        }
     }
-    for declaration in std::mem::take(&mut drafts.declarations) {
-        if let Declaration::Event(names) = declaration {
-            for name in names {
-                if let Some(id) = known(drafts, name, "event", suggestions, diagnostics) {
-                    drafts.relations[id.0 as usize].declared_event.get_or_insert(name.span);
-                }
+
+    for declaration in drafts.declarations.clone() {
+        let Declaration::Event(names) = declaration else { continue };
+        for name in names {
+            if let Some(id) = find_relation(drafts, name, "event", suggestions, diagnostics) {
+                drafts.entry_mut(id).declared_event.get_or_insert(name.span);
             }
         }
-        drafts.declarations.push(declaration);
     }
 }
 
 /// The declared outputs, choices and properties. Each occurs once, in the order of first
 /// declaration.
-pub struct Declared {
+pub struct DeclaredGoals {
     pub outputs: Vec<RelationId>,
     pub outputs_declared: bool,
     pub choices: Vec<RelationId>,
     pub properties: Vec<Property>,
 }
 
-/// Checks the declarations against the relations. `given` has the names from `--compare`, which
-/// replace the declared outputs. `helpers` are the relations of shorthands, which cannot be
-/// outputs.
-pub fn read(
+/// Reads the outputs, choices and properties. `helpers` are the relations that shorthands have
+/// generated, which cannot be outputs.
+pub fn read_goals(
     drafts: &Drafts<'_>,
     relations: &[Relation],
-    (given, helpers): (Option<&[String]>, &FxHashSet<&str>),
+    options: &Options,
+    helpers: &FxHashSet<&str>,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Declared {
-    let mut outputs = given_outputs(drafts, given, helpers, suggestions, diagnostics);
-    let mut outputs_declared = given.is_some();
-    let (mut choices, mut properties) = (Vec::new(), Vec::new());
+) -> DeclaredGoals {
+    let mut outputs = match &options.outputs {
+        Some(names) => compared_outputs(drafts, names, helpers, suggestions, diagnostics),
+        None => Vec::new(),
+    };
+    let mut outputs_declared = options.outputs.is_some();
+    let mut choices = Vec::new();
+    let mut properties = Vec::new();
+
+    let mut find = |name, keyword| find_relation(drafts, name, keyword, suggestions, diagnostics);
     for declaration in &drafts.declarations {
         match declaration {
             Declaration::Output(names) => {
+                outputs_declared = true;
                 for name in names {
-                    let Some(id) = known(drafts, name, "output", suggestions, diagnostics) else {
-                        continue;
-                    };
-                    if given.is_none() {
-                        outputs.push((id, Some(name.span)));
+                    // The name is checked even if `--compare` replaces the declaration.
+                    let Some(relation) = find(name, "output") else { continue };
+                    if options.outputs.is_none() {
+                        outputs.push((relation, Some(name.span)));
                     }
                 }
-                outputs_declared = true;
             }
             Declaration::Choice(names) => {
                 for name in names {
-                    let Some(id) = known(drafts, name, "choice", suggestions, diagnostics) else {
-                        continue;
-                    };
-                    choices.push((id, Some(name.span)));
+                    let Some(relation) = find(name, "choice") else { continue };
+                    choices.push((relation, Some(name.span)));
                 }
             }
             Declaration::Property(kind, names) => {
                 for name in names {
-                    let Some(relation) = known(drafts, name, kind.name(), suggestions, diagnostics)
-                    else {
-                        continue;
-                    };
+                    let Some(relation) = find(name, kind.name()) else { continue };
                     properties.push(Property {
                         kind: *kind,
                         relation,
@@ -88,6 +91,7 @@ pub fn read(
                     });
                 }
             }
+            // Other modules read these. There is no wildcard, so that a new kind is not forgotten.
             Declaration::Event(_)
             | Declaration::Input(_)
             | Declaration::Nodes(_)
@@ -116,28 +120,41 @@ pub fn read(
             | Declaration::Clause(_) => {}
         }
     }
+    let properties: Vec<_> =
+        properties.into_iter().unique_by(|property| (property.kind, property.relation)).collect();
+
     check_not_derived(drafts, relations, diagnostics);
-    refuse_observers(&outputs, relations, "an output", diagnostics);
-    refuse_observers(&choices, relations, "a choice", diagnostics);
-    let mut known = FxHashSet::default();
-    properties.retain(|property: &Property| known.insert((property.kind, property.relation)));
-    super::derivable::warnings(drafts, &outputs, &properties, diagnostics);
-    let is_default = |&id: &RelationId| {
+    reject_observers(&outputs, relations, "an output", diagnostics);
+    reject_observers(&choices, relations, "a choice", diagnostics);
+    super::lints::derivable::check(drafts, &outputs, &properties, diagnostics);
+
+    let outputs = if outputs_declared {
+        distinct(&outputs)
+    } else {
+        default_outputs(drafts, relations, helpers)
+    };
+    DeclaredGoals { outputs, outputs_declared, choices: distinct(&choices), properties }
+}
+
+/// Returns all of the user's relations that nodes derive.
+fn default_outputs(
+    drafts: &Drafts<'_>,
+    relations: &[Relation],
+    helpers: &FxHashSet<&str>,
+) -> Vec<RelationId> {
+    let is_output = |&id: &RelationId| {
         let relation = &relations[id.0 as usize];
         relation.kind == Kind::Idb
             && !relation.observer
             && !relation.builtin
             && !helpers.contains(drafts.entry(id).name)
     };
-    let defaults = (0..relations.len() as u32).map(RelationId).filter(is_default);
-    let outputs = if outputs_declared { distinct(&outputs) } else { defaults.collect() };
-    Declared { outputs, outputs_declared, choices: distinct(&choices), properties }
+    drafts.ids().filter(is_output).collect()
 }
 
 /// Returns each declared relation once, in the order of first declaration.
 fn distinct(declared: &[(RelationId, Option<Span>)]) -> Vec<RelationId> {
-    let mut seen = FxHashSet::default();
-    declared.iter().map(|&(id, _)| id).filter(|&id| seen.insert(id)).collect()
+    declared.iter().map(|&(id, _)| id).unique().collect()
 }
 
 /// Reports the events and inputs that rules derive.
@@ -150,73 +167,72 @@ fn check_not_derived(
         if relation.kind != Kind::Idb {
             continue;
         }
-        for (declared, word) in [(entry.declared_event, "event"), (entry.declared_input, "input")] {
-            if let Some(at) = declared {
-                diagnostics.push(derived(relation, word, at, entry.derived));
+        for (declared, keyword) in
+            [(entry.declared_event, "event"), (entry.declared_input, "input")]
+        {
+            if let Some(span) = declared {
+                diagnostics.push(derived_input(relation, keyword, span, entry.first_head));
             }
         }
     }
 }
 
 /// Finds the relations that `--compare` names. They have no position.
-fn given_outputs(
+fn compared_outputs(
     drafts: &Drafts<'_>,
-    given: Option<&[String]>,
+    names: &[String],
     helpers: &FxHashSet<&str>,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<(RelationId, Option<Span>)> {
-    let mut outputs = Vec::new();
-    if given.is_some_and(<[String]>::is_empty) {
-        diagnostics.push(
-            Diagnostic::new(codes::UNKNOWN_RELATION, "`--compare` names no relation").help(
-                "name at least one, such as `--compare p,q`; without the option all derived relations are outputs",
-            ),
-        );
+    if names.is_empty() {
+        let error = Diagnostic::new(codes::UNKNOWN_RELATION, "`--compare` names no relation");
+        let help = "name at least one, such as `--compare p,q`; without the option all derived \
+                    relations are outputs";
+        diagnostics.push(error.help(help));
     }
-    for name in given.into_iter().flatten() {
-        match drafts.named(name.trim()).filter(|_| !helpers.contains(name.trim())) {
-            Some(id) => outputs.push((id, None)),
-            None => diagnostics.push(
-                suggestions.unknown(
-                    drafts,
-                    name.trim(),
-                    Diagnostic::new(
-                        codes::UNKNOWN_RELATION,
-                        format!("`--compare` names `{name}`, but the program has no such relation"),
-                    )
-                    .help("`--compare` selects the relations whose facts are the outcome"),
-                ),
-            ),
+
+    let mut outputs = Vec::new();
+    for name in names {
+        if let Some(id) = drafts.named(name.trim())
+            && !helpers.contains(name.trim())
+        {
+            outputs.push((id, None));
+        } else {
+            let message =
+                format!("`--compare` names `{name}`, but the program has no such relation");
+            let error = Diagnostic::new(codes::UNKNOWN_RELATION, message)
+                .help("`--compare` selects the relations whose facts are the outcome");
+            diagnostics.push(suggestions.add_to(drafts, name.trim(), error));
         }
     }
     outputs
 }
 
 /// Finds the relation that a declaration names, and reports an error if there is none.
-pub fn known(
+pub fn find_relation(
     drafts: &Drafts<'_>,
     name: &Name,
-    word: &str,
+    keyword: &str,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<RelationId> {
     let id = drafts.named(&name.text);
     if id.is_none() {
         let message =
-            format!("`{word}` names `{}`, but the program has no such relation", name.text);
+            format!("`{keyword}` names `{}`, but the program has no such relation", name.text);
         let mut diagnostic = Diagnostic::at(codes::UNKNOWN_RELATION, name.span, message, "unknown");
         if name.text == "node" && drafts.spelling == Spelling::Hash {
             diagnostic = diagnostic.help("the built-in `node/1` cannot be declared");
         }
-        diagnostics.push(suggestions.unknown(drafts, &name.text, diagnostic));
+        diagnostics.push(suggestions.add_to(drafts, &name.text, diagnostic));
     }
     id
 }
 
-fn derived(relation: &Relation, word: &str, at: Span, rule: Option<Span>) -> Diagnostic {
-    let message = format!("`{word}` declares `{}`, which a rule derives", relation.name);
-    let mut diagnostic = Diagnostic::at(codes::DERIVED_INPUT, at, message, "not an input");
+fn derived_input(relation: &Relation, keyword: &str, span: Span, rule: Option<Span>) -> Diagnostic {
+    let message = format!("`{keyword}` declares `{}`, which a rule derives", relation.name);
+    let mut diagnostic = Diagnostic::at(codes::DERIVED_INPUT, span, message, "not an input");
     if let Some(rule) = rule {
         diagnostic = diagnostic.with(rule, "derived here");
     }
@@ -225,7 +241,7 @@ fn derived(relation: &Relation, word: &str, at: Span, rule: Option<Span>) -> Dia
 
 /// Reports the observer relations among the outputs or choices, which hold in global snapshots and
 /// not at a node. `role` is `an output` or `a choice`.
-fn refuse_observers(
+fn reject_observers(
     declared: &[(RelationId, Option<Span>)],
     relations: &[Relation],
     role: &str,

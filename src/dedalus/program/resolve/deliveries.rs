@@ -1,9 +1,9 @@
 //! Checks the declarations `serial`, `fifo`, `drift` and `durable`, and the limits on faults.
 
 use super::constants::Constants;
-use super::declarations::known;
-use super::network::read_name;
-use super::relations::Drafts;
+use super::declarations::find_relation;
+use super::drafts::Drafts;
+use super::network::parse_node_name;
 use super::suggest::Suggestions;
 use super::{Faults, Options, nearest};
 use crate::diagnostic::{Diagnostic, codes};
@@ -14,8 +14,9 @@ use crate::syntax::expand::Definitions;
 /// The maximum number after `drift`.
 const MAX_DRIFT: i64 = u16::MAX as i64;
 
-/// The declared restrictions, and the durable relations.
-pub struct Declared {
+/// The restrictions on runs (semantics §2, *Restrictions*), and the relations that survive a
+/// restart.
+pub struct RunRestrictions {
     pub order: Order,
     pub delivery: Delivery,
     pub durable: Vec<RelationId>,
@@ -30,145 +31,184 @@ pub fn read(
     options: &Options,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
-) -> Declared {
-    let mut declared =
-        Declared { order: Order::Any, delivery: Delivery::default(), durable: Vec::new() };
-    let mut all_in_order = false;
-    let mut relations =
-        |names: &[Name], word: &str, diagnostics: &mut Vec<Diagnostic>| -> Vec<RelationId> {
-            names
-                .iter()
-                .filter_map(|name| known(drafts, name, word, suggestions, diagnostics))
-                .collect()
-        };
+) -> RunRestrictions {
+    let mut order = Order::Any;
+    let mut delivery = Delivery::default();
+    let mut durable = Vec::new();
+    let mut has_global_fifo = false;
     for declaration in &drafts.declarations {
         match declaration {
             Declaration::Durable(names) => {
-                declared.durable.extend(relations(names, "durable", diagnostics))
+                for name in names {
+                    durable.extend(find_relation(
+                        drafts,
+                        name,
+                        "durable",
+                        suggestions,
+                        diagnostics,
+                    ));
+                }
             }
             Declaration::Fifo(names) => {
-                declared.order = Order::Fifo;
-                all_in_order |= names.is_empty();
-                let connection = relations(names, "fifo", diagnostics);
-                let others = declared.delivery.connections.iter().flatten();
-                if let Some(twice) = others.into_iter().find(|other| connection.contains(other)) {
-                    let name = &drafts.entry(*twice).name;
-                    let at = names.iter().find(|one| one.text == *name).map(|one| one.span);
-                    let message = format!("`{name}` is on two connections");
-                    let finding = Diagnostic::new(codes::TWO_CONNECTIONS, message);
-                    let finding = at
-                        .into_iter()
-                        .fold(finding, |finding, at| finding.about(at, "declared earlier"));
-                    diagnostics.push(finding.help("name each relation in one `fifo` declaration"));
+                order = Order::Fifo;
+                if names.is_empty() {
+                    has_global_fifo = true;
                 }
-                declared.delivery.connections.push(connection);
+                add_connection(&mut delivery, names, drafts, suggestions, diagnostics);
             }
-            Declaration::Serial(named) => {
-                let serial = &mut declared.delivery.serial;
-                serial.resize(nodes.len(), named.is_empty());
-                if named.is_empty() {
-                    serial.fill(true);
-                }
-                for term in named {
-                    match constants
-                        .value(&term.kind)
-                        .and_then(|value| nodes.binary_search(&value).ok())
-                    {
-                        Some(node) => serial[node] = true,
-                        None => diagnostics.push(unknown(term, nodes, constants)),
-                    }
-                }
+            Declaration::Serial(names) => {
+                mark_serial(&mut delivery, names, nodes, constants, diagnostics)
             }
-            Declaration::Drift(Term {
-                kind: TermKind::Constant(Constant::Int(steps @ 1..=MAX_DRIFT)),
-                ..
-            }) => {
-                let steps = u32::try_from(*steps).ok();
-                declared.delivery.drift = declared.delivery.drift.into_iter().chain(steps).min();
-            }
-            Declaration::Drift(steps) => {
-                let message = format!(
-                    "expected a number of steps from 1 to {MAX_DRIFT}, found `{}`",
-                    steps.kind
-                );
-                diagnostics.push(
-                    Diagnostic::at(
-                        codes::UNEXPECTED_TOKEN,
-                        steps.span,
-                        message,
-                        "not a number of steps",
-                    )
-                    .help("say how many steps a node can be ahead of another: `drift 1;`"),
-                );
-            }
+            Declaration::Drift(steps) => limit_drift(&mut delivery, steps, diagnostics),
             _ => {}
         }
     }
-    if all_in_order {
-        declared.delivery.connections.clear();
+
+    // `fifo;` and `--network` apply to all messages, so they supersede separate connections.
+    if has_global_fifo || options.order.is_some() {
+        delivery.connections.clear();
     }
-    if let Some(order) = options.order {
-        declared.order = order;
-        declared.delivery.connections.clear();
+    if let Some(is_serial) = options.serial {
+        delivery.serial = vec![is_serial; nodes.len()];
     }
-    if let Some(serial) = options.serial {
-        declared.delivery.serial = if serial { vec![true; nodes.len()] } else { Vec::new() };
+    if !delivery.serial.contains(&true) {
+        delivery.serial.clear();
     }
-    declared.delivery.drift = options.drift.or(declared.delivery.drift);
-    if !declared.delivery.serial.contains(&true) {
-        declared.delivery.serial.clear();
+    delivery.drift = options.drift.or(delivery.drift);
+    RunRestrictions { order: options.order.unwrap_or(order), delivery, durable }
+}
+
+/// Reads `fifo r, s;`, which puts these relations on one ordered connection.
+fn add_connection(
+    delivery: &mut Delivery,
+    names: &[Name],
+    drafts: &Drafts<'_>,
+    suggestions: &mut Suggestions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let connection: Vec<_> = names
+        .iter()
+        .filter_map(|name| find_relation(drafts, name, "fifo", suggestions, diagnostics))
+        .collect();
+
+    let mut already_connected = delivery.connections.iter().flatten();
+    if let Some(&repeated) = already_connected.find(|relation| connection.contains(relation)) {
+        let name = drafts.entry(repeated).name;
+        let mut error =
+            Diagnostic::new(codes::TWO_CONNECTIONS, format!("`{name}` is on two connections"));
+        if let Some(written) = names.iter().find(|written| written.text == name) {
+            error = error.about(written.span, "declared earlier");
+        }
+        diagnostics.push(error.help("name each relation in one `fifo` declaration"));
     }
-    declared
+    delivery.connections.push(connection);
+}
+
+/// Reads `serial a, b;`, or `serial;` for all nodes.
+fn mark_serial(
+    delivery: &mut Delivery,
+    names: &[Term],
+    nodes: &[Value],
+    constants: &Constants<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    delivery.serial.resize(nodes.len(), false);
+    if names.is_empty() {
+        delivery.serial.fill(true);
+    }
+
+    for name in names {
+        if let Some(value) = constants.value(&name.kind)
+            && let Ok(node) = nodes.binary_search(&value)
+        {
+            delivery.serial[node] = true;
+        } else {
+            let message =
+                format!("`serial` names `{}`, which is not a node of the network", name.kind);
+            let error = Diagnostic::at(codes::UNKNOWN_NODE, name.span, message, "unknown");
+            diagnostics.push(error.help(suggest_node(&name.kind.to_string(), nodes, constants)));
+        }
+    }
+}
+
+/// Reads `drift N;`. Of several such declarations, the strictest applies.
+fn limit_drift(delivery: &mut Delivery, steps: &Term, diagnostics: &mut Vec<Diagnostic>) {
+    if let TermKind::Constant(Constant::Int(limit @ 1..=MAX_DRIFT)) = steps.kind {
+        let limit = limit as u32;
+        delivery.drift = Some(delivery.drift.map_or(limit, |earlier| earlier.min(limit)));
+    } else {
+        let message =
+            format!("expected a number of steps from 1 to {MAX_DRIFT}, found `{}`", steps.kind);
+        let error =
+            Diagnostic::at(codes::UNEXPECTED_TOKEN, steps.span, message, "not a number of steps");
+        diagnostics
+            .push(error.help("say how many steps a node can be ahead of another: `drift 1;`"));
+    }
 }
 
 /// Reads the limits on faults. Reports names after `--faulty` that are not nodes of the network.
-pub fn limits(
-    Faults { omissions, crashes, restarts, duplications, nodes: named }: &Faults,
+pub fn fault_limits(
+    faults: &Faults,
     nodes: &[Value],
     constants: &Constants<'_>,
     definitions: &Definitions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> FaultLimits {
-    if named.as_ref().is_some_and(Vec::is_empty) {
-        let finding = Diagnostic::new(
-            codes::FAULT_PARAMETERS,
-            "`--faulty` names no node, so no run can have a fault",
-        );
-        diagnostics
-            .push(finding.help(
-                "name at least one, such as `--faulty a,b`; without the option all can fail",
-            ));
+    let faulty_names = faults.nodes.as_ref();
+    FaultLimits {
+        omissions: faults.omissions,
+        crashes: faults.crashes,
+        restarts: faults.restarts,
+        duplications: faults.duplications,
+        nodes: faulty_names
+            .map(|names| faulty_nodes(names, nodes, constants, definitions, diagnostics)),
     }
-    let shown: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
-    let mut node = |name: &String| {
-        let value =
-            read_name(name, definitions).and_then(|term| constants.symbols.value(term.constant()?));
-        let found = value.and_then(|value| nodes.binary_search(&value).ok());
-        if found.is_none() {
-            let message = format!("`--faulty` names `{name}`, which is not a node of the network");
-            diagnostics.push(suggest(Diagnostic::new(codes::UNKNOWN_NODE, message), name, &shown));
+}
+
+/// Resolves the names after `--faulty`, where a role stands for all its nodes.
+fn faulty_nodes(
+    names: &[String],
+    nodes: &[Value],
+    constants: &Constants<'_>,
+    definitions: &Definitions,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Vec<NodeId> {
+    if names.is_empty() {
+        let message = "`--faulty` names no node, so no run can have a fault";
+        let help = "name at least one, such as `--faulty a,b`; without the option all can fail";
+        diagnostics.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(help));
+    }
+
+    let mut node_names = Vec::new();
+    for name in names {
+        match definitions.roles.iter().find(|role| role.name.text == *name) {
+            Some(role) => node_names.extend(&role.nodes),
+            None => node_names.push(name),
         }
-        found.map(|node| NodeId(node as u32))
-    };
-    let role = |name: &String| definitions.roles.iter().find(|role| role.name.text == *name);
-    let members = |name| role(name).map_or(std::slice::from_ref(name), |role| &role.nodes);
-    let nodes =
-        named.as_ref().map(|names| names.iter().flat_map(members).filter_map(&mut node).collect());
-    let [omissions, crashes, restarts, duplications] =
-        [*omissions, *crashes, *restarts, *duplications];
-    FaultLimits { omissions, crashes, restarts, duplications, nodes }
+    }
+
+    let mut faulty = Vec::new();
+    for name in node_names {
+        let value = parse_node_name(name, definitions)
+            .and_then(|term| constants.symbols.value(term.constant()?));
+        if let Some(value) = value
+            && let Ok(node) = nodes.binary_search(&value)
+        {
+            faulty.push(NodeId(node as u32));
+        } else {
+            let message = format!("`--faulty` names `{name}`, which is not a node of the network");
+            let help = suggest_node(name, nodes, constants);
+            diagnostics.push(Diagnostic::new(codes::UNKNOWN_NODE, message).help(help));
+        }
+    }
+    faulty
 }
 
-fn unknown(term: &Term, nodes: &[Value], constants: &Constants<'_>) -> Diagnostic {
-    let message = format!("`serial` names `{}`, which is not a node of the network", term.kind);
-    let shown: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
-    let finding = Diagnostic::at(codes::UNKNOWN_NODE, term.span, message, "unknown");
-    suggest(finding, &term.kind.to_string(), &shown)
-}
-
-fn suggest(finding: Diagnostic, name: &str, nodes: &[String]) -> Diagnostic {
-    match nearest(name, nodes.iter().map(String::as_str)) {
-        Some(near) => finding.help(format!("did you mean `{near}`?")),
-        None => finding.help(format!("the network has these nodes: {}", nodes.join(", "))),
+/// Returns the help for a name that is not a node.
+fn suggest_node(name: &str, nodes: &[Value], constants: &Constants<'_>) -> String {
+    let names: Vec<String> = nodes.iter().map(|&node| constants.symbols.show(node)).collect();
+    match nearest(name, names.iter().map(String::as_str)) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => format!("the network has these nodes: {}", names.join(", ")),
     }
 }

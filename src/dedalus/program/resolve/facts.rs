@@ -1,99 +1,220 @@
 //! Evaluates the facts of the program text, and places them at the nodes of the network.
 
-use super::body::misplaced;
+use super::body::misplaced_aggregate;
 use super::constants::Constants;
+use super::drafts::{Drafts, FactDraft, LocationTerm, entangled, step_zero, unknown_step};
 use super::integers::{IntegerColumns, symbol_in_fact};
-use super::relations::{Drafts, FactDraft, LocationTerm, entangled, step_zero, unknown_step};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Fact, InitialFact, NodeId, Relation, Spelling, Value, When, WrittenFact};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Ast, Time};
 
 /// The parts of the program that facts are checked against.
-pub struct Instance<'p> {
+pub struct FactReader<'p> {
+    pub drafts: &'p Drafts<'p>,
+    pub constants: &'p Constants<'p>,
     /// The nodes, sorted.
     pub nodes: &'p [Value],
     pub relations: &'p [Relation],
     pub integers: &'p IntegerColumns,
-    /// How locations are written.
-    pub spelling: Spelling,
-    /// Whether a fact outside the network is a warning instead of an error.
-    pub in_rounds: bool,
+    /// With synchronous rounds, a fact outside the network is a warning instead of an error.
+    pub is_synchronous: bool,
 }
 
-/// Returns all facts, sorted and without duplicates. A fact without location holds at every node.
-/// Also returns the facts of derived relations as they are written.
-pub fn facts(
-    drafts: &Drafts<'_>,
-    instance: &Instance<'_>,
-    constants: &Constants<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> (Vec<InitialFact>, Vec<WrittenFact>) {
-    let (mut facts, mut written) = (Vec::with_capacity(drafts.facts.len()), Vec::new());
-    for draft in &drafts.facts {
-        let found = diagnostics.len();
-        let when = when(draft, drafts, instance, diagnostics);
-        let location = location(draft, constants, diagnostics);
-        let values = values(draft, instance, constants, diagnostics);
+enum Location {
+    Everywhere,
+    At(Value),
+}
+
+impl FactReader<'_> {
+    /// Returns all facts, sorted and without duplicates, where a fact without a location has a copy
+    /// for each node. Also returns the facts of derived relations as they are written.
+    pub fn read(&self, diagnostics: &mut Vec<Diagnostic>) -> (Vec<InitialFact>, Vec<WrittenFact>) {
+        let mut facts = Vec::with_capacity(self.drafts.facts.len());
+        let mut written_facts = Vec::new();
+        for draft in &self.drafts.facts {
+            let earlier_diagnostics = diagnostics.len();
+            let Some(written) = self.evaluate(draft, diagnostics) else { continue };
+            let relation = self.relation(draft);
+            if !draft.is_valid || relation.builtin {
+                continue;
+            }
+            if !relation.is_edb() {
+                written_facts.push(written.clone());
+            }
+
+            let WrittenFact { node, when, fact, span } = written;
+            let fact_at =
+                |index: usize, fact| InitialFact { node: NodeId(index as u32), when, fact, span };
+            let Some(node) = node else {
+                facts.extend((0..self.nodes.len()).map(|index| fact_at(index, fact.clone())));
+                continue;
+            };
+            let has_diagnostic = diagnostics.len() > earlier_diagnostics;
+            if let Ok(index) = self.nodes.binary_search(&node) {
+                facts.push(fact_at(index, fact));
+            } else if !has_diagnostic {
+                diagnostics.push(self.outside_network(draft, node));
+            }
+        }
+
+        facts.sort_unstable();
+        facts.dedup_by(|later, first| {
+            (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact)
+        });
+        (facts, written_facts)
+    }
+
+    fn relation(&self, draft: &FactDraft<'_>) -> &Relation {
+        &self.relations[draft.atom.relation.0 as usize]
+    }
+
+    /// Evaluates a fact, or reports why that fails. The methods for its parts do the same.
+    fn evaluate(
+        &self,
+        draft: &FactDraft<'_>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<WrittenFact> {
+        let span = draft.atom.span;
+        let when = self.when(draft, diagnostics);
+        let location = self.location(draft, diagnostics);
+        let values = self.values(draft, diagnostics);
         let (Some(when), Some(location), Some(mut values)) = (when, location, values) else {
-            continue;
+            return None;
         };
-        let lattice = &instance.relations[draft.atom.relation.0 as usize].lattice;
-        if let (Some(lattice), Some(last)) = (lattice, values.last_mut()) {
+
+        if let Some(lattice) = &self.relation(draft).lattice
+            && let Some(last) = values.last_mut()
+        {
             match lattice.admit(*last) {
                 Ok(Some(value)) => *last = value,
                 Ok(None) => {
-                    diagnostics.push(super::lattices::nothing(draft.atom.span));
-                    continue;
+                    diagnostics.push(super::lattices::empty_value(span));
+                    return None;
                 }
                 Err(_) => {
-                    diagnostics.push(super::lattices::other_type(lattice, draft.atom.span));
-                    continue;
+                    diagnostics.push(super::lattices::type_mismatch(lattice, span));
+                    return None;
                 }
             }
         }
-        if !draft.sound || drafts.entry(draft.atom.relation).builtin {
-            continue;
-        }
-        let fact = Fact { relation: draft.atom.relation, values };
-        if !instance.relations[fact.relation.0 as usize].is_edb() {
-            let node = if let Location::At(node) = location { Some(node) } else { None };
-            written.push(WrittenFact { node, when, fact: fact.clone(), span: draft.atom.span });
-        }
-        match location {
-            Location::Everywhere => {
-                facts.extend((0..instance.nodes.len()).map(|node| InitialFact {
-                    node: NodeId(node as u32),
-                    when,
-                    fact: fact.clone(),
-                    span: draft.atom.span,
-                }))
-            }
-            Location::At(value) => match instance.nodes.binary_search(&value) {
-                Ok(node) => {
-                    facts.push(InitialFact {
-                        node: NodeId(node as u32),
-                        when,
-                        fact,
-                        span: draft.atom.span,
-                    });
-                }
-                Err(_) if diagnostics.len() == found => {
-                    diagnostics.push(outside(draft, value, instance, constants))
-                }
-                Err(_) => {}
-            },
-        }
+
+        let node = match location {
+            Location::At(node) => Some(node),
+            Location::Everywhere => None,
+        };
+        Some(WrittenFact { node, when, fact: Fact { relation: draft.atom.relation, values }, span })
     }
-    facts.sort_unstable();
-    facts.dedup_by(|later, first| {
-        (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact)
-    });
-    (facts, written)
+
+    fn when(&self, draft: &FactDraft<'_>, diagnostics: &mut Vec<Diagnostic>) -> Option<When> {
+        let Some((time, span)) = draft.atom.time else { return Some(When::Always) };
+        let relation = self.relation(draft);
+        if relation.builtin {
+            let message = "a `node` fact is given at a numbered step";
+            let error =
+                Diagnostic::at(codes::BUILT_IN_RELATION, span, message, "true in every step");
+            diagnostics.push(error.help("the network does not change: write `node(n);`"));
+            return None;
+        }
+
+        let error = match time {
+            Time::At(0) => step_zero(span),
+            Time::At(_) if relation.normalised => return Some(When::Always),
+            Time::At(step) => return Some(When::Step(*step)),
+            Time::Named(name) => unknown_step(name, span),
+            Time::Variable(name) => entangled(name, span),
+            Time::Next | Time::Async => {
+                let message = "a fact cannot have `@next` or `@async`";
+                let help = "a fact without suffix is true in every step, and a fact with `@1` \
+                            only in the first step of its node";
+                Diagnostic::at(codes::SUFFIX_ON_FACT, span, message, "only for rules").help(help)
+            }
+        };
+        diagnostics.push(error);
+        None
+    }
+
+    fn location(
+        &self,
+        draft: &FactDraft<'_>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<Location> {
+        let name = match draft.atom.location {
+            LocationTerm::Unwritten => return Some(Location::Everywhere),
+            LocationTerm::Constant(value) => return Some(Location::At(value)),
+            LocationTerm::Computed(argument) => {
+                return self.value(argument, diagnostics).map(Location::At);
+            }
+            LocationTerm::Variable(name) => name,
+            LocationTerm::Anonymous => "_",
+        };
+
+        let span = draft.atom.location_span;
+        let message = format!("the location of a fact is the variable `{name}`");
+        let help =
+            "name a node; in a program with `#`, a fact without location is true at every node";
+        diagnostics.push(
+            Diagnostic::at(codes::VARIABLE_IN_FACT, span, message, "not a constant").help(help),
+        );
+        None
+    }
+
+    fn values(
+        &self,
+        draft: &FactDraft<'_>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<Box<[Value]>> {
+        let mut values = Vec::with_capacity(draft.atom.columns.len());
+        let mut has_error = false;
+        for (column, argument) in draft.atom.columns.iter().enumerate() {
+            let Some(value) = self.value(argument, diagnostics) else {
+                has_error = true;
+                continue;
+            };
+            if value.integer().is_none()
+                && let Some(reason) = self.integers.reason(draft.atom.relation, column)
+                && let Argument::Expr(expr) = argument
+            {
+                let symbol = self.constants.symbols.show(value);
+                let relation = &self.relation(draft).name;
+                diagnostics.push(symbol_in_fact(&symbol, relation, expr.span, reason));
+            }
+            values.push(value);
+        }
+        if has_error { None } else { Some(values.into_boxed_slice()) }
+    }
+
+    fn value(&self, argument: &Argument, diagnostics: &mut Vec<Diagnostic>) -> Option<Value> {
+        match argument {
+            Argument::Expr(expr) => match self.constants.evaluate(expr) {
+                Ok(value) => return Some(value),
+                Err(error) => diagnostics.push(*error),
+            },
+            Argument::Aggregate(aggregate) => diagnostics.push(misplaced_aggregate(aggregate.span)),
+        }
+        None
+    }
+
+    fn outside_network(&self, draft: &FactDraft<'_>, node: Value) -> Diagnostic {
+        let span = draft.atom.location_span;
+        let name = LocationTerm::Constant(node).show(&self.constants.symbols);
+        let message = format!("a fact is at {name}, which is not in the network");
+        if self.is_synchronous {
+            return Diagnostic::at(codes::FACT_OUTSIDE_IGNORED, span, message, "ignored");
+        }
+        let help = match self.drafts.spelling {
+            Spelling::FirstColumn => super::location::FIRST_COLUMN_HELP,
+            Spelling::Hash => {
+                "add it to the `nodes` declaration or to `--nodes`, or remove the fact"
+            }
+        };
+        Diagnostic::at(codes::FACT_OUTSIDE, span, message, "no such node").help(help)
+    }
 }
 
-/// Returns the position of the first fact of a derived relation that had a body.
-pub fn computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
+/// Returns the position of the first fact with a body, such as `term(#R, 0)@1 :- replica(R);`,
+/// whose relation rules derive as well.
+pub fn first_computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
     let is_derived =
         |name: &str| drafts.named(name).is_some_and(|id| !relations[id.0 as usize].is_edb());
     trees
@@ -102,142 +223,4 @@ pub fn computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> O
         .map(|rule| &rule.head.name)
         .find(|name| is_derived(&name.text))
         .map(|name| name.span)
-}
-
-enum Location {
-    Everywhere,
-    At(Value),
-}
-
-fn when(
-    draft: &FactDraft<'_>,
-    drafts: &Drafts<'_>,
-    instance: &Instance<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Option<When> {
-    let relation = draft.atom.relation;
-    let Some((time, at)) = draft.atom.time else { return Some(When::Always) };
-    if drafts.entry(relation).builtin {
-        diagnostics.push(
-            Diagnostic::at(
-                codes::BUILT_IN_RELATION,
-                at,
-                "a `node` fact is given at a numbered step",
-                "true in every step",
-            )
-            .help("the network does not change: write `node(n);`"),
-        );
-        return None;
-    }
-    match time {
-        Time::At(0) => diagnostics.push(step_zero(at)),
-        Time::At(_) if instance.relations[relation.0 as usize].normalised => return Some(When::Always),
-        Time::At(step) => return Some(When::Step(*step)),
-        Time::Next | Time::Async => diagnostics.push(
-            Diagnostic::at(codes::SUFFIX_ON_FACT, at, "a fact cannot have `@next` or `@async`", "only for rules").help(
-                "a fact without suffix is true in every step, and a fact with `@1` only in the first step of its node",
-            ),
-        ),
-        Time::Named(name) => diagnostics.push(unknown_step(name, at)),
-        Time::Variable(name) => diagnostics.push(entangled(name, at)),
-    }
-    None
-}
-
-fn location(
-    draft: &FactDraft<'_>,
-    constants: &Constants<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Location> {
-    let name = match draft.atom.place {
-        LocationTerm::Unwritten => return Some(Location::Everywhere),
-        LocationTerm::Constant(value) => return Some(Location::At(value)),
-        LocationTerm::Computed(argument) => {
-            return value(argument, constants, diagnostics).map(Location::At);
-        }
-        LocationTerm::Variable(name) => name,
-        LocationTerm::Anonymous => "_",
-    };
-    diagnostics.push(
-        Diagnostic::at(
-            codes::VARIABLE_IN_FACT,
-            draft.atom.place_span,
-            format!("the location of a fact is the variable `{name}`"),
-            "not a constant",
-        )
-        .help("name a node; in a program with `#`, a fact without location is true at every node"),
-    );
-    None
-}
-
-fn values(
-    draft: &FactDraft<'_>,
-    instance: &Instance<'_>,
-    constants: &Constants<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Box<[Value]>> {
-    let relation = draft.atom.relation;
-    let mut values = Vec::with_capacity(draft.atom.columns.len());
-    let mut well = true;
-    for (column, argument) in draft.atom.columns.iter().enumerate() {
-        let Some(value) = value(argument, constants, diagnostics) else {
-            well = false;
-            continue;
-        };
-        if let (None, Argument::Expr(expr), Some(place)) =
-            (value.integer(), argument, instance.integers.place(relation, column))
-        {
-            let name = &instance.relations[relation.0 as usize].name;
-            diagnostics.push(symbol_in_fact(
-                &constants.symbols.show(value),
-                name,
-                expr.span,
-                place,
-            ));
-        }
-        values.push(value);
-    }
-    well.then(|| values.into_boxed_slice())
-}
-
-fn value(
-    argument: &Argument,
-    constants: &Constants<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> Option<Value> {
-    match argument {
-        Argument::Expr(expr) => {
-            constants.evaluate(expr).map_err(|diagnostic| diagnostics.push(*diagnostic)).ok()
-        }
-        Argument::Aggregate(aggregate) => {
-            diagnostics.push(misplaced(aggregate.span));
-            None
-        }
-    }
-}
-
-fn outside(
-    draft: &FactDraft<'_>,
-    value: Value,
-    instance: &Instance<'_>,
-    constants: &Constants<'_>,
-) -> Diagnostic {
-    let name = super::location::show(LocationTerm::Constant(value), &constants.symbols);
-    let message = format!("a fact is at {name}, which is not in the network");
-    if instance.in_rounds {
-        return Diagnostic::at(
-            codes::FACT_OUTSIDE_IGNORED,
-            draft.atom.place_span,
-            message,
-            "ignored",
-        );
-    }
-    let diagnostic =
-        Diagnostic::at(codes::FACT_OUTSIDE, draft.atom.place_span, message, "no such node");
-    match instance.spelling {
-        Spelling::FirstColumn => diagnostic.help(super::location::FIRST_COLUMN),
-        Spelling::Hash => {
-            diagnostic.help("add it to the `nodes` declaration or to `--nodes`, or remove the fact")
-        }
-    }
 }

@@ -16,8 +16,10 @@
 
 mod writer;
 
+use super::drafts::location_arguments;
 use super::{Options, resolve};
 use crate::diagnostic::Diagnostic;
+use crate::program::Spelling;
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule,
@@ -28,89 +30,119 @@ use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
-use writer::Writer;
+use writer::ForallWriter;
 
 /// Replaces each `forall` in a rule by plain rules. All other shorthands, and facts with a body,
-/// must be written out.
+/// must already be written out.
 ///
-/// If the program has errors, the trees become its outline, for which [`resolve`] or `diagnostics`
-/// has an error.
+/// If the program has errors, the trees become its outline. Then either `diagnostics` has an error,
+/// or [`resolve`] will report one.
 pub fn write_out(
     sources: &SourceMap,
     trees: &mut Vec<Ast>,
     options: &Options,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    if !trees.iter_mut().flat_map(|tree| &mut tree.items).any(|item| quantified(item).is_some()) {
+    if quantified_rules(trees).next().is_none() {
         return;
     }
-    let first_column = Relations::of(trees).first_column;
-    for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
-        let mut names = Variables::default();
-        Visitor(|part| names.see(&part)).rule(rule);
-        // Only locations can be confused, so the other variables keep the names by which errors
-        // refer to them.
-        let mut kept = variables(&rule.body);
-        kept = &kept - &locations(&rule.body, first_column);
-        kept.extend(variables([&literal(
-            LiteralKind::Positive(rule.head.clone()),
-            rule.head.span,
-        )]));
-        kept.extend(locations(
-            rule.body.iter().filter(|literal| !is_forall(literal)),
-            first_column,
-        ));
-        rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
+    let spelling = spelling_of(&Relations::of(trees));
+    for rule in quantified_rules(trees) {
+        rename_local_locations(rule, spelling);
     }
+
+    // Resolution needs values, so unknown constants such as `?x` get stand-ins.
     let outline = outline(trees);
-    let known = Unknowns::collect(&outline).0.stand_ins(&outline).apply(&outline);
-    let Some(program) = resolve(sources, &known, options).0 else {
+    let (unknowns, _) = Unknowns::collect(&outline);
+    let concrete = unknowns.stand_ins(&outline).apply(&outline);
+    let (Some(program), _) = resolve(sources, &concrete, options) else {
         *trees = outline;
         return;
     };
-    let errors = Writer::new(&program, trees).write(trees);
+
+    let errors = ForallWriter::new(&program, trees).write(trees);
     if !errors.is_empty() {
         *trees = outline;
         diagnostics.extend(errors);
     }
 }
 
+fn spelling_of(relations: &Relations) -> Spelling {
+    if relations.first_column { Spelling::FirstColumn } else { Spelling::Hash }
+}
+
+fn quantified_rules(trees: &mut [Ast]) -> impl Iterator<Item = &mut Rule> {
+    trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified_rule)
+}
+
 /// Returns the rule of an item if its body has a `forall`.
-fn quantified(item: &mut Item) -> Option<&mut Rule> {
+fn quantified_rule(item: &mut Item) -> Option<&mut Rule> {
     let ItemKind::Rule(rule) = &mut item.kind else { return None };
-    rule.body.iter().any(is_forall).then_some(rule)
+    if rule.body.iter().any(is_forall) { Some(rule) } else { None }
 }
 
 fn is_forall(literal: &Literal) -> bool {
     matches!(literal.kind, LiteralKind::Forall(..))
 }
 
-/// Renames the variables that are local to each `forall` of a body, so that two of them never count
-/// as one location because they share a name. `outer` has the variables that keep their names, and
-/// `taken` the local names that occur elsewhere.
+fn outside_foralls(body: &[Literal]) -> impl Iterator<Item = &Literal> {
+    body.iter().filter(|literal| !is_forall(literal))
+}
+
+fn is_deductive(rule: &Rule) -> bool {
+    rule.head.time.is_none() && rule.shorthand.is_none()
+}
+
+/// Returns a source of variable names that a rule does not use.
+fn name_supply(rule: &Rule) -> Variables {
+    let mut names = Variables::default();
+    Visitor(|part| names.see(&part)).rule(rule);
+    names
+}
+
+/// Gives the local locations of each `forall` names of their own. Otherwise the outline of
+/// `forall (p(#N) => q(#N)), forall (r(#N) => s(#N))` would seem to be at a single node.
+fn rename_local_locations(rule: &mut Rule, spelling: Spelling) {
+    // All other variables keep the names by which errors refer to them.
+    let head = literal(LiteralKind::Positive(rule.head.clone()), rule.head.span);
+    let mut kept = &variables(&rule.body) - &location_variables(&rule.body, spelling);
+    kept.extend(variables([&head]));
+    kept.extend(location_variables(outside_foralls(&rule.body), spelling));
+
+    let mut names = name_supply(rule);
+    rename_apart(&mut rule.body, &kept, BTreeSet::new(), &mut names);
+}
+
+/// Renames the local variables of each `forall` in a body if they clash with others. `kept` has the
+/// variables that keep their names, and `taken` the names that are in use elsewhere.
 fn rename_apart(
     body: &mut [Literal],
-    outer: &BTreeSet<String>,
+    kept: &BTreeSet<String>,
     mut taken: BTreeSet<String>,
     names: &mut Variables,
 ) {
-    let outer = outer | &bound_variables(body);
+    let kept = kept | &bound_variables(body);
     // A variable that occurs only under `notin` is local to its atom.
-    taken.extend(variables(body.iter().filter(|literal| !is_forall(literal))));
+    taken.extend(variables(outside_foralls(body)));
+
     for quantifier in body.iter_mut().filter(|literal| is_forall(literal)) {
-        for name in
-            variables([&*quantifier]).difference(&outer).filter(|&name| !taken.insert(name.clone()))
-        {
-            rename(std::slice::from_mut(quantifier), name, names);
-        }
-        if let LiteralKind::Forall(left, right) = &mut quantifier.kind {
-            rename_apart(left, &outer, variables(&*right), names);
-            let bound = &outer | &bound_variables(left);
-            for name in (&variables(&*left) & &variables(&*right)).difference(&bound) {
-                rename(right, name, names);
+        for name in &variables([&*quantifier]) - &kept {
+            if taken.contains(&name) {
+                rename(std::slice::from_mut(quantifier), &name, names);
+            } else {
+                taken.insert(name);
             }
-            rename_apart(right, &bound, variables(&*left), names);
         }
+
+        let LiteralKind::Forall(left, right) = &mut quantifier.kind else { continue };
+        rename_apart(left, &kept, variables(&*right), names);
+        // A name on both sides of `=>` is one variable only if it is bound by then.
+        let bound = &kept | &bound_variables(left);
+        let on_both_sides = &variables(&*left) & &variables(&*right);
+        for name in on_both_sides.difference(&bound) {
+            rename(right, name, names);
+        }
+        rename_apart(right, &bound, variables(&*left), names);
     }
 }
 
@@ -122,90 +154,96 @@ fn rename(literals: &mut [Literal], name: &str, names: &mut Variables) {
         change::Part::Term(term, _) if *term == old => term.clone_from(&new),
         _ => {}
     };
-    literals.iter_mut().for_each(|literal| change::Visitor(replace).literal(&mut literal.kind));
+    for literal in literals {
+        change::Visitor(replace).literal(&mut literal.kind);
+    }
 }
 
-/// Returns the variables that some literals use as locations.
-fn locations<'a>(
+fn location_variables<'a>(
     literals: impl IntoIterator<Item = &'a Literal>,
-    first_column: bool,
+    spelling: Spelling,
 ) -> BTreeSet<String> {
-    let named = literals
-        .into_iter()
-        .flat_map(Literal::atoms)
-        .filter_map(|atom| location(atom, first_column));
-    named
-        .filter_map(|at| if let TermKind::Variable(name) = at { Some(name.clone()) } else { None })
-        .collect()
+    let mut names = BTreeSet::new();
+    for atom in literals.into_iter().flat_map(Literal::atoms) {
+        if let Some(TermKind::Variable(name)) = location(atom, spelling) {
+            names.insert(name.clone());
+        }
+    }
+    names
 }
 
-/// Returns the outline of a program. An equation, or an atom that holds everywhere, binds each
-/// location that needs it.
+/// Returns the outline of a program. It is never evaluated, so only its dependencies and locations
+/// matter, and that its variables are bound.
 fn outline(trees: &[Ast]) -> Vec<Ast> {
     let mut relations = Relations::of(trees);
-    let first_column = relations.first_column;
+    let spelling = spelling_of(&relations);
     let everywhere = relations.fresh("everywhere");
     let mut trees = trees.to_vec();
     let mut added = Vec::new();
-    for rule in trees.iter_mut().flat_map(|tree| &mut tree.items).filter_map(quantified) {
-        let bound = bound_variables(&rule.body);
-        let (quantifiers, others): (Vec<_>, Vec<_>) = rule.body.drain(..).partition(is_forall);
-        rule.body = others;
-        for atom in quantifiers.iter().flat_map(Literal::atoms) {
-            let span = atom.span;
-            let mut negated = Atom { exact: false, ..atom.clone() };
-            for argument in negated.arguments.iter_mut().skip(usize::from(first_column)) {
-                *argument = Argument::Expr(expr(TermKind::Anonymous, span));
-            }
-            rule.body.push(literal(LiteralKind::Negative(negated), span));
-            if let Some(node @ TermKind::Variable(name)) = location(atom, first_column)
-                && !bound.contains(name)
-            {
-                let equation = LiteralKind::Comparison(
-                    expr(node.clone(), span),
-                    Comparator::Eq,
-                    expr(0.into(), span),
-                );
-                rule.body.push(literal(equation, span));
-            }
+    for rule in quantified_rules(&mut trees) {
+        outline_body(&mut rule.body, spelling);
+        if spelling == Spelling::FirstColumn {
+            continue;
         }
-        if !first_column {
-            rule.body.extend(parsed(&format!("{everywhere}()"), rule.head.span));
-            added.extend(plain_at(&format!("{everywhere}();"), rule.head.span));
-            if rule.head.location.is_none() && rule.head.time.is_none() && rule.shorthand.is_none()
-            {
-                // A helper that no rule reads may be left at its nodes, which would hide that it is
-                // about the whole network.
-                let head = format!(
-                    "{}({})",
-                    rule.head.name,
-                    numbered("X", rule.head.arguments.len()).join(", ")
-                );
-                added.extend(plain_at(&format!("{head} :- {head};"), rule.head.span));
-            }
+
+        // An atom that holds at every node binds the location of the atoms without `#`.
+        let span = rule.head.span;
+        rule.body.extend(parse_literal(&format!("{everywhere}()"), span));
+        added.extend(plain_at(&format!("{everywhere}();"), span));
+
+        // A helper that no rule reads may be left at its nodes, which would hide that it is about
+        // the whole network. So let it read itself.
+        if rule.head.location.is_none() && is_deductive(rule) {
+            let columns = numbered("X", rule.head.arguments.len()).join(", ");
+            let head = format!("{}({columns})", rule.head.name);
+            added.extend(plain_at(&format!("{head} :- {head};"), span));
         }
     }
     trees[0].items.extend(added);
     trees
 }
 
+/// Replaces each `forall` by `notin p(#N, _)` for each of its atoms `p(#N, X)`. If `N` is not
+/// bound, the dummy equation `N == 0` binds it.
+fn outline_body(body: &mut Vec<Literal>, spelling: Spelling) {
+    let bound = bound_variables(body);
+    let (quantifiers, rest): (Vec<_>, Vec<_>) = body.drain(..).partition(is_forall);
+    *body = rest;
+
+    for atom in quantifiers.iter().flat_map(Literal::atoms) {
+        let span = atom.span;
+        let mut negated = Atom { exact: false, ..atom.clone() };
+        for argument in negated.arguments.iter_mut().skip(location_arguments(spelling)) {
+            *argument = Argument::Expr(expr(TermKind::Anonymous, span));
+        }
+        body.push(literal(LiteralKind::Negative(negated), span));
+
+        if let Some(node @ TermKind::Variable(name)) = location(atom, spelling)
+            && !bound.contains(name)
+        {
+            let node = expr(node.clone(), span);
+            let zero = expr(0.into(), span);
+            body.push(literal(LiteralKind::Comparison(node, Comparator::Eq, zero), span));
+        }
+    }
+}
+
 /// Returns the location that an atom names.
-fn location(atom: &Atom, first_column: bool) -> Option<&TermKind> {
-    if first_column {
-        atom.arguments.first().and_then(term)
-    } else {
-        atom.location.as_ref().map(|at| &at.kind)
+fn location(atom: &Atom, spelling: Spelling) -> Option<&TermKind> {
+    match spelling {
+        Spelling::FirstColumn => atom.arguments.first().and_then(term),
+        Spelling::Hash => atom.location.as_ref().map(|location| &location.kind),
     }
 }
 
 /// Returns whether a literal is evaluated before the negations of its body, so that its variables
 /// have values.
-fn binds(literal: &&Literal) -> bool {
+fn is_binding(literal: &&Literal) -> bool {
     !matches!(literal.kind, LiteralKind::Negative(_) | LiteralKind::Forall(..))
 }
 
 fn bound_variables(body: &[Literal]) -> BTreeSet<String> {
-    variables(body.iter().filter(binds))
+    variables(body.iter().filter(is_binding))
 }
 
 fn variables<'a>(literals: impl IntoIterator<Item = &'a Literal>) -> BTreeSet<String> {
@@ -226,7 +264,7 @@ fn literal(kind: LiteralKind, span: Span) -> Literal {
 }
 
 /// Parses the text of a generated literal.
-fn parsed(text: &str, span: Span) -> Option<Literal> {
+fn parse_literal(text: &str, span: Span) -> Option<Literal> {
     let ItemKind::Rule(mut rule) = plain_at(&format!("head() :- {text};"), span).pop()?.kind else {
         return None;
     };

@@ -1,149 +1,142 @@
 //! Resolves the head of a rule: its columns, its aggregates and its destination.
 
-use super::body::{Body, Use};
-use super::location::same;
-use super::relations::{Draft, LocationTerm};
-use super::safety::Order;
+use super::body::RuleResolver;
+use super::drafts::{LocationTerm, RuleDraft};
+use super::location::unclear_head_location;
+use super::safety::ConditionOrder;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Aggregate, Destination, Expr, Head, HeadTerm, RuleKind, Spelling};
-use crate::syntax::ast::{self, Argument};
+use crate::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind, Spelling, VariableId};
+use crate::source::Span;
+use crate::syntax::ast::Argument;
 
-impl<'a> Body<'_, '_, 'a> {
-    /// Returns the head. Its destination is [`Destination::Here`] until [`Body::destination`]
-    /// determines it.
-    pub fn head(&mut self, draft: &Draft<'a>) -> Option<Head> {
+impl<'a> RuleResolver<'_, '_, 'a> {
+    /// Returns [`crate::program::Head::terms`], or `None` after an error.
+    pub fn head_terms(&mut self, draft: &RuleDraft<'a>) -> Option<Vec<HeadTerm>> {
         let mut terms = Vec::with_capacity(draft.head.columns.len() + 1);
-        let mut well = true;
-        if self.observes {
+        if self.role.has_located_head() {
             terms.push(self.head_location(draft)?);
         }
+
+        let mut has_error = false;
         for argument in draft.head.columns {
             match self.head_term(argument) {
                 Some(term) => terms.push(term),
-                None => well = false,
+                None => has_error = true,
             }
         }
-        let head = &draft.head;
-        let made = Head {
-            relation: head.relation,
-            destination: Destination::Here,
-            terms,
-            span: head.span,
-        };
-        well.then_some(made)
+        if has_error { None } else { Some(terms) }
     }
 
-    fn head_location(&mut self, draft: &Draft<'a>) -> Option<HeadTerm> {
-        match draft.head.place {
-            LocationTerm::Unwritten => self.own_location(draft).map(HeadTerm::Expr),
+    fn head_location(&mut self, draft: &RuleDraft<'a>) -> Option<HeadTerm> {
+        let span = draft.head.location_span;
+        match draft.head.location {
+            LocationTerm::Unwritten => self.inherited_location(span).map(HeadTerm::Expr),
             LocationTerm::Variable(name) => {
-                let variable = self.variable(name);
-                self.uses.push(Use { variable, span: draft.head.place_span });
-                Some(HeadTerm::Expr(Expr::Variable(variable)))
+                Some(HeadTerm::Expr(Expr::Variable(self.bound_variable(name, span))))
             }
             LocationTerm::Constant(value) => Some(HeadTerm::Expr(Expr::Constant(value))),
             LocationTerm::Computed(argument) => self.head_term(argument),
-            // `location` has reported this error.
+            // `locate_bodies` has reported this error.
             LocationTerm::Anonymous => None,
         }
     }
 
-    /// Returns the location of the body. Only for rules whose atoms have their location as first
-    /// term.
-    fn own_location(&mut self, draft: &Draft<'a>) -> Option<Expr> {
-        let variable = match self.place.own {
+    /// Returns the location of the body, for a head without `#` in a rule that is not operational.
+    fn inherited_location(&mut self, span: Span) -> Option<Expr> {
+        let variable = match self.body_location.term {
             LocationTerm::Constant(value) => return Some(Expr::Constant(value)),
             LocationTerm::Variable(name) => self.variable(name),
             LocationTerm::Unwritten | LocationTerm::Anonymous | LocationTerm::Computed(_) => {
-                self.own?
+                self.implicit_node?
             }
         };
-        self.uses.push(Use { variable, span: draft.head.place_span });
+        self.require_bound(variable, span);
         Some(Expr::Variable(variable))
     }
 
     fn head_term(&mut self, argument: &'a Argument) -> Option<HeadTerm> {
         match argument {
-            Argument::Expr(expr) => self.used(expr).map(HeadTerm::Expr),
-            Argument::Aggregate(aggregate) => {
-                let mut used = |name: &'a ast::Name| {
-                    let variable = self.variable(&name.text);
-                    self.uses.push(Use { variable, span: name.span });
-                    variable
-                };
-                let variable = used(&aggregate.variable);
-                let keys = aggregate.keys.iter().map(used).collect();
-                Some(HeadTerm::Aggregate(Aggregate {
-                    function: aggregate.function,
-                    variable,
-                    keys,
-                }))
-            }
+            Argument::Expr(expr) => self.bound_expr(expr).map(HeadTerm::Expr),
+            Argument::Aggregate(aggregate) => Some(HeadTerm::Aggregate(Aggregate {
+                function: aggregate.function,
+                variable: self.bound_variable(&aggregate.variable.text, aggregate.variable.span),
+                keys: aggregate
+                    .keys
+                    .iter()
+                    .map(|key| self.bound_variable(&key.text, key.span))
+                    .collect(),
+            })),
         }
     }
 
+    /// Resolves a variable and records that the body must bind it.
+    fn bound_variable(&mut self, name: &'a str, span: Span) -> VariableId {
+        let variable = self.variable(name);
+        self.require_bound(variable, span);
+        variable
+    }
+
     /// Determines the destination of the head. `order` says which variables the body binds.
-    pub fn destination(&mut self, draft: &Draft<'a>, order: &Order) -> Option<Destination> {
-        if self.observes || (draft.kind != RuleKind::Async && !self.located) {
+    pub fn destination(
+        &mut self,
+        draft: &RuleDraft<'a>,
+        order: &ConditionOrder,
+    ) -> Option<Destination> {
+        let location = draft.head.location;
+        let is_operational = !self.role.has_located_body();
+        let stays_at_node = draft.kind != RuleKind::Async
+            || !location.is_written()
+            || location.is_same_node(self.body_location.term);
+        // A head that has its location as first term needs no destination.
+        if self.role.has_located_head() || (is_operational && stays_at_node) {
             return Some(Destination::Here);
         }
-        let span = draft.head.place_span;
-        match draft.head.place {
-            LocationTerm::Unwritten if self.located => {
-                self.own_location(draft).map(Destination::At)
-            }
-            LocationTerm::Unwritten => Some(Destination::Here),
-            place if !self.located && same(place, self.place.own) => Some(Destination::Here),
+
+        let span = draft.head.location_span;
+        match location {
+            LocationTerm::Unwritten => self.inherited_location(span).map(Destination::At),
             LocationTerm::Constant(value) => Some(Destination::At(Expr::Constant(value))),
-            LocationTerm::Variable(name) => {
-                let known = self.occurrences.of(name).number;
-                let bound = known.is_some_and(|id| order.binds(id) || order.waits(id));
-                if bound || self.context.spelling == Spelling::FirstColumn {
-                    let variable = self.variable(name);
-                    self.uses.push(Use { variable, span });
-                    return Some(Destination::At(Expr::Variable(variable)));
-                }
-                if !name.starts_with('_') {
-                    self.diagnostics.push(
-                        Diagnostic::at(
-                            codes::EVERY_NODE,
-                            span,
-                            format!("the body does not bind the location `{name}`: the message goes to every node"),
-                            "every node",
-                        )
-                        .help(format!("if you intend this, write `#_{name}`")),
-                    );
-                }
-                Some(Destination::Everywhere)
-            }
+            LocationTerm::Variable(name) => Some(self.variable_destination(name, span, order)),
             LocationTerm::Anonymous if self.context.spelling == Spelling::Hash => {
                 Some(Destination::Everywhere)
             }
             LocationTerm::Anonymous => {
-                self.refuse(
-                    Diagnostic::at(
-                        codes::HEAD_WITHOUT_LOCATION,
-                        span,
-                        "the head's location is `_`",
-                        "which node is this?",
-                    )
-                    .help("write a variable that the body binds"),
-                );
+                let error = unclear_head_location(span, "the head's location is `_`");
+                self.reject(error.help("write a variable that the body binds"));
                 None
             }
-            LocationTerm::Computed(Argument::Expr(expr)) => self.used(expr).map(Destination::At),
+            LocationTerm::Computed(Argument::Expr(expr)) => {
+                self.bound_expr(expr).map(Destination::At)
+            }
             LocationTerm::Computed(Argument::Aggregate(aggregate)) => {
-                self.refuse(
-                    Diagnostic::at(
-                        codes::HEAD_WITHOUT_LOCATION,
-                        aggregate.span,
-                        "the receiver of a message is an aggregate",
-                        "which node is this?",
-                    )
-                    .help("compute the aggregate in another rule, and send to its result"),
-                );
+                let message = "the receiver of a message is an aggregate";
+                let help = "compute the aggregate in another rule, and send to its result";
+                self.reject(unclear_head_location(aggregate.span, message).help(help));
                 None
             }
         }
+    }
+
+    /// Resolves the `N` of `m(#N)@async`. In the hash spelling, an unbound `N` means a broadcast.
+    fn variable_destination(
+        &mut self,
+        name: &'a str,
+        span: Span,
+        order: &ConditionOrder,
+    ) -> Destination {
+        let variable = self.occurrences.entry(name).number;
+        let has_binding = variable.is_some_and(|id| order.binds(id) || order.is_waiting(id));
+        if has_binding || self.context.spelling == Spelling::FirstColumn {
+            return Destination::At(Expr::Variable(self.bound_variable(name, span)));
+        }
+
+        if !name.starts_with('_') {
+            let message = format!(
+                "the body does not bind the location `{name}`: the message goes to every node"
+            );
+            let warning = Diagnostic::at(codes::EVERY_NODE, span, message, "every node");
+            self.diagnostics.push(warning.help(format!("if you intend this, write `#_{name}`")));
+        }
+        Destination::Everywhere
     }
 }

@@ -5,223 +5,204 @@
 //! nodes if its head holds in the same or the next step, but at another location than the body.
 //! [`super::observers`] decides what happens to such rules.
 
-use super::relations::{Draft, Drafts, Literal, Located, LocationTerm};
+use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{RuleKind, Spelling, Symbols};
+use crate::program::{RuleKind, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 
 /// The help for errors about locations in a program without `#`.
-pub const FIRST_COLUMN: &str = "no atom of this program has a `#`, so the first column is the location; to mark locations, write `p(#n, X)`";
+pub const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first column is \
+                                     the location; to mark locations, write `p(#n, X)`";
 
 /// The location of a rule body.
 #[derive(Clone, Copy)]
 pub struct BodyLocation<'a> {
-    /// The location of the first atom, or in the hash spelling of the first atom that names one. A
-    /// body without atoms has the location of its head, unless the rule is `@async`.
-    pub own: LocationTerm<'a>,
-    /// The position of this location in the source.
-    pub own_span: Span,
-    /// The index of the literal that names it.
-    pub own_literal: Option<usize>,
-    /// An atom with another location, if there is one.
-    pub across: Option<Across<'a>>,
+    /// The location of the first atom that names one. A body without atoms has the location of its
+    /// head, unless the rule is `@async`.
+    pub term: LocationTerm<'a>,
+    pub span: Span,
+    /// The index of the body literal that names it.
+    pub literal: Option<usize>,
+    /// If the rule is across nodes, an atom that shows this.
+    pub across: Option<RemoteAtom<'a>>,
+}
+
+impl<'a> BodyLocation<'a> {
+    /// The location of a body that names none. Diagnostics about it point to `span`.
+    pub fn unwritten(span: Span) -> Self {
+        BodyLocation { term: LocationTerm::Unwritten, span, literal: None, across: None }
+    }
+
+    /// The location of an atom that has this index in its body.
+    pub fn of_atom(atom: &AtomDraft<'a>, index: usize) -> Self {
+        BodyLocation {
+            term: atom.location,
+            span: atom.location_span,
+            literal: Some(index),
+            across: None,
+        }
+    }
+
+    /// Returns the index of the literal that names the location, if it is a negated atom.
+    pub fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
+        self.literal.filter(|&index| matches!(draft.body[index], LiteralDraft::Negative(_)))
+    }
 }
 
 /// An atom whose location differs from that of the body.
 #[derive(Clone, Copy)]
-pub struct Across<'a> {
-    pub place: LocationTerm<'a>,
+pub struct RemoteAtom<'a> {
+    pub location: LocationTerm<'a>,
     pub span: Span,
-    /// Whether the atom is the head.
-    pub head: bool,
+    pub is_head: bool,
 }
 
-/// Finds the location of each rule. Marks rules with invalid locations as unsound.
-pub fn locate<'a>(
+/// Finds the location of each rule, and marks the rules with malformed locations as invalid.
+pub fn locate_bodies<'a>(
     drafts: &mut Drafts<'a>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<BodyLocation<'a>> {
-    let spelling = drafts.spelling;
-    drafts
-        .rules
-        .iter_mut()
-        .map(|draft| {
-            let (found, sound) = location(draft, spelling, diagnostics);
-            draft.sound &= sound;
-            found
-        })
-        .collect()
+    let mut locations = Vec::with_capacity(drafts.rules.len());
+    for draft in &mut drafts.rules {
+        let mut location = first_location(draft);
+        let body_errors: Vec<_> = draft
+            .atoms()
+            .filter(|atom| matches!(atom.location, LocationTerm::Computed(_)))
+            .map(computed_location)
+            .collect();
+
+        if !body_errors.is_empty() {
+            draft.is_valid = false;
+            diagnostics.extend(body_errors);
+        } else if let Some(error) = check_head(draft, drafts.spelling) {
+            draft.is_valid = false;
+            diagnostics.push(error);
+            // A body must not inherit a malformed location, which would cause further errors.
+            if location.literal.is_none() {
+                location.term = LocationTerm::Unwritten;
+            }
+        } else {
+            location.across = find_remote_atom(draft, location.term);
+        }
+        locations.push(location);
+    }
+    locations
 }
 
-fn location<'a>(
-    draft: &Draft<'a>,
-    spelling: Spelling,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> (BodyLocation<'a>, bool) {
-    let mut sound = true;
-    let mut found = BodyLocation {
-        own: LocationTerm::Unwritten,
-        own_span: draft.head.place_span,
-        own_literal: None,
-        across: None,
-    };
-    let first = draft.body.iter().enumerate().find_map(|(i, literal)| {
-        literal
-            .atom()
-            .filter(|atom| !matches!(atom.place, LocationTerm::Unwritten))
-            .map(|atom| (i, atom))
-    });
-    let has_atoms = draft.atoms().next().is_some();
-    match first {
-        Some((i, atom)) => {
-            found.own = atom.place;
-            found.own_span = atom.place_span;
-            found.own_literal = Some(i);
-        }
-        None if !has_atoms && draft.kind != RuleKind::Async => found.own = draft.head.place,
-        None => {}
-    }
-    for (i, literal) in draft.body.iter().enumerate() {
-        let Some(atom) = literal.atom() else { continue };
-        if let LocationTerm::Computed(_) = atom.place {
-            sound = false;
-            diagnostics.push(computed(atom));
-        } else if Some(i) != found.own_literal
-            && !matches!(atom.place, LocationTerm::Unwritten)
-            && !same(found.own, atom.place)
-            && found.across.is_none()
+/// Finds [`BodyLocation::term`] and where it is written.
+fn first_location<'a>(draft: &RuleDraft<'a>) -> BodyLocation<'a> {
+    for (index, literal) in draft.body.iter().enumerate() {
+        if let Some(atom) = literal.atom()
+            && atom.location.is_written()
         {
-            found.across = Some(Across { place: atom.place, span: atom.place_span, head: false });
+            return BodyLocation::of_atom(atom, index);
         }
     }
-    if sound && !head(draft, spelling, has_atoms, &mut found, diagnostics) {
-        sound = false;
-        if found.own_literal.is_none() {
-            found.own = LocationTerm::Unwritten;
-        }
+
+    let mut location = BodyLocation::unwritten(draft.head.location_span);
+    if draft.atoms().next().is_none() && draft.kind != RuleKind::Async {
+        location.term = draft.head.location;
     }
-    if !sound {
-        found.across = None;
-    }
-    (found, sound)
+    location
 }
 
-/// Checks the location of a deductive or inductive head against the body. The destination of an
-/// `@async` head is not restricted.
-fn head<'a>(
-    draft: &Draft<'a>,
-    spelling: Spelling,
-    has_atoms: bool,
-    found: &mut BodyLocation<'a>,
-    diagnostics: &mut Vec<Diagnostic>,
-) -> bool {
+fn find_remote_atom<'a>(
+    draft: &RuleDraft<'a>,
+    body_location: LocationTerm<'a>,
+) -> Option<RemoteAtom<'a>> {
+    // The first written location is that of the body, even if it is `_`.
+    let mut later_atoms = draft.atoms().filter(|atom| atom.location.is_written()).skip(1);
+    if let Some(atom) = later_atoms.find(|atom| !atom.location.is_same_node(body_location)) {
+        return Some(RemoteAtom {
+            location: atom.location,
+            span: atom.location_span,
+            is_head: false,
+        });
+    }
+
     let head = &draft.head;
-    if draft.kind == RuleKind::Async {
-        return true;
+    let is_elsewhere = head.location.is_written() && !head.location.is_same_node(body_location);
+    if is_elsewhere && draft.kind != RuleKind::Async {
+        return Some(RemoteAtom {
+            location: head.location,
+            span: head.location_span,
+            is_head: true,
+        });
     }
-    match head.place {
-        LocationTerm::Unwritten => return true,
-        LocationTerm::Anonymous => {
-            diagnostics.push(
-                Diagnostic::at(
-                    codes::HEAD_WITHOUT_LOCATION,
-                    head.place_span,
-                    "the head's location is `_`",
-                    "which node is this?",
-                )
-                .help("give the location of the body a name and write it here"),
-            );
-            return false;
-        }
-        LocationTerm::Variable(name) if spelling == Spelling::Hash && !mentions(draft, name) => {
-            diagnostics.push(
-                Diagnostic::at(
-                    codes::HEAD_WITHOUT_LOCATION,
-                    head.place_span,
-                    format!("the body does not bind the head's location `{name}`"),
-                    "not in the body",
-                )
-                .help("an unbound location means every node only in the head of an `@async` rule"),
-            );
-            return false;
-        }
-        LocationTerm::Computed(_) if !has_atoms => {
-            diagnostics.push(
-                Diagnostic::at(
-                    codes::HEAD_WITHOUT_LOCATION,
-                    head.place_span,
-                    "the head's location is an expression, and the body has no location",
-                    "which node is this?",
-                )
-                .help("write a constant or a variable here"),
-            );
-            return false;
-        }
-        LocationTerm::Variable(_) | LocationTerm::Constant(_) | LocationTerm::Computed(_) => {}
-    }
-    if !same(found.own, head.place) && found.across.is_none() {
-        found.across = Some(Across { place: head.place, span: head.place_span, head: true });
-    }
-    true
+    None
 }
 
-fn computed(atom: &Located<'_>) -> Diagnostic {
-    let what = match atom.place {
+/// Returns an error if the location of a deductive or inductive head does not identify a node.
+fn check_head(draft: &RuleDraft<'_>, spelling: Spelling) -> Option<Diagnostic> {
+    if draft.kind == RuleKind::Async {
+        return None;
+    }
+    let span = draft.head.location_span;
+    match draft.head.location {
+        LocationTerm::Anonymous => {
+            let error = unclear_head_location(span, "the head's location is `_`");
+            Some(error.help("give the location of the body a name and write it here"))
+        }
+        LocationTerm::Variable(name)
+            if spelling == Spelling::Hash && !body_mentions(draft, name) =>
+        {
+            let message = format!("the body does not bind the head's location `{name}`");
+            let help = "an unbound location means every node only in the head of an `@async` rule";
+            Some(
+                Diagnostic::at(codes::HEAD_WITHOUT_LOCATION, span, message, "not in the body")
+                    .help(help),
+            )
+        }
+        LocationTerm::Computed(_) if draft.atoms().next().is_none() => {
+            let message = "the head's location is an expression, and the body has no location";
+            Some(unclear_head_location(span, message).help("write a constant or a variable here"))
+        }
+        _ => None,
+    }
+}
+
+/// The error for a head whose location does not identify a node.
+pub fn unclear_head_location(span: Span, message: &str) -> Diagnostic {
+    Diagnostic::at(codes::HEAD_WITHOUT_LOCATION, span, message, "which node is this?")
+}
+
+fn computed_location(atom: &AtomDraft<'_>) -> Diagnostic {
+    let what = match atom.location {
         LocationTerm::Computed(Argument::Aggregate(_)) => "an aggregate",
         _ => "an expression",
     };
     Diagnostic::at(
         codes::COMPUTED_LOCATION,
-        atom.place_span,
+        atom.location_span,
         format!("the location of a body atom is {what}"),
         "not a variable or a constant",
     )
     .help("the first column is the location; write a variable here, and add the equation `X == …`")
 }
 
-/// Whether two locations are certainly equal. Two `_` are not.
-pub fn same(a: LocationTerm<'_>, b: LocationTerm<'_>) -> bool {
-    match (a, b) {
-        (LocationTerm::Variable(a), LocationTerm::Variable(b)) => a == b,
-        (LocationTerm::Constant(a), LocationTerm::Constant(b)) => a == b,
-        _ => false,
-    }
-}
-
 /// Whether the body contains a variable.
-fn mentions(draft: &Draft<'_>, name: &str) -> bool {
+fn body_mentions(draft: &RuleDraft<'_>, name: &str) -> bool {
     draft.body.iter().any(|literal| match literal {
-        Literal::Positive(atom) | Literal::Negative(atom) => {
-            matches!(atom.place, LocationTerm::Variable(other) if other == name)
+        LiteralDraft::Positive(atom) | LiteralDraft::Negative(atom) => {
+            matches!(atom.location, LocationTerm::Variable(variable) if variable == name)
                 || atom.columns.iter().any(|argument| match argument {
-                    Argument::Expr(expr) => mentioned(expr, name),
+                    Argument::Expr(expr) => expr_mentions(expr, name),
                     Argument::Aggregate(_) => false,
                 })
         }
-        Literal::Comparison(left, _, right, _) | Literal::Member(left, right, _) => {
-            mentioned(left, name) || mentioned(right, name)
+        LiteralDraft::Comparison(left, _, right, _) | LiteralDraft::Member(left, right, _) => {
+            expr_mentions(left, name) || expr_mentions(right, name)
         }
     })
 }
 
-fn mentioned(expr: &Expr, name: &str) -> bool {
+fn expr_mentions(expr: &Expr, name: &str) -> bool {
     match &expr.kind {
-        ExprKind::Term(TermKind::Variable(other)) => other == name,
+        ExprKind::Term(TermKind::Variable(variable)) => variable == name,
         ExprKind::Term(_) => false,
-        ExprKind::Negate(operand) => mentioned(operand, name),
-        ExprKind::Apply(_, parts) => parts.iter().any(|part| mentioned(part, name)),
-        ExprKind::Binary(_, left, right) => mentioned(left, name) || mentioned(right, name),
-    }
-}
-
-/// Formats a location for a message.
-pub fn show(place: LocationTerm<'_>, symbols: &Symbols) -> String {
-    match place {
-        LocationTerm::Unwritten => "the rule's own location".to_string(),
-        LocationTerm::Anonymous => "`_`".to_string(),
-        LocationTerm::Variable(name) => format!("`{name}`"),
-        LocationTerm::Constant(value) => format!("`{}`", symbols.show(value)),
-        LocationTerm::Computed(_) => "a computed location".to_string(),
+        ExprKind::Negate(operand) => expr_mentions(operand, name),
+        ExprKind::Apply(_, parts) => parts.iter().any(|part| expr_mentions(part, name)),
+        ExprKind::Binary(_, left, right) => expr_mentions(left, name) || expr_mentions(right, name),
     }
 }

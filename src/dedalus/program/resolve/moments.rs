@@ -1,18 +1,29 @@
 //! Lets observer rules read the conditions on one node at the same moment (semantics §3, *The same
 //! moment*).
 //!
-//! A snapshot shows an event as the latest step had it, but a table as that step left it. To keep a
-//! rule from pairing the two, nodes derive *hidden relations* ([`Program::is_hidden`]), so that a
-//! snapshot remains a plain set of facts:
+//! A snapshot shows an event as the latest step had it, but a table as that step left it. Suppose
+//! that node a receives `commit` and clears `prepared` in the same step. A snapshot then shows
+//! `commit` without `prepared`, although no step had this combination. To keep a rule from pairing
+//! the two, nodes derive *hidden relations* ([`Program::is_hidden`]), so that a snapshot remains a
+//! plain set of facts. No rule of a node reads them, so they change no run.
+//!
+//! A body that is at a single node moves into a *view*, which that node evaluates in its steps:
 //!
 //! ```text
-//! odd(X) :- token(#N, X), notin owner(#N, _);           split() :- commit(#N), prepared(#N), aborted(#M);
+//! before:  odd(X) :- token(#N, X), notin owner(#N, _);
 //!
-//! view(X) :- token(X), notin owner(_);                  copy() :- prepared(), commit();
-//! odd(X) :- view(#N, X);                                split() :- commit(#N), copy(#N), aborted(#M);
+//! after:   view(X) :- token(X), notin owner(_);
+//!          odd(X) :- view(#N, X);
 //! ```
 //!
-//! No rule of a node reads a hidden relation, so they change no run.
+//! In any other body, the atoms at the node of an event read a *copy*, which is an event itself:
+//!
+//! ```text
+//! before:  split() :- commit(#N), prepared(#N), aborted(#M);
+//!
+//! after:   copy() :- commit(), prepared();
+//!          split() :- commit(#N), copy(#N), aborted(#M);
+//! ```
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::rule::Comparator;
@@ -21,76 +32,94 @@ use crate::program::{
     RelationId, Rule, RuleKind, Term, VariableId, Visibility, When,
 };
 use crate::source::Span;
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Rewrites the observer rules on which properties depend, and warns about those that may be ahead
 /// of history.
 pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
-    let mut observed = sources(
-        &program.observers,
-        program.properties.iter().map(|property| property.relation).collect(),
-        |_| true,
-    );
-    let lemmas =
-        program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
-    lemmas
-        .map(|lemma| lemma.relation)
-        .chain(program.premises.between)
-        .for_each(|head| _ = observed.remove(&head));
-    let is_wanted =
+    let properties = program.properties.iter().map(|property| property.relation).collect();
+    let mut observed = dependencies(&program.observers, properties, |_| true);
+    // The atoms of a lemma mean "in some step", so they need no common moment.
+    for property in &program.properties {
+        if property.promise == Some(Promise::Lemma) {
+            observed.remove(&property.relation);
+        }
+    }
+    if let Some(between) = program.premises.between {
+        observed.remove(&between);
+    }
+    let needs_alignment =
         |rule: &Rule| rule.kind == RuleKind::Deductive && observed.contains(&rule.head.relation);
-    if !program.observers.iter().any(is_wanted) {
+    let indices: Vec<usize> = program.observers.iter().positions(needs_alignment).collect();
+    if indices.is_empty() {
         return;
     }
-    let mut writer = Writer {
+
+    let mut aligner = Aligner {
         visibility: program.visibility(),
         is_static: program.static_relations(),
         copies: BTreeMap::new(),
         program,
     };
-    for (index, mut rule) in
-        writer.program.observers.clone().into_iter().enumerate().filter(|(_, rule)| is_wanted(rule))
-    {
-        match writer.only_node(&rule) {
-            Some(node) if writer.needs_view(&rule, node) => writer.read_view(&mut rule, node),
-            Some(_) => {}
-            None => {
-                writer.read_copies(&mut rule);
-                diagnostics.extend(writer.late_history(&rule));
+    for index in indices {
+        let mut rule = aligner.program.observers[index].clone();
+        if let Some(node) = aligner.only_node(&rule) {
+            if aligner.needs_view(&rule, node) {
+                aligner.move_body_to_view(&mut rule, node);
             }
+        } else {
+            aligner.redirect_to_copies(&mut rule);
+            diagnostics.extend(late_history(aligner.program, &rule));
         }
-        writer.program.observers[index] = rule;
+        aligner.program.observers[index] = rule;
     }
 }
 
-/// Returns the relations in `open`, and those from which deductive rules derive them, as far as
-/// `follows` accepts these.
-fn sources(
+/// Returns the relations in `worklist`, and those on which they depend through deductive rules. The
+/// search enters only the relations that `follows` accepts.
+fn dependencies(
     rules: &[Rule],
-    mut open: Vec<RelationId>,
+    mut worklist: Vec<RelationId>,
     follows: impl Fn(&RelationId) -> bool,
 ) -> BTreeSet<RelationId> {
     let mut reads: BTreeMap<RelationId, Vec<RelationId>> = BTreeMap::new();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         reads.entry(rule.head.relation).or_default().extend(rule.reads().filter(&follows));
     }
-    let mut found = BTreeSet::new();
-    while let Some(relation) = open.pop() {
-        found.insert(relation);
-        open.extend(reads.remove(&relation).into_iter().flatten());
+    let mut reached = BTreeSet::new();
+    while let Some(relation) = worklist.pop() {
+        reached.insert(relation);
+        worklist.extend(reads.remove(&relation).into_iter().flatten());
     }
-    found
+    reached
 }
 
-/// Returns the relation and the location of each atom of an observer rule, the positive ones first.
-pub fn atoms(rule: &Rule) -> Vec<(RelationId, Term)> {
-    let negated = rule.negative.iter().map(|atom| plain(&atom.terms[0]));
-    rule.reads().zip(rule.positive.iter().map(|atom| atom.terms[0]).chain(negated)).collect()
+/// What an atom of an observer rule reads, and where.
+pub struct LocatedAtom {
+    pub relation: RelationId,
+    pub location: Term,
+    is_negated: bool,
+}
+
+/// Returns the atoms of an observer rule, the positive ones first.
+pub fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
+    let positive = rule.positive.iter().map(|atom| LocatedAtom {
+        relation: atom.relation,
+        location: atom.terms[0],
+        is_negated: false,
+    });
+    let negative = rule.negative.iter().map(|atom| LocatedAtom {
+        relation: atom.relation,
+        location: as_term(&atom.terms[0]),
+        is_negated: true,
+    });
+    positive.chain(negative).collect()
 }
 
 /// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has
 /// neither.
-pub fn plain(term: &NegatedTerm) -> Term {
+pub fn as_term(term: &NegatedTerm) -> Term {
     match *term {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
         NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
@@ -99,7 +128,7 @@ pub fn plain(term: &NegatedTerm) -> Term {
 }
 
 /// Returns the variables that a head needs, apart from the location of its body.
-fn columns(head: &Head, node: Term) -> Vec<VariableId> {
+fn view_columns(head: &Head, node: Term) -> Vec<VariableId> {
     let mut variables = BTreeSet::new();
     for term in &head.terms {
         match term {
@@ -112,12 +141,6 @@ fn columns(head: &Head, node: Term) -> Vec<VariableId> {
     variables.into_iter().filter(|&variable| Term::Variable(variable) != node).collect()
 }
 
-/// Returns whether two atoms may match the same fact.
-fn may_overlap(one: &Atom, other: &Atom) -> bool {
-    let differ = |pair: (&Term, &Term)| matches!(pair, (Term::Constant(left), Term::Constant(right)) if left != right);
-    one.relation == other.relation && !one.terms.iter().zip(&other.terms).any(differ)
-}
-
 fn head(relation: RelationId, columns: &[VariableId], span: Span) -> Head {
     let terms = columns.iter().map(|&variable| HeadTerm::Expr(Expr::Variable(variable))).collect();
     Head { relation, destination: Destination::Here, terms, span }
@@ -127,7 +150,7 @@ fn atom(relation: RelationId, terms: impl Iterator<Item = Term>, span: Span) -> 
     Atom { relation, terms: terms.collect(), time: None, exact: false, span }
 }
 
-struct Writer<'p> {
+struct Aligner<'p> {
     program: &'p mut Program,
     visibility: Vec<Visibility>,
     is_static: Vec<bool>,
@@ -135,8 +158,8 @@ struct Writer<'p> {
     copies: BTreeMap<(RelationId, Option<RelationId>), RelationId>,
 }
 
-impl Writer<'_> {
-    /// Returns whether this is a relation that the program gives its nodes, and whose facts can
+impl Aligner<'_> {
+    /// Returns whether this is a relation of the nodes, other than a hidden one, whose facts can
     /// differ between steps.
     fn changes(&self, relation: RelationId) -> bool {
         !self.program.relation(relation).observer
@@ -146,110 +169,136 @@ impl Writer<'_> {
 
     /// Returns the location of a body that one node can evaluate by itself.
     fn only_node(&self, rule: &Rule) -> Option<Term> {
-        let atoms = atoms(rule);
-        let node = atoms.first()?.1;
-        let is_one = match node {
+        let atoms = located_atoms(rule);
+        let node = atoms.first()?.location;
+        let is_one_node = match node {
             Term::Constant(_) => true,
             // If only an equation binds the location, it need not be a node.
             Term::Variable(_) => !rule.positive.is_empty(),
+            // Two `#_` can be different nodes, and `notin p(#_)` is about all of them.
             Term::Anonymous => atoms.len() == 1 && rule.negative.is_empty(),
         };
-        (is_one
-            && atoms.iter().all(|&(read, at)| at == node && !self.program.relation(read).observer))
-        .then_some(node)
+        let is_local = |atom: &LocatedAtom| {
+            atom.location == node && !self.program.relation(atom.relation).observer
+        };
+        if is_one_node && atoms.iter().all(is_local) { Some(node) } else { None }
     }
 
-    /// Returns `false` if the body has the same matches in a snapshot as its view would show.
-    ///
-    /// That is so if the snapshot shows the view and all its atoms at one moment, or if each fact
-    /// of the view stands for one fact of the only atom that changes. A body without a positive
-    /// atom differs at a node that `finally` ignores.
+    /// Returns whether the matches of a body in a snapshot may differ from what its view would
+    /// show.
     fn needs_view(&self, rule: &Rule, node: Term) -> bool {
+        // `finally` sees no facts of a crashed node. There, a body of only negations would match,
+        // whereas its view is empty.
+        if rule.positive.is_empty() {
+            return true;
+        }
+
+        // They agree if a snapshot shows the view and all its atoms as of the same moment.
         let changing: Vec<RelationId> = rule.reads().filter(|&read| self.changes(read)).collect();
-        let are_all =
+        let all_shown =
             |moment| changing.iter().all(|read| self.visibility[read.0 as usize] == moment);
-        let columns = columns(&rule.head, node);
+        if all_shown(Visibility::After) || (all_shown(Visibility::During) && self.has_event(rule)) {
+            return false;
+        }
+
+        // They also agree if each fact of the view stands for one fact of the only changing atom.
+        let columns = view_columns(&rule.head, node);
         let is_retained = |term: &Term| match term {
             Term::Variable(variable) => *term == node || columns.contains(variable),
             Term::Constant(_) => true,
             Term::Anonymous => false,
         };
-        let is_whole = |atom: &Atom| {
+        let mirrors_one_atom = rule.positive.iter().any(|atom| {
             changing == [atom.relation]
                 && self.program.relation(atom.relation).lattice.is_none()
                 && atom.terms[1..].iter().all(is_retained)
-        };
-        let is_same =
-            are_all(Visibility::After) || are_all(Visibility::During) && self.has_event(rule);
-        rule.positive.is_empty() || !is_same && !rule.positive.iter().any(is_whole)
+        });
+        !mirrors_one_atom
     }
 
     fn has_event(&self, rule: &Rule) -> bool {
         rule.positive.iter().any(|atom| self.program.is_event(atom.relation))
     }
 
-    /// Moves the body of a rule into a view of its node.
-    fn read_view(&mut self, rule: &mut Rule, node: Term) {
-        let columns = columns(&rule.head, node);
+    fn move_body_to_view(&mut self, rule: &mut Rule, node: Term) {
+        let columns = view_columns(&rule.head, node);
         let relation = self.add_relation(columns.len(), None, rule.head.span);
         let merges = |relation| self.program.relation(relation).lattice.is_some();
+
+        // The view is an operational rule, so the location moves out of its atoms.
         let mut view = Rule { head: head(relation, &columns, rule.head.span), ..rule.clone() };
-        view.location = Some(node).filter(|&node| node != Term::Anonymous);
-        view.can_err &= view.exprs().any(Expr::computes) || !view.conditions.is_empty();
+        view.location = if node == Term::Anonymous { None } else { Some(node) };
         for atom in &mut view.positive {
             atom.terms.remove(0);
-            // A value that grows can only flow into a head that merges. The view does not merge, so
-            // it takes the final value.
-            atom.exact |= merges(atom.relation) && merges(rule.head.relation);
+            // A growing value can only flow into a head that merges. The view does not merge, so it
+            // takes the final value.
+            if merges(atom.relation) && merges(rule.head.relation) {
+                atom.exact = true;
+            }
         }
         for atom in &mut view.negative {
             atom.terms.remove(0);
         }
+        let body_can_fail = view.exprs().any(Expr::computes) || !view.conditions.is_empty();
+        view.can_err = rule.can_err && body_can_fail;
+
+        // The observer rule keeps its head, and reads only the view.
         let terms = std::iter::once(node).chain(columns.into_iter().map(Term::Variable));
         rule.positive = vec![atom(relation, terms, rule.head.span)];
         rule.conditions.clear();
         rule.negative.clear();
-        rule.can_err &= rule.exprs().any(Expr::computes)
+        let head_can_fail = rule.exprs().any(Expr::computes)
             || rule.head.is_aggregated()
             || merges(rule.head.relation);
+        rule.can_err = rule.can_err && head_can_fail;
+
         if self.has_event(&view) {
             self.program.environment.events.insert(relation);
         }
         self.program.rules.push(view);
     }
 
-    /// Returns whether a relation is defined by `N != N` on its location. Such a *marker* has no
-    /// facts, and stands in for an event in another part of a `forall`. We go by its rule, so that
-    /// the output of `expand` means the same as its input.
+    /// Returns whether the only rule of a relation has the condition `N != N` on its location.
+    ///
+    /// Such a *marker* has no facts, and stands in for an event that the expansion of a `forall`
+    /// has moved to another rule. We recognize it by its form, so that the output of
+    /// `watershed expand` means the same as its input.
     fn is_marker(&self, relation: RelationId) -> bool {
-        let mut rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
-        let is_void = |rule: &Rule| match (&rule.conditions[..], rule.location) {
-            (
-                [Condition::Compare { comparator: Comparator::Ne, left, right, .. }],
-                Some(Term::Variable(node)),
-            ) => {
-                matches!((left, right), (&Expr::Variable(one), &Expr::Variable(other)) if [one, other] == [node; 2])
+        let rules = self.program.rules.iter().filter(|rule| rule.head.relation == relation);
+        let Ok(rule) = rules.exactly_one() else { return false };
+        let Some(Term::Variable(node)) = rule.location else { return false };
+        let is_node = |side: &Expr| matches!(side, Expr::Variable(variable) if *variable == node);
+        match &rule.conditions[..] {
+            [Condition::Compare { comparator: Comparator::Ne, left, right, .. }] => {
+                is_node(left) && is_node(right)
             }
             _ => false,
-        };
-        rules.next().is_some_and(is_void) && rules.next().is_none()
+        }
     }
 
-    /// Lets the atoms at the location of an event read the step of that event. Among the negated
-    /// atoms, only a marker counts.
-    fn read_copies(&mut self, rule: &mut Rule) {
-        let atoms = atoms(rule);
-        let positives = rule.positive.len();
-        let mut events: Vec<usize> =
-            (0..atoms.len()).filter(|&at| self.program.is_event(atoms[at].0)).collect();
-        events.retain(|&at| at < positives || self.is_marker(atoms[at].0));
+    /// Makes the atoms at the location of an event read the step of that event. Among the negated
+    /// atoms, only a marker counts as an event.
+    fn redirect_to_copies(&mut self, rule: &mut Rule) {
+        let atoms = located_atoms(rule);
+        let events: Vec<&LocatedAtom> = atoms
+            .iter()
+            .filter(|atom| self.program.is_event(atom.relation))
+            .filter(|atom| !atom.is_negated || self.is_marker(atom.relation))
+            .collect();
+
         let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
-        for (read, &(_, node)) in
-            positive.chain(rule.negative.iter_mut().map(|atom| &mut atom.relation)).zip(&atoms)
-        {
-            let Some(&event) = events.iter().find(|&&at| atoms[at].1 == node) else { continue };
-            if node != Term::Anonymous && self.changes(*read) && !self.program.is_event(*read) {
-                *read = self.copy(*read, (event < positives).then_some(atoms[event].0), rule.span);
+        let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
+        for (relation, atom) in positive.chain(negative).zip(&atoms) {
+            let Some(event) = events.iter().find(|event| event.location == atom.location) else {
+                continue;
+            };
+            if atom.location != Term::Anonymous
+                && self.changes(*relation)
+                && !self.program.is_event(*relation)
+            {
+                // A marker is always empty, so it cannot guard the copy.
+                let guard = if event.is_negated { None } else { Some(event.relation) };
+                *relation = self.copy(*relation, guard, rule.span);
             }
         }
     }
@@ -264,19 +313,19 @@ impl Writer<'_> {
         let columns: Vec<VariableId> =
             (0..self.program.relation(original).arity as u32).map(VariableId).collect();
         let relation = self.add_relation(columns.len(), Some(original), span);
-        let any = |guard| {
-            atom(
-                guard,
-                std::iter::repeat_n(Term::Anonymous, self.program.relation(guard).arity),
-                span,
-            )
-        };
-        let whole = atom(original, columns.iter().copied().map(Term::Variable), span);
+        let mut positive = Vec::new();
+        if let Some(guard) = guard {
+            let wildcards =
+                std::iter::repeat_n(Term::Anonymous, self.program.relation(guard).arity);
+            positive.push(atom(guard, wildcards, span));
+        }
+        positive.push(atom(original, columns.iter().copied().map(Term::Variable), span));
+
         let rule = Rule {
             kind: RuleKind::Deductive,
             head: head(relation, &columns, span),
             location: None,
-            positive: guard.map(any).into_iter().chain([whole]).collect(),
+            positive,
             conditions: Vec::new(),
             negative: Vec::new(),
             variables: (1..=columns.len()).map(|column| format!("X{column}")).collect(),
@@ -289,6 +338,7 @@ impl Writer<'_> {
         relation
     }
 
+    /// Adds a hidden relation: a copy of `original`, or else a view.
     fn add_relation(
         &mut self,
         arity: usize,
@@ -303,54 +353,59 @@ impl Writer<'_> {
         program.environment.hidden.insert(id, original.unwrap_or(id));
         id
     }
+}
 
-    /// Returns whether a snapshot can show a fact that no step has had yet. For an event, this
-    /// happens only before the first step and after a restart, so it must come from a given fact or
-    /// from `restarted`.
-    fn is_shown_early(&self, relation: RelationId) -> bool {
-        let program = &*self.program;
-        let is_given = |id| {
-            program.relation(id).is_edb()
-                || program.given_in_any_instance().any(|one| one == (id, When::Step(1)))
-        };
-        let causes = || sources(&program.rules, vec![relation], |&read| program.is_event(read));
-        !program.relation(relation).observer
-            && (!program.is_event(relation) || causes().into_iter().any(is_given))
+/// Warns if a rule reads a relation and negates the history that records it, as in
+/// `leader(#N), notin was_leader(N)`. A snapshot can show the fact one step before history has it.
+fn late_history(program: &Program, rule: &Rule) -> Option<Diagnostic> {
+    for negated in rule.negative.iter().filter(|atom| program.is_history(atom.relation)) {
+        let recorders =
+            program.history_rules().filter(|recorder| recorder.head.relation == negated.relation);
+        for recorded in recorders.flat_map(|recorder| &recorder.positive) {
+            let is_read = rule.positive.iter().any(|atom| may_overlap(atom, recorded));
+            if !is_read || !is_shown_early(program, recorded.relation) {
+                continue;
+            }
+
+            let name = &program.relation(recorded.relation).name;
+            let history = &program.relation(negated.relation).name;
+            let message = format!(
+                "this rule can see a fact of `{name}` one step before `{history}` records it"
+            );
+            let label = "may be one step behind";
+            let help =
+                "record the event that causes the fact, or ask this question in a history rule";
+            let warning = Diagnostic::at(codes::HISTORY_IS_LATE, negated.span, message, label)
+                .with(recorded.span, "recorded only once a step has the fact");
+            return Some(warning.help(help));
+        }
+    }
+    None
+}
+
+/// Returns whether two atoms may match the same fact.
+fn may_overlap(first: &Atom, second: &Atom) -> bool {
+    first.relation == second.relation
+        && first.terms.iter().zip(&second.terms).all(|pair| match pair {
+            (Term::Constant(left), Term::Constant(right)) => left == right,
+            _ => true,
+        })
+}
+
+/// Returns whether a snapshot can show a fact of this relation that no step has had yet.
+fn is_shown_early(program: &Program, relation: RelationId) -> bool {
+    if program.relation(relation).observer {
+        return false;
+    }
+    if !program.is_event(relation) {
+        return true;
     }
 
-    /// Warns if a rule compares a relation with the history that records it.
-    fn late_history(&self, rule: &Rule) -> Option<Diagnostic> {
-        let program = &*self.program;
-        rule.negative.iter().filter(|negated| program.is_history(negated.relation)).find_map(
-            |negated| {
-                let recording = program
-                    .history_rules()
-                    .filter(|recording| recording.head.relation == negated.relation);
-                let is_read =
-                    |recorded: &&Atom| rule.positive.iter().any(|atom| may_overlap(atom, recorded));
-                let recorded = recording
-                    .flat_map(|one| &one.positive)
-                    .filter(is_read)
-                    .find(|one| self.is_shown_early(one.relation))?;
-                let [name, history] =
-                    [recorded.relation, negated.relation].map(|id| &program.relation(id).name);
-                let message = format!(
-                    "this rule can see a fact of `{name}` one step before `{history}` records it"
-                );
-                let finding = Diagnostic::at(
-                    codes::HISTORY_IS_LATE,
-                    negated.span,
-                    message,
-                    "may be one step behind",
-                );
-                let help =
-                    "record the event that causes the fact, or ask this question in a history rule";
-                Some(
-                    finding
-                        .with(recorded.span, "recorded only once a step has the fact")
-                        .help(help),
-                )
-            },
-        )
-    }
+    // For an event, this happens only before the first step and after a restart, so it must come
+    // from a given fact or from `restarted`.
+    let causes = dependencies(&program.rules, vec![relation], |&read| program.is_event(read));
+    causes.into_iter().any(|cause| {
+        program.relation(cause).is_edb()
+            || program.given_in_any_instance().contains(&(cause, When::Step(1)))
+    })
 }

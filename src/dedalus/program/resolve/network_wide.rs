@@ -1,58 +1,68 @@
 //! Finds the helpers of properties that are about the whole network (semantics §1, *Helpers of
 //! properties*).
 //!
+//! A *helper* is a relation without facts that only deductive rules derive, and on which nothing
+//! but properties depend. If it is never written with `#`, although one of its bodies names a
+//! location, it becomes an observer relation without a location. So
+//! `committed() :- decided(#N, commit);` means that some node has committed, whereas
+//! `committed(#N)` would be a fact of each such node.
+//!
 //! Only the text of the program counts, so an option such as `--compare` never changes what a
 //! property means.
 
+use super::drafts::{Drafts, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
+use super::observers::RuleRole;
 use super::occurrences::Occurrences;
-use super::relations::{Draft, Drafts, Literal, LocationTerm};
+use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, PropertyKind, RelationId, RuleKind, Spelling};
 use crate::source::Span;
-use crate::syntax::ast::{Argument, Declaration, Name};
+use crate::syntax::ast::{Argument, Declaration};
 use crate::syntax::expand::premises;
+use itertools::Itertools;
 
-/// A use that makes a relation one of each node.
+/// A use that ties a relation to the nodes, so that it is not a helper.
 #[derive(Clone, Copy)]
-enum Use {
+enum LocalUse {
     /// The protocol or a promise needs the relation, so nobody expects it to be about the network.
     Protocol,
     /// A use that is easy to overlook, with its position and its description.
-    Other(Span, &'static str),
+    Subtle(Span, &'static str),
 }
 
-fn is_aggregated(draft: &Draft<'_>) -> bool {
-    draft.head.columns.iter().any(|column| matches!(column, Argument::Aggregate(_)))
-}
-
-/// What decides which relations lose their location. The vectors are indexed by [`RelationId`].
-pub struct Helpers<'h, 'a> {
+/// How the program uses each relation.
+pub struct HelperAnalysis<'h, 'a> {
     drafts: &'h Drafts<'a>,
-    places: &'h [BodyLocation<'a>],
-    derivers: &'h [Vec<u32>],
+    /// The location of each rule.
+    locations: &'h [BodyLocation<'a>],
+    /// For each relation, the indices of its rules.
+    derivers: &'h [Vec<usize>],
+    /// For each relation, the properties that name it.
     properties: Vec<Vec<PropertyKind>>,
-    /// Why the relation is no helper.
-    needed: Vec<Option<Use>>,
-    /// The first `#` in an atom of the relation.
-    marks: Vec<Option<Span>>,
+    /// For each relation, why it is not a helper.
+    local_use: Vec<Option<LocalUse>>,
+    /// For each relation, the first `#` in one of its atoms.
+    first_hash: Vec<Option<Span>>,
 }
 
-impl<'h, 'a> Helpers<'h, 'a> {
-    /// Reads how the program uses each relation. `derivers` has the rules of each relation.
+impl<'h, 'a> HelperAnalysis<'h, 'a> {
     pub fn new(
         drafts: &'h Drafts<'a>,
-        places: &'h [BodyLocation<'a>],
-        derivers: &'h [Vec<u32>],
+        locations: &'h [BodyLocation<'a>],
+        derivers: &'h [Vec<usize>],
         environment: &Environment,
     ) -> Self {
         let count = drafts.relations.len();
-        let mut marks = vec![None; count];
-        let atoms =
-            drafts.rules.iter().flat_map(|draft| std::iter::once(&draft.head).chain(draft.atoms()));
-        for atom in atoms.filter(|atom| !matches!(atom.place, LocationTerm::Unwritten)) {
-            marks[atom.relation.0 as usize].get_or_insert(atom.place_span);
+        let mut first_hash = vec![None; count];
+        for draft in &drafts.rules {
+            for atom in std::iter::once(&draft.head).chain(draft.atoms()) {
+                if atom.location.is_written() {
+                    first_hash[atom.relation.0 as usize].get_or_insert(atom.location_span);
+                }
+            }
         }
+
         let mut properties = vec![Vec::new(); count];
         for declaration in &drafts.declarations {
             let Declaration::Property(kind, names) = declaration else { continue };
@@ -60,167 +70,213 @@ impl<'h, 'a> Helpers<'h, 'a> {
                 properties[id.0 as usize].push(*kind);
             }
         }
-        let mut helpers =
-            Helpers { drafts, places, derivers, properties, needed: vec![None; count], marks };
-        let mut open = helpers.direct_uses(environment);
-        // The stack handles the uses of the protocol first, so that they take precedence.
-        open.sort_by_key(|(_, why)| matches!(why, Use::Protocol));
-        while let Some((RelationId(id), why)) = open.pop() {
-            if helpers.needed[id as usize].is_none() {
-                helpers.needed[id as usize] = Some(why);
-                open.extend(
-                    helpers
-                        .rules(id as usize)
-                        .flat_map(|(draft, _)| draft.atoms())
-                        .map(|atom| (atom.relation, why)),
-                );
-            }
-        }
-        helpers
+
+        let local_use = vec![None; count];
+        let mut analysis =
+            HelperAnalysis { drafts, locations, derivers, properties, local_use, first_hash };
+        analysis.propagate_local_uses(environment);
+        analysis
     }
 
-    /// Returns the relations that are no helpers, whatever depends on them.
-    fn direct_uses(&self, environment: &Environment) -> Vec<(RelationId, Use)> {
-        let drafts = self.drafts;
-        let named = |name: &Name, why| Some((drafts.named(&name.text)?, why));
-        let conditions = ["pre", "post"].into_iter().filter_map(|name| drafts.named(name));
-        let mut uses: Vec<_> = conditions
-            .chain(environment.inputs.iter().map(|rule| rule.relation))
-            .map(|id| (id, Use::Protocol))
-            .collect();
-        for declaration in &drafts.declarations {
-            match declaration {
-                Declaration::Output(names) => {
-                    uses.extend(
-                        names
-                            .iter()
-                            .filter_map(|name| named(name, Use::Other(name.span, "this output"))),
-                    );
-                }
-                Declaration::Choice(names) => {
-                    uses.extend(names.iter().filter_map(|name| named(name, Use::Protocol)))
-                }
-                Declaration::Key(atoms) => {
-                    uses.extend(atoms.iter().filter_map(|atom| named(&atom.name, Use::Protocol)))
-                }
-                // Seals and `may` rules have become rules that keep facts.
-                _ => {}
+    /// Passes each local use on to all relations on which the used one depends.
+    fn propagate_local_uses(&mut self, environment: &Environment) {
+        let mut stack = self.uses_by_declarations(environment);
+        stack.extend(self.uses_by_rules(environment));
+        // The uses of the protocol go on top, so that they take precedence.
+        stack.sort_by_key(|(_, reason)| matches!(reason, LocalUse::Protocol));
+
+        while let Some((relation, reason)) = stack.pop() {
+            if self.local_use[relation.0 as usize].is_some() {
+                continue;
+            }
+            self.local_use[relation.0 as usize] = Some(reason);
+            for (draft, _) in self.rules(relation) {
+                stack.extend(draft.atoms().map(|atom| (atom.relation, reason)));
             }
         }
-        let is_premise =
-            |draft: &&Draft<'_>| premises::is_head(drafts.entry(draft.head.relation).name);
-        let premises: Vec<Span> =
-            drafts.rules.iter().filter(is_premise).map(|draft| draft.span).collect();
-        for draft in &drafts.rules {
-            let head = draft.head.relation;
-            // The rules that remember facts for a lemma have a position inside of it.
-            let encloses = |span: &&Span| {
-                span.file == draft.span.file && (span.start..span.end).contains(&draft.span.start)
-            };
-            let why = match premises.iter().find(encloses) {
-                Some(&span) => Some(Use::Other(span, "this declaration")),
-                None if draft.kind != RuleKind::Deductive => Some(Use::Protocol),
-                None if environment.history.contains(&head) => {
-                    Some(Use::Other(draft.span, "this history rule"))
+    }
+
+    fn uses_by_declarations(&self, environment: &Environment) -> Vec<(RelationId, LocalUse)> {
+        let mut uses: Vec<_> =
+            environment.inputs.iter().map(|input| (input.relation, LocalUse::Protocol)).collect();
+        let mut add = |name: &str, reason| {
+            if let Some(relation) = self.drafts.named(name) {
+                uses.push((relation, reason));
+            }
+        };
+
+        add("pre", LocalUse::Protocol);
+        add("post", LocalUse::Protocol);
+        for declaration in &self.drafts.declarations {
+            match declaration {
+                Declaration::Output(names) => {
+                    for name in names {
+                        add(&name.text, LocalUse::Subtle(name.span, "this output"));
+                    }
                 }
-                None if !self.properties[head.0 as usize].is_empty() => None,
-                None => drafts.entry(head).fact.map(|span| Use::Other(span, "this fact")),
-            };
-            uses.extend(why.map(|why| (head, why)));
+                Declaration::Choice(names) => {
+                    for name in names {
+                        add(&name.text, LocalUse::Protocol);
+                    }
+                }
+                Declaration::Key(atoms) => {
+                    for atom in atoms {
+                        add(&atom.name.text, LocalUse::Protocol);
+                    }
+                }
+                // Seals and `may` rules have become `@next` rules, which `uses_by_rules` finds.
+                _ => {}
+            }
         }
         uses
     }
 
-    fn rules(&self, relation: usize) -> impl Iterator<Item = (&Draft<'a>, &BodyLocation<'a>)> {
-        self.derivers[relation]
+    fn uses_by_rules(&self, environment: &Environment) -> Vec<(RelationId, LocalUse)> {
+        let drafts = self.drafts;
+        let premise_spans: Vec<Span> = drafts
+            .rules
             .iter()
-            .map(|&rule| (&self.drafts.rules[rule as usize], &self.places[rule as usize]))
+            .filter(|draft| premises::is_head(drafts.entry(draft.head.relation).name))
+            .map(|draft| draft.span)
+            .collect();
+
+        let mut uses = Vec::new();
+        for draft in &drafts.rules {
+            let head = draft.head.relation;
+            // The rules that remember facts for a lemma have a position inside of it.
+            let premise = premise_spans.iter().find(|&&span| starts_within(draft.span, span));
+            if let Some(&span) = premise {
+                uses.push((head, LocalUse::Subtle(span, "this declaration")));
+            } else if draft.kind != RuleKind::Deductive {
+                uses.push((head, LocalUse::Protocol));
+            } else if environment.history.contains(&head) {
+                uses.push((head, LocalUse::Subtle(draft.span, "this history rule")));
+            } else if !self.is_property(head)
+                && let Some(fact) = drafts.entry(head).first_fact
+            {
+                uses.push((head, LocalUse::Subtle(fact, "this fact")));
+            }
+        }
+        uses
     }
 
-    fn names_location(&self, relation: usize) -> bool {
+    fn is_property(&self, relation: RelationId) -> bool {
+        !self.properties[relation.0 as usize].is_empty()
+    }
+
+    fn rules(
+        &self,
+        relation: RelationId,
+    ) -> impl Iterator<Item = (&RuleDraft<'a>, &BodyLocation<'a>)> {
+        let indices = &self.derivers[relation.0 as usize];
+        indices.iter().map(|&index| (&self.drafts.rules[index], &self.locations[index]))
+    }
+
+    fn has_body_with_hash(&self, relation: RelationId) -> bool {
         self.drafts.spelling == Spelling::Hash
-            && self.rules(relation).any(|(_, place)| place.own_literal.is_some())
+            && self.rules(relation).any(|(_, location)| location.literal.is_some())
     }
 
     /// Returns whether a relation on which a property depends becomes an observer relation.
-    pub fn is_global(&self, relation: usize) -> bool {
-        let is_helper =
-            self.needed[relation].is_none() && self.drafts.relations[relation].fact.is_none();
+    pub fn is_network_wide(&self, relation: RelationId) -> bool {
+        let is_helper = self.local_use[relation.0 as usize].is_none()
+            && self.drafts.entry(relation).first_fact.is_none();
         is_helper
-            && self.marks[relation].is_none()
-            && self.names_location(relation)
-            && !self.is_decided_by_nodes(relation)
+            && self.first_hash[relation.0 as usize].is_none()
+            && self.has_body_with_hash(relation)
+            && !self.can_stay_at_nodes(relation)
     }
 
-    /// Returns whether a helper can stay at its nodes, where it needs no snapshots, because nobody
-    /// could tell.
+    /// Returns whether a helper means the same if each node evaluates it, which needs no snapshots.
+    /// An example is `never bad;` with `bad() :- red(#N), blue(#N);`.
     ///
     /// If no rule reads it, all that matters is whether it has a fact, and it has one in the
     /// network exactly if it has one at some node. That fails for an aggregate, and for
     /// `notin p(#_)`. It also fails for `finally` with several rules, because a snapshot can show
     /// each body at a different moment.
-    fn is_decided_by_nodes(&self, relation: usize) -> bool {
-        let spans_nodes = |(draft, place): (&Draft<'a>, &BodyLocation<'a>)| {
-            let negated =
-                place.own_literal.filter(|&at| matches!(draft.body[at], Literal::Negative(_)));
-            let is_about_all = |at| match place.own {
-                // An atom without `#` is at the same node, and so binds the variable.
-                LocationTerm::Variable(_)
-                    if draft.atoms().any(|atom| matches!(atom.place, LocationTerm::Unwritten)) =>
-                {
-                    false
-                }
-                LocationTerm::Variable(name) => {
-                    Occurrences::read(draft, place, true).existential(name, at)
-                }
-                own => matches!(own, LocationTerm::Anonymous),
-            };
-            negated.is_some_and(is_about_all) || is_aggregated(draft)
-        };
-        let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
-        self.drafts.relations[relation].read.is_none()
-            && (!is_eventual || self.derivers[relation].len() == 1)
+    fn can_stay_at_nodes(&self, relation: RelationId) -> bool {
+        let is_eventual =
+            self.properties[relation.0 as usize].iter().any(|kind| kind.is_eventual());
+        let spans_nodes =
+            |(draft, location)| negates_at_all_nodes(draft, location) || is_aggregated(draft);
+        self.drafts.entry(relation).first_read.is_none()
+            && (!is_eventual || self.rules(relation).count() == 1)
             && !self.rules(relation).any(spans_nodes)
     }
 
-    /// Warns once about each relation that keeps its location, although the rule of a property
-    /// reads it as if it had none. `observed` says on which relations a property depends, and
-    /// `observers` which ones are observer relations.
-    pub fn warn(&self, observed: &[bool], observers: &[bool], diagnostics: &mut Vec<Diagnostic>) {
-        let serves_property = |&head: &usize| match self.needed[head] {
-            None => observed[head],
-            Some(_) => !self.properties[head].is_empty() && !observers[head],
+    /// Warns once about each relation that keeps its location for a subtle reason, although the
+    /// rule of a property reads it as if it had none. `is_observed` says on which relations a
+    /// property depends.
+    pub fn warn_about_local_helpers(
+        &self,
+        is_observed: &[bool],
+        is_observer: &[bool],
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
+        let serves_property = |&head: &RelationId| match self.local_use[head.0 as usize] {
+            None => is_observed[head.0 as usize],
+            Some(_) => self.is_property(head) && !is_observer[head.0 as usize],
         };
-        let rules = (0..observed.len()).filter(serves_property).flat_map(|head| self.rules(head));
-        // A single atom compares nothing, and a `#` in its head shows that the author means each
-        // node.
-        let is_deliberate = |draft: &Draft<'_>| {
-            let mut heads =
-                draft.atoms().filter_map(|atom| self.rules(atom.relation.0 as usize).next());
-            draft.atoms().count() == 1
-                && !is_aggregated(draft)
-                && heads.all(|(rule, _)| !matches!(rule.head.place, LocationTerm::Unwritten))
-        };
-        let unmarked =
-            rules.filter(|(draft, place)| place.own_literal.is_none() && !is_deliberate(draft));
-        let mut is_done = observers.to_vec();
-        for atom in unmarked.flat_map(|(draft, _)| draft.atoms()) {
-            let read = atom.relation.0 as usize;
-            let why =
-                self.needed[read].or(self.marks[read].map(|span| Use::Other(span, "this `#`")));
-            let Some(Use::Other(span, what)) = why else { continue };
-            if std::mem::replace(&mut is_done[read], true) || !self.names_location(read) {
+        let suspects = self
+            .drafts
+            .ids()
+            .filter(serves_property)
+            .flat_map(|head| self.rules(head))
+            .filter(|(draft, location)| {
+                location.literal.is_none() && !self.is_deliberately_local(draft)
+            })
+            .flat_map(|(draft, _)| draft.atoms())
+            .unique_by(|atom| atom.relation);
+
+        for atom in suspects {
+            let relation = atom.relation;
+            if is_observer[relation.0 as usize] || !self.has_body_with_hash(relation) {
                 continue;
             }
-            let name = self.drafts.relations[read].name;
+            let hash =
+                self.first_hash[relation.0 as usize].map(|span| LocalUse::Subtle(span, "this `#`"));
+            let Some(LocalUse::Subtle(span, cause)) = self.local_use[relation.0 as usize].or(hash)
+            else {
+                continue;
+            };
+
+            let name = self.drafts.entry(relation).name;
             let message = format!("`{name}` has a location, so this rule reads one node at a time");
+            let help =
+                format!("write the locations in this rule, such as `{name}(#N, …)` for the node N");
             diagnostics.push(
                 Diagnostic::at(codes::HELPER_STAYS_LOCAL, atom.span, message, "local to each node")
-                    .with(span, format!("{what} makes `{name}` local to each node"))
-                    .help(format!(
-                        "write the locations in this rule, such as `{name}(#N, …)` for the node N"
-                    )),
+                    .with(span, format!("{cause} makes `{name}` local to each node"))
+                    .help(help),
             );
         }
+    }
+
+    /// Returns whether the author evidently means each node: the body is a single atom, so it
+    /// compares nothing, and the relation of that atom is defined with `#` in its head.
+    fn is_deliberately_local(&self, draft: &RuleDraft<'_>) -> bool {
+        let Ok(atom) = draft.atoms().exactly_one() else { return false };
+        let definition = self.rules(atom.relation).next();
+        !is_aggregated(draft) && definition.is_none_or(|(rule, _)| rule.head.location.is_written())
+    }
+}
+
+fn is_aggregated(draft: &RuleDraft<'_>) -> bool {
+    draft.head.columns.iter().any(|column| matches!(column, Argument::Aggregate(_)))
+}
+
+/// Returns whether the location of a body comes from `notin p(#_)`, or from `notin p(#N)` with an
+/// existential `N`.
+fn negates_at_all_nodes<'a>(draft: &RuleDraft<'a>, location: &BodyLocation<'a>) -> bool {
+    let Some(index) = location.negated_literal(draft) else { return false };
+    match location.term {
+        LocationTerm::Anonymous => true,
+        // An atom without `#` would be at the same node, and so bind the variable.
+        LocationTerm::Variable(name) => {
+            draft.atoms().all(|atom| atom.location.is_written())
+                && Occurrences::read(draft, location, RuleRole::Observer)
+                    .is_existential(name, index)
+        }
+        _ => false,
     }
 }

@@ -1,5 +1,9 @@
 //! Distinguishes operational rules from observer rules (semantics §1).
 //!
+//! An operational rule runs in the steps of one node. An observer rule, such as
+//! `two() :- leader(#N), leader(#M), N != M;`, reads a snapshot of all nodes, so the protocol must
+//! not depend on it.
+//!
 //! A relation is *needed* if an inductive or async rule reads it, or if a deductive rule with a
 //! needed head reads it. What a node keeps or sends depends on needed relations only.
 //!
@@ -15,9 +19,10 @@
 //! allow all of this, except that operational rules must not read `crash`. The time is linear in
 //! the size of the program.
 
-use super::location::{Across, BodyLocation, FIRST_COLUMN, show};
-use super::network_wide::Helpers;
-use super::relations::{Draft, Drafts, LocationTerm};
+use super::Options;
+use super::drafts::{Drafts, RuleDraft};
+use super::location::{BodyLocation, FIRST_COLUMN_HELP, RemoteAtom};
+use super::network_wide::HelperAnalysis;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, Program, Property, RelationId, RuleKind, Spelling, Symbols};
 use crate::source::Span;
@@ -25,413 +30,452 @@ use crate::syntax::ast::{Declaration, Time};
 use crate::syntax::expand::premises;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The role of a rule.
+/// Who evaluates a rule, and on which facts.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Role {
+pub enum RuleRole {
     /// Runs in the local steps of a node.
     Operational,
     /// Reads a global snapshot of all nodes.
     Observer,
-    /// Derives history.
+    /// Records what one step of a node had, in a relation that the protocol cannot read.
     History,
     /// Joins across nodes or reads a given round. Allowed only with synchronous rounds.
     Synchronous,
 }
 
+impl RuleRole {
+    /// Returns whether the checked body atoms have their location as first term.
+    pub fn has_located_body(self) -> bool {
+        self != RuleRole::Operational
+    }
+
+    /// Returns whether the checked head has its location as first term.
+    pub fn has_located_head(self) -> bool {
+        matches!(self, RuleRole::Observer | RuleRole::History)
+    }
+
+    /// Returns the index of the first column among the terms of a body atom.
+    pub fn first_body_column(self) -> usize {
+        if self.has_located_body() { 1 } else { 0 }
+    }
+
+    /// Returns the index of the first column among the terms of the head.
+    pub fn first_head_column(self) -> usize {
+        if self.has_located_head() { 1 } else { 0 }
+    }
+}
+
 pub struct Roles {
     /// The role of each rule.
-    pub rules: Vec<Role>,
+    pub rules: Vec<RuleRole>,
     /// Whether each relation is an observer relation, which holds in global snapshots.
-    pub relations: Vec<bool>,
+    pub is_observer: Vec<bool>,
 }
 
-/// The reason why a rule cannot be an ordinary operational rule.
-#[derive(Clone, Copy)]
-enum Reach<'a> {
-    Across(Across<'a>),
-    Crash(Span),
-    Round(Span),
-    /// The rule reads history or `crashed`, which has this name.
-    Global(Span, &'a str),
-}
-
-/// Assigns a role to each rule. Marks a rule as unsound if no role is allowed.
-pub fn assign<'a>(
+/// Assigns a role to each rule. Marks a rule as invalid if no role is allowed.
+pub fn assign_roles<'a>(
     drafts: &mut Drafts<'a>,
-    places: &[BodyLocation<'a>],
-    (environment, symbols): (&Environment, &Symbols),
-    synchronous: bool,
+    locations: &[BodyLocation<'a>],
+    environment: &Environment,
+    symbols: &Symbols,
+    options: &Options,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Roles {
-    let relations = drafts.relations.len();
-    let [readers, derivers] = readers_and_derivers(drafts);
-    let needed = needed(drafts, &derivers);
-    let crash = crash(drafts);
-    let observed = observed(drafts, &derivers);
-    let mut roles = Roles {
-        rules: vec![Role::Operational; drafts.rules.len()],
-        relations: vec![false; relations],
-    };
-    let global: Vec<RelationId> =
-        environment.history.iter().copied().chain(environment.crashed).collect();
-    global.iter().chain(&crash).for_each(|&relation| roles.relations[index(relation)] = true);
+    let graph = RuleGraph::new(drafts);
+    let needed_by = graph.needed_relations(drafts);
+    let is_observed = graph.observed_relations(drafts);
+    // If the name of a property is misspelled, the rules that seem useless are probably its own.
+    let allows_useless =
+        options.synchronous || property_names(drafts).any(|name| drafts.named(name).is_none());
 
-    // The rules of a misspelled invariant are probably observer rules.
-    let is_misspelled = asserted(drafts).any(|name| drafts.named(name).is_none());
-    let mut queue = VecDeque::new();
-    for (i, place) in places.iter().enumerate() {
-        let draft = &drafts.rules[i];
-        if environment.history.contains(&draft.head.relation) {
-            roles.rules[i] = Role::History;
+    let mut roles = Roles {
+        rules: vec![RuleRole::Operational; drafts.rules.len()],
+        is_observer: vec![false; drafts.relations.len()],
+    };
+    let crash = molly_crash(drafts);
+    for relation in environment.history.iter().chain(&environment.crashed).chain(&crash) {
+        roles.is_observer[relation.0 as usize] = true;
+    }
+
+    // First the rules whose own text decides their role.
+    let mut new_observers = Vec::new();
+    for (index, location) in locations.iter().enumerate() {
+        let draft = &drafts.rules[index];
+        let head = draft.head.relation;
+        if environment.history.contains(&head) {
+            roles.rules[index] = RuleRole::History;
             continue;
         }
-        if premises::is_head(drafts.entry(draft.head.relation).name) {
-            queue.push_back(draft.head.relation);
+        if premises::is_head(drafts.entry(head).name) {
+            new_observers.push(head);
             continue;
         }
-        let seen = draft.atoms().find(|atom| global.contains(&atom.relation));
-        let seen = seen.map(|atom| Reach::Global(atom.span, drafts.entry(atom.relation).name));
-        let Some(reach) = seen.or_else(|| reach(draft, place, crash)) else { continue };
-        let head = index(draft.head.relation);
-        if draft.kind == RuleKind::Deductive
-            && needed[head].is_none()
-            && (observed[head] || synchronous || is_misspelled)
+        let Some(access) = nonlocal_access(draft, location, environment, crash) else { continue };
+
+        let dependent = needed_by[head.0 as usize];
+        let only_observes = draft.kind == RuleKind::Deductive && dependent.is_none();
+        if only_observes && (is_observed[head.0 as usize] || allows_useless) {
+            roles.rules[index] = RuleRole::Observer;
+            new_observers.push(head);
+            continue;
+        }
+
+        // Even a rejected rule gets this role, so that its variables can still be checked.
+        roles.rules[index] = RuleRole::Synchronous;
+        if options.synchronous
+            && let Some(warning) = synchronous_warning(location, access, symbols)
         {
-            roles.rules[i] = Role::Observer;
-            queue.push_back(draft.head.relation);
-            continue;
-        }
-        if synchronous && let Some(warning) = tolerated(place, reach, symbols) {
-            roles.rules[i] = Role::Synchronous;
             diagnostics.push(warning);
-            continue;
+        } else if draft.is_valid {
+            // An invalid rule is spared, because mending it may turn it into an observer rule.
+            diagnostics.push(nonlocal_error(drafts, draft, location, access, dependent, symbols));
+            drafts.rules[index].is_valid = false;
         }
-        let reader =
-            needed[index(draft.head.relation)].map(|reader| drafts.rules[reader as usize].span);
-        let name = drafts.entry(draft.head.relation).name;
-        // If the rule has another error, correcting that may turn it into an observer rule. So this
-        // error is not reported yet.
-        if draft.sound {
-            let refusal = refusal(draft, name, place, reach, reader, symbols);
-            let is_unmarked =
-                drafts.spelling == Spelling::FirstColumn && matches!(reach, Reach::Across(_));
-            diagnostics.push(if is_unmarked { refusal.help(FIRST_COLUMN) } else { refusal });
-        }
-        // Its variables are still checked, like those of a rule across nodes.
-        roles.rules[i] = Role::Synchronous;
-        drafts.rules[i].sound = false;
     }
-    let helpers = Helpers::new(drafts, places, &derivers, environment);
-    queue.extend(
-        (0..relations)
-            .filter(|&id| observed[id] && helpers.is_global(id))
-            .map(|id| RelationId(id as u32)),
+
+    // Then the network-wide helpers, and the rules that touch an observer relation.
+    let helpers = HelperAnalysis::new(drafts, locations, &graph.derivers, environment);
+    new_observers.extend(
+        drafts.ids().filter(|&id| is_observed[id.0 as usize] && helpers.is_network_wide(id)),
     );
-    while let Some(relation) = queue.pop_front() {
-        if std::mem::replace(&mut roles.relations[index(relation)], true) {
-            continue;
-        }
-        for &rule in derivers[index(relation)].iter().chain(&readers[index(relation)]) {
-            let draft = &drafts.rules[rule as usize];
-            if draft.kind == RuleKind::Deductive && roles.rules[rule as usize] == Role::Operational
-            {
-                roles.rules[rule as usize] = Role::Observer;
-                queue.push_back(draft.head.relation);
-            }
-        }
-    }
-    helpers.warn(&observed, &roles.relations, diagnostics);
-    check_mixtures(drafts, &roles, &derivers, diagnostics);
+    graph.spread_observers(drafts, new_observers, &mut roles);
+
+    helpers.warn_about_local_helpers(&is_observed, &roles.is_observer, diagnostics);
+    reject_mixed_relations(drafts, &roles, &graph, diagnostics);
     roles
 }
 
-/// Returns for each relation the rules that read it, and the rules that derive it.
-fn readers_and_derivers(drafts: &Drafts<'_>) -> [Vec<Vec<u32>>; 2] {
-    let mut readers: Vec<Vec<u32>> = vec![Vec::new(); drafts.relations.len()];
-    let mut derivers: Vec<Vec<u32>> = vec![Vec::new(); drafts.relations.len()];
-    for (i, draft) in drafts.rules.iter().enumerate() {
-        derivers[index(draft.head.relation)].push(i as u32);
-        for atom in draft.atoms() {
-            readers[index(atom.relation)].push(i as u32);
-        }
-    }
-    [readers, derivers]
+/// For each relation, the indices of the rules that read it and that derive it.
+struct RuleGraph {
+    readers: Vec<Vec<usize>>,
+    derivers: Vec<Vec<usize>>,
 }
 
-/// Returns the names in `never` and `finally` declarations.
-fn asserted<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
-    let names = drafts.declarations.iter().map(|declaration| match declaration {
+impl RuleGraph {
+    fn new(drafts: &Drafts<'_>) -> Self {
+        let mut readers = vec![Vec::new(); drafts.relations.len()];
+        let mut derivers = vec![Vec::new(); drafts.relations.len()];
+        for (index, draft) in drafts.rules.iter().enumerate() {
+            derivers[draft.head.relation.0 as usize].push(index);
+            for atom in draft.atoms() {
+                readers[atom.relation.0 as usize].push(index);
+            }
+        }
+        RuleGraph { readers, derivers }
+    }
+
+    /// Returns for each needed relation the position of a rule that makes it needed.
+    fn needed_relations(&self, drafts: &Drafts<'_>) -> Vec<Option<Span>> {
+        let mut needed_by = vec![None; drafts.relations.len()];
+        let mut queue: VecDeque<_> =
+            drafts.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).collect();
+        while let Some(reader) = queue.pop_front() {
+            for relation in reader.atoms().map(|atom| atom.relation) {
+                if needed_by[relation.0 as usize].is_some() {
+                    continue;
+                }
+                needed_by[relation.0 as usize] = Some(reader.span);
+                let rules =
+                    self.derivers[relation.0 as usize].iter().map(|&rule| &drafts.rules[rule]);
+                queue.extend(rules.filter(|rule| rule.kind == RuleKind::Deductive));
+            }
+        }
+        needed_by
+    }
+
+    /// Returns for each relation whether a property, a premise, or `pre` or `post` depends on it.
+    fn observed_relations(&self, drafts: &Drafts<'_>) -> Vec<bool> {
+        let premise_heads =
+            drafts.relations.iter().map(|entry| entry.name).filter(|name| premises::is_head(name));
+        let roots = property_names(drafts).chain(["pre", "post"]).chain(premise_heads);
+        let mut worklist: Vec<RelationId> = roots.filter_map(|name| drafts.named(name)).collect();
+
+        let mut is_observed = vec![false; drafts.relations.len()];
+        while let Some(relation) = worklist.pop() {
+            if is_observed[relation.0 as usize] {
+                continue;
+            }
+            is_observed[relation.0 as usize] = true;
+            for &rule in &self.derivers[relation.0 as usize] {
+                worklist.extend(drafts.rules[rule].atoms().map(|atom| atom.relation));
+            }
+        }
+        is_observed
+    }
+
+    /// Makes observer relations of those in `worklist`. Each deductive rule that derives or reads
+    /// one becomes an observer rule, and its head an observer relation in turn.
+    fn spread_observers(
+        &self,
+        drafts: &Drafts<'_>,
+        mut worklist: Vec<RelationId>,
+        roles: &mut Roles,
+    ) {
+        while let Some(relation) = worklist.pop() {
+            if roles.is_observer[relation.0 as usize] {
+                continue;
+            }
+            roles.is_observer[relation.0 as usize] = true;
+            for &rule in
+                self.derivers[relation.0 as usize].iter().chain(&self.readers[relation.0 as usize])
+            {
+                let draft = &drafts.rules[rule];
+                if draft.kind == RuleKind::Deductive && roles.rules[rule] == RuleRole::Operational {
+                    roles.rules[rule] = RuleRole::Observer;
+                    worklist.push(draft.head.relation);
+                }
+            }
+        }
+    }
+}
+
+/// Returns the names in declarations such as `never` and `finally`.
+fn property_names<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
+    let names = drafts.declarations.iter().flat_map(|declaration| match declaration {
         Declaration::Property(_, names) => names.as_slice(),
         _ => &[],
     });
-    names.flatten().map(|name| name.text.as_str())
-}
-
-/// Returns for each relation whether a property, a lemma, or `pre` or `post`, depends on it.
-fn observed(drafts: &Drafts<'_>, derivers: &[Vec<u32>]) -> Vec<bool> {
-    let stated =
-        drafts.relations.iter().map(|entry| entry.name).filter(|name| premises::is_head(name));
-    let mut open: Vec<RelationId> = asserted(drafts)
-        .chain(["pre", "post"])
-        .chain(stated)
-        .filter_map(|name| drafts.named(name))
-        .collect();
-    let mut observed = vec![false; drafts.relations.len()];
-    while let Some(relation) = open.pop() {
-        if !std::mem::replace(&mut observed[index(relation)], true) {
-            let rules = derivers[index(relation)].iter().map(|&rule| &drafts.rules[rule as usize]);
-            open.extend(rules.flat_map(Draft::atoms).map(|atom| atom.relation));
-        }
-    }
-    observed
-}
-
-/// Returns for each needed relation a rule that makes it needed. It is an inductive or async rule
-/// that reads it, or such a deductive rule with a needed head.
-fn needed(drafts: &Drafts<'_>, derivers: &[Vec<u32>]) -> Vec<Option<u32>> {
-    let mut needed = vec![None; drafts.relations.len()];
-    let mut queue = VecDeque::new();
-    let read = |rule: u32, needed: &mut Vec<Option<u32>>, queue: &mut VecDeque<RelationId>| {
-        for atom in drafts.rules[rule as usize].atoms() {
-            if needed[index(atom.relation)].is_none() {
-                needed[index(atom.relation)] = Some(rule);
-                queue.push_back(atom.relation);
-            }
-        }
-    };
-    for (i, draft) in drafts.rules.iter().enumerate() {
-        if draft.kind != RuleKind::Deductive {
-            read(i as u32, &mut needed, &mut queue);
-        }
-    }
-    while let Some(relation) = queue.pop_front() {
-        for &rule in &derivers[index(relation)] {
-            if drafts.rules[rule as usize].kind == RuleKind::Deductive {
-                read(rule, &mut needed, &mut queue);
-            }
-        }
-    }
-    needed
-}
-
-/// Returns errors for properties that depend on facts of a numbered step, or on Molly's `crash`.
-/// Only `faults` knows these.
-pub fn unknown_to_searches(program: &Program, crash: Option<RelationId>) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
-    let mut seen = BTreeSet::new();
-    let mut open: Vec<(RelationId, &Property)> =
-        program.properties.iter().map(|one| (one.relation, one)).collect();
-    while let Some((relation, property)) = open.pop() {
-        if !seen.insert(relation) {
-            continue;
-        }
-        for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
-            let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
-            for (relation, time, span) in positive
-                .chain(rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span)))
-            {
-                let property_shown = program.show_property(property);
-                if time.is_some() {
-                    let message =
-                        format!("`{property_shown}` depends on the facts of a numbered step");
-                    found.push(
-                        Diagnostic::at(codes::ROUND_IN_BODY, span, message, "only available in `watershed faults`")
-                            .help("remember the fact: `first(X)@next :- r(X);` and `first(X)@next :- first(X);`"),
-                    );
-                } else if Some(relation) == crash {
-                    let message = format!("`{property_shown}` depends on `crash`");
-                    found.push(
-                        Diagnostic::at(
-                            codes::ROUND_IN_BODY,
-                            span,
-                            message,
-                            "only available in `watershed faults`",
-                        )
-                        .help("write `crashed(N)`, which is true once the node N has crashed"),
-                    );
-                }
-                open.push((relation, property));
-            }
-        }
-    }
-    found
+    names.map(|name| name.text.as_str())
 }
 
 /// Finds Molly's relation `crash(Observer, Node, Time)`, which the fault injector provides. It
-/// exists in the first-column spelling only, has three columns including the location, and has no
-/// rules or facts.
-pub fn crash(drafts: &Drafts<'_>) -> Option<RelationId> {
-    let id = drafts.named("crash").filter(|_| drafts.spelling == Spelling::FirstColumn)?;
-    let entry = drafts.entry(id);
-    (entry.arity == 2 && entry.derived.is_none() && entry.fact.is_none()).then_some(id)
+/// exists in the first-column spelling only, and has no rules or facts.
+pub fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
+    if drafts.spelling != Spelling::FirstColumn {
+        return None;
+    }
+    drafts.named("crash").filter(|&id| {
+        let entry = drafts.entry(id);
+        entry.arity == 2 && entry.first_head.is_none() && entry.first_fact.is_none()
+    })
 }
 
-fn reach<'a>(
-    draft: &Draft<'a>,
-    place: &BodyLocation<'a>,
+/// Something that a rule accesses, but that a node does not have in a step.
+#[derive(Clone, Copy)]
+enum NonlocalAccess<'a> {
+    OtherNode(RemoteAtom<'a>),
+    MollyCrash(Span),
+    /// An atom with a suffix such as `@1`.
+    Round(Span),
+    /// A history relation or `crashed`.
+    Global(Span, RelationId),
+}
+
+fn nonlocal_access<'a>(
+    draft: &RuleDraft<'a>,
+    location: &BodyLocation<'a>,
+    environment: &Environment,
     crash: Option<RelationId>,
-) -> Option<Reach<'a>> {
-    if let Some(across) = place.across {
-        return Some(Reach::Across(across));
+) -> Option<NonlocalAccess<'a>> {
+    for atom in draft.atoms() {
+        if environment.history.contains(&atom.relation)
+            || environment.crashed == Some(atom.relation)
+        {
+            return Some(NonlocalAccess::Global(atom.span, atom.relation));
+        }
+    }
+    if let Some(remote) = location.across {
+        return Some(NonlocalAccess::OtherNode(remote));
     }
     for atom in draft.atoms() {
         if Some(atom.relation) == crash {
-            return Some(Reach::Crash(atom.span));
+            return Some(NonlocalAccess::MollyCrash(atom.span));
         }
-        if let Some((Time::At(_), at)) = atom.time {
-            return Some(Reach::Round(at));
+        if let Some((Time::At(_), span)) = atom.time {
+            return Some(NonlocalAccess::Round(span));
         }
     }
     None
 }
 
-fn refusal(
-    draft: &Draft<'_>,
-    name: &str,
-    place: &BodyLocation<'_>,
-    reach: Reach<'_>,
-    reader: Option<Span>,
+/// The error for a rule that is not local, but cannot be an observer rule either. `dependent` is a
+/// rule that needs its head.
+fn nonlocal_error(
+    drafts: &Drafts<'_>,
+    draft: &RuleDraft<'_>,
+    location: &BodyLocation<'_>,
+    access: NonlocalAccess<'_>,
+    dependent: Option<Span>,
     symbols: &Symbols,
 ) -> Diagnostic {
-    let mut diagnostic = match reach {
-        Reach::Across(across) => {
-            let (own, other) = (show(place.own, symbols), show(across.place, symbols));
-            let code = if across.head { codes::HEAD_ELSEWHERE } else { codes::BODY_ACROSS_NODES };
-            // Only the helper relations of `may` and `delete` have a space in their names. Their
-            // rules have no `@async`.
-            let is_helper = name.contains(' ');
-            let message = if across.head && is_helper {
-                format!("the head and body of the rule for `{name}` are at different nodes")
-            } else if across.head {
-                format!("`{name}` is derived at another node without `@async`")
-            } else {
-                format!("a rule for `{name}` reads facts at {own} and at {other}")
-            };
-            let mut diagnostic =
-                Diagnostic::at(code, across.span, message, format!("at {other} here"));
-            if !matches!(place.own, LocationTerm::Unwritten) {
-                diagnostic = diagnostic.with(place.own_span, format!("at {own} here"));
-            }
-            if across.head && is_helper {
-                diagnostic.help(
-                    "write the location of the head in the body too, such as `replica(#R, R)`",
-                )
-            } else if across.head {
-                diagnostic
-                    .help("facts reach other nodes only in messages: write `@async` after the head")
-            } else {
-                diagnostic
-                    .help("let the other node send its facts with an `@async` rule, and read them where they arrive")
-            }
+    let name = drafts.entry(draft.head.relation).name;
+    let mut error = match access {
+        NonlocalAccess::OtherNode(remote) => across_nodes_error(name, location, remote, symbols),
+        NonlocalAccess::MollyCrash(span) => {
+            let message = format!("an operational rule for `{name}` reads `crash`");
+            Diagnostic::at(codes::OPERATIONAL_CRASH, span, message, "a node cannot know this")
+                .help("only observer rules, such as those for `pre` and `post`, can read `crash`")
         }
-        Reach::Crash(at) => Diagnostic::at(
-            codes::OPERATIONAL_CRASH,
-            at,
-            format!("an operational rule for `{name}` reads `crash`"),
-            "a node cannot know this",
-        )
-        .help("only observer rules, such as those for `pre` and `post`, can read `crash`"),
-        Reach::Global(at, read) => {
+        NonlocalAccess::Global(span, relation) => {
+            let read = drafts.entry(relation).name;
             let message = format!("a protocol rule for `{name}` reads `{read}`");
-            Diagnostic::at(codes::OPERATIONAL_CRASH, at, message, "a node cannot know this").help(
+            Diagnostic::at(codes::OPERATIONAL_CRASH, span, message, "a node cannot know this").help(
                 "only the rules of properties, and history rules, can read history and `crashed`",
             )
         }
-        Reach::Round(at) => Diagnostic::at(
-            codes::ROUND_IN_BODY,
-            at,
-            format!("an operational rule for `{name}` reads the facts of a numbered step"),
-            "not known in a local step",
-        )
-        .help("only the rules for `pre` and `post` and synchronous rounds have numbered steps"),
+        NonlocalAccess::Round(span) => {
+            let message =
+                format!("an operational rule for `{name}` reads the facts of a numbered step");
+            Diagnostic::at(codes::ROUND_IN_BODY, span, message, "not known in a local step").help(
+                "only the rules for `pre` and `post` and synchronous rounds have numbered steps",
+            )
+        }
     };
-    if draft.kind == RuleKind::Deductive
-        && let Some(reader) = reader
-    {
-        diagnostic = diagnostic
-            .with(reader, format!("this rule persists or sends facts that depend on `{name}`"))
-            .help("a rule that reads several nodes may only observe: no `@next` or `@async` rule may depend on it");
-    } else if draft.kind == RuleKind::Deductive {
-        diagnostic = diagnostic.help(format!(
-            "if the rule describes what must not happen, declare it: `never {name};`"
-        ));
+
+    // A deductive rule may be meant as an observer rule, so say what keeps it from being one.
+    if draft.kind == RuleKind::Deductive {
+        if let Some(dependent) = dependent {
+            let label = format!("this rule persists or sends facts that depend on `{name}`");
+            let help = "a rule that reads several nodes may only observe: no `@next` or `@async` \
+                        rule may depend on it";
+            error = error.with(dependent, label).help(help);
+        } else {
+            error = error.help(format!(
+                "if the rule describes what must not happen, declare it: `never {name};`"
+            ));
+        }
     }
-    diagnostic
+    if drafts.spelling == Spelling::FirstColumn && matches!(access, NonlocalAccess::OtherNode(_)) {
+        error = error.help(FIRST_COLUMN_HELP);
+    }
+    error
 }
 
-/// Returns the warning for a rule that synchronous rounds allow, or `None` if they do not allow it
-/// either.
-fn tolerated(place: &BodyLocation<'_>, reach: Reach<'_>, symbols: &Symbols) -> Option<Diagnostic> {
+fn across_nodes_error(
+    name: &str,
+    location: &BodyLocation<'_>,
+    remote: RemoteAtom<'_>,
+    symbols: &Symbols,
+) -> Diagnostic {
+    let body_node = location.term.show(symbols);
+    let remote_node = remote.location.show(symbols);
+    let error = |code, message| {
+        Diagnostic::at(code, remote.span, message, format!("at {remote_node} here"))
+    };
+    // The helper relations of `may` and `delete` have a space in their names. Their rules cannot
+    // have `@async`, so they need other advice.
+    let is_helper = name.contains(' ');
+
+    let error = if !remote.is_head {
+        let message =
+            format!("a rule for `{name}` reads facts at {body_node} and at {remote_node}");
+        let help = "let the other node send its facts with an `@async` rule, and read them where \
+                    they arrive";
+        error(codes::BODY_ACROSS_NODES, message).help(help)
+    } else if is_helper {
+        let message = format!("the head and body of the rule for `{name}` are at different nodes");
+        let help = "write the location of the head in the body too, such as `replica(#R, R)`";
+        error(codes::HEAD_ELSEWHERE, message).help(help)
+    } else {
+        let message = format!("`{name}` is derived at another node without `@async`");
+        let help = "facts reach other nodes only in messages: write `@async` after the head";
+        error(codes::HEAD_ELSEWHERE, message).help(help)
+    };
+    if location.term.is_written() {
+        error.with(location.span, format!("at {body_node} here"))
+    } else {
+        error
+    }
+}
+
+/// Returns the warning for an access that synchronous rounds allow, or `None` if even they do not.
+fn synchronous_warning(
+    location: &BodyLocation<'_>,
+    access: NonlocalAccess<'_>,
+    symbols: &Symbols,
+) -> Option<Diagnostic> {
     let label = "works only with synchronous rounds";
-    match reach {
-        Reach::Crash(_) | Reach::Global(..) => None,
-        Reach::Round(at) => {
+    match access {
+        NonlocalAccess::MollyCrash(_) | NonlocalAccess::Global(..) => None,
+        NonlocalAccess::Round(span) => {
             let message = "an operational rule reads the facts of a numbered round";
-            Some(Diagnostic::at(codes::SYNCHRONOUS_RULE, at, message, label))
+            Some(Diagnostic::at(codes::SYNCHRONOUS_RULE, span, message, label))
         }
-        Reach::Across(across) => {
+        NonlocalAccess::OtherNode(remote) => {
             let message = format!(
                 "a rule that runs at a node reads or writes facts at {} and at {}",
-                show(place.own, symbols),
-                show(across.place, symbols)
+                location.term.show(symbols),
+                remote.location.show(symbols)
             );
-            let diagnostic = Diagnostic::at(codes::SYNCHRONOUS_RULE, across.span, message, label);
-            Some(diagnostic.with(place.own_span, "its messages are sent from here"))
+            let warning = Diagnostic::at(codes::SYNCHRONOUS_RULE, remote.span, message, label);
+            Some(warning.with(location.span, "its messages are sent from here"))
         }
     }
 }
 
-/// Reports relations that are derived both by observer rules and by operational rules.
-fn check_mixtures(
+/// Rejects the rules of nodes that derive an observer relation.
+fn reject_mixed_relations(
     drafts: &mut Drafts<'_>,
     roles: &Roles,
-    derivers: &[Vec<u32>],
+    graph: &RuleGraph,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    for (relation, rules) in derivers.iter().enumerate() {
-        if !roles.relations[relation] {
-            continue;
-        }
-        let observer = rules.iter().find(|&&rule| roles.rules[rule as usize] == Role::Observer);
+    for relation in drafts.ids().filter(|id| roles.is_observer[id.0 as usize]) {
+        let name = drafts.entry(relation).name;
+        let rules = &graph.derivers[relation.0 as usize];
+        let observer = rules.iter().find(|&&rule| roles.rules[rule] == RuleRole::Observer);
+        let observer_head = observer.map(|&rule| drafts.rules[rule].head.span);
         for &rule in rules {
-            let draft = &drafts.rules[rule as usize];
-            if matches!(roles.rules[rule as usize], Role::Observer | Role::History) || !draft.sound
-            {
-                continue;
+            let draft = &mut drafts.rules[rule];
+            let runs_at_node =
+                matches!(roles.rules[rule], RuleRole::Operational | RuleRole::Synchronous);
+            if runs_at_node && draft.is_valid {
+                diagnostics.push(mixed_relation(name, draft, observer_head));
+                draft.is_valid = false;
             }
-            let name = drafts.relations[relation].name;
-            let mut diagnostic = Diagnostic::at(
-                codes::MIXED_RELATION,
-                draft.head.span,
-                format!(
-                    "`{name}` is derived by an observer rule and by this `{}` rule",
-                    suffix(draft.kind)
-                ),
-                "a node persists or sends it",
-            );
-            if let Some(&observer) = observer {
-                diagnostic = diagnostic.with(
-                    drafts.rules[observer as usize].head.span,
-                    "an observer rule derives it here",
-                );
-            }
-            diagnostics.push(
-                diagnostic
-                    .help("use two relations: one for the nodes, and one for the observer rules"),
-            );
-            drafts.rules[rule as usize].sound = false;
         }
     }
 }
 
-fn suffix(kind: RuleKind) -> &'static str {
-    match kind {
+fn mixed_relation(name: &str, draft: &RuleDraft<'_>, observer_head: Option<Span>) -> Diagnostic {
+    let kind = match draft.kind {
         RuleKind::Deductive => "deductive",
         RuleKind::Inductive => "@next",
         RuleKind::Async => "@async",
+    };
+    let message = format!("`{name}` is derived by an observer rule and by this `{kind}` rule");
+    let label = "a node persists or sends it";
+    let mut error = Diagnostic::at(codes::MIXED_RELATION, draft.head.span, message, label);
+    if let Some(span) = observer_head {
+        error = error.with(span, "an observer rule derives it here");
     }
+    error.help("use two relations: one for the nodes, and one for the observer rules")
 }
 
-fn index(relation: RelationId) -> usize {
-    relation.0 as usize
+/// Reports the properties that depend on the facts of a numbered step or on Molly's `crash`, which
+/// exist only in the synchronous rounds of `watershed faults`.
+pub fn reject_round_features(
+    program: &Program,
+    crash: Option<RelationId>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let mut visited = BTreeSet::new();
+    let mut worklist: Vec<(RelationId, &Property)> =
+        program.properties.iter().map(|property| (property.relation, property)).collect();
+    while let Some((head, property)) = worklist.pop() {
+        if !visited.insert(head) {
+            continue;
+        }
+        let error = |span, feature| {
+            let message = format!("`{}` depends on {feature}", program.show_property(property));
+            let label = "only available in `watershed faults`";
+            Diagnostic::at(codes::ROUND_IN_BODY, span, message, label)
+        };
+
+        for rule in program.observers.iter().filter(|rule| rule.head.relation == head) {
+            let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
+            let negative = rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span));
+            for (relation, time, span) in positive.chain(negative) {
+                if time.is_some() {
+                    let help = "remember the fact: `first(X)@next :- r(X);` and \
+                                `first(X)@next :- first(X);`";
+                    diagnostics.push(error(span, "the facts of a numbered step").help(help));
+                } else if Some(relation) == crash {
+                    let help = "write `crashed(N)`, which is true once the node N has crashed";
+                    diagnostics.push(error(span, "`crash`").help(help));
+                }
+                worklist.push((relation, property));
+            }
+        }
+    }
 }

@@ -1,123 +1,149 @@
-//! Finds the named variables of a rule. A variable that occurs only in one negated atom is
-//! existential there.
+//! Records where the named variables of a rule occur, mainly to find the *existential* ones, which
+//! occur only as arguments of one negated atom. An example is `Y` in
+//! `sink(X) :- vertex(X), notin edge(X, Y);`.
 
+use super::drafts::{LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
-use super::relations::{Draft, Literal, Located, LocationTerm};
+use super::observers::RuleRole;
 use crate::program::VariableId;
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
+/// Few rules have more variables than this, so the table seldom needs a second allocation.
+const TYPICAL_VARIABLES: usize = 7;
+
+/// The named variables of a rule.
 pub struct Occurrences<'a> {
-    of: FxHashMap<&'a str, Occurrence>,
+    by_name: FxHashMap<&'a str, VariableUsage>,
 }
 
 #[derive(Default)]
-pub struct Occurrence {
+pub struct VariableUsage {
     /// Its number in the checked rule, once it is assigned.
     pub number: Option<VariableId>,
-    /// The position of the first negated atom that has it as an argument.
-    pub negated: Option<Span>,
-    /// The index of the negated atom, if the variable occurs only there.
-    confined: Option<usize>,
+    /// The position of the first negated atom that has it as a column.
+    pub first_negation: Option<Span>,
+    /// The index in the body of the negated atom in which it is existential.
+    existential_in: Option<usize>,
 }
 
 impl<'a> Occurrences<'a> {
-    /// Reads a rule. `located` says whether atoms have their location as first term.
-    pub fn read(draft: &Draft<'a>, place: &BodyLocation<'a>, located: bool) -> Self {
-        // Few rules have more than 7 variables, so one allocation is enough.
-        let mut found = Occurrences { of: FxHashMap::with_capacity_and_hasher(7, FxBuildHasher) };
-        if let (false, LocationTerm::Variable(name)) = (located, place.own) {
-            found.note(name, None);
+    pub fn read(draft: &RuleDraft<'a>, body_location: &BodyLocation<'a>, role: RuleRole) -> Self {
+        let by_name = FxHashMap::with_capacity_and_hasher(TYPICAL_VARIABLES, FxBuildHasher);
+        let mut occurrences = Occurrences { by_name };
+        // The location of an operational rule is the node that evaluates it, so never existential.
+        if role == RuleRole::Operational
+            && let LocationTerm::Variable(name) = body_location.term
+        {
+            occurrences.record(name, None);
         }
-        found.atom(&draft.head, None, true);
-        for (i, literal) in draft.body.iter().enumerate() {
-            match literal {
-                Literal::Positive(atom) => found.atom(atom, None, located),
-                Literal::Negative(atom) => {
-                    found.atom(atom, Some(i), located);
-                    for name in atom.columns.iter().filter_map(plain) {
-                        found.of.entry(name).or_default().negated.get_or_insert(atom.span);
-                    }
-                }
-                Literal::Comparison(left, _, right, _) | Literal::Member(left, right, _) => {
-                    found.expr(left);
-                    found.expr(right);
-                }
-            }
+        occurrences.record_location(draft.head.location, None);
+        for argument in draft.head.columns {
+            occurrences.record_argument(argument, None);
         }
-        found
+        for (index, literal) in draft.body.iter().enumerate() {
+            occurrences.record_literal(literal, index, role);
+        }
+        occurrences
     }
 
-    pub fn get(&self, name: &str) -> Option<&Occurrence> {
-        self.of.get(name)
+    pub fn get(&self, name: &str) -> Option<&VariableUsage> {
+        self.by_name.get(name)
     }
 
     /// Returns the entry of a variable, and creates it if necessary.
-    pub fn of(&mut self, name: &'a str) -> &mut Occurrence {
-        self.of.entry(name).or_default()
+    pub fn entry(&mut self, name: &'a str) -> &mut VariableUsage {
+        self.by_name.entry(name).or_default()
     }
 
-    /// Whether the variable occurs only in this negated atom, and in no expression.
-    pub fn existential(&self, name: &str, literal: usize) -> bool {
-        self.get(name).is_some_and(|occurrence| occurrence.confined == Some(literal))
+    /// Returns whether a variable is existential in the literal with this index in the body.
+    pub fn is_existential(&self, name: &str, index: usize) -> bool {
+        self.get(name).is_some_and(|usage| usage.existential_in == Some(index))
     }
 
-    fn note(&mut self, name: &'a str, negated: Option<usize>) {
-        let occurrence = self.of.entry(name).or_insert(Occurrence {
-            number: None,
-            negated: None,
-            confined: negated,
-        });
-        if occurrence.confined != negated {
-            occurrence.confined = None;
+    /// Records one occurrence. If it is a whole argument of a negated atom, `negation` is the index
+    /// of that atom in the body.
+    fn record(&mut self, name: &'a str, negation: Option<usize>) {
+        let first_usage = VariableUsage { existential_in: negation, ..VariableUsage::default() };
+        let usage = self.by_name.entry(name).or_insert(first_usage);
+        if usage.existential_in != negation {
+            usage.existential_in = None;
         }
     }
 
-    fn atom(&mut self, atom: &Located<'a>, negated: Option<usize>, located: bool) {
-        if let (true, LocationTerm::Variable(name)) = (located, atom.place) {
-            self.note(name, negated);
-        }
-        if let (true, LocationTerm::Computed(argument)) = (located, atom.place) {
-            self.argument(argument, negated);
+    fn record_literal(&mut self, literal: &LiteralDraft<'a>, index: usize, role: RuleRole) {
+        let (atom, negation) = match literal {
+            LiteralDraft::Positive(atom) => (atom, None),
+            LiteralDraft::Negative(atom) => (atom, Some(index)),
+            LiteralDraft::Comparison(left, _, right, _) | LiteralDraft::Member(left, right, _) => {
+                self.record_expr(left);
+                self.record_expr(right);
+                return;
+            }
+        };
+
+        if role.has_located_body() {
+            self.record_location(atom.location, negation);
         }
         for argument in atom.columns {
-            self.argument(argument, negated);
+            self.record_argument(argument, negation);
+            if negation.is_some()
+                && let Some(name) = as_variable(argument)
+            {
+                self.entry(name).first_negation.get_or_insert(atom.span);
+            }
         }
     }
 
-    fn argument(&mut self, argument: &'a Argument, negated: Option<usize>) {
+    fn record_location(&mut self, location: LocationTerm<'a>, negation: Option<usize>) {
+        match location {
+            LocationTerm::Variable(name) => self.record(name, negation),
+            LocationTerm::Computed(argument) => self.record_argument(argument, negation),
+            _ => {}
+        }
+    }
+
+    fn record_argument(&mut self, argument: &'a Argument, negation: Option<usize>) {
         match argument {
-            Argument::Expr(expr) => match &expr.kind {
-                ExprKind::Term(TermKind::Variable(name)) => self.note(name, negated),
-                _ => self.expr(expr),
+            Argument::Expr(expr) => match as_variable(argument) {
+                Some(name) => self.record(name, negation),
+                None => self.record_expr(expr),
             },
             Argument::Aggregate(aggregate) => {
-                self.note(&aggregate.variable.text, None);
+                self.record(&aggregate.variable.text, None);
                 for key in &aggregate.keys {
-                    self.note(&key.text, None);
+                    self.record(&key.text, None);
                 }
             }
         }
     }
 
-    /// Variables inside an expression or a comparison must be bound.
-    fn expr(&mut self, expr: &'a Expr) {
-        match &expr.kind {
-            ExprKind::Term(TermKind::Variable(name)) => self.note(name, None),
-            ExprKind::Term(_) => {}
-            ExprKind::Negate(operand) => self.expr(operand),
-            ExprKind::Apply(_, parts) => parts.iter().for_each(|part| self.expr(part)),
-            ExprKind::Binary(_, left, right) => {
-                self.expr(left);
-                self.expr(right);
+    /// Variables inside an expression need values, so they are not existential even under `notin`.
+    fn record_expr(&mut self, expr: &'a Expr) {
+        visit_variables(expr, &mut |name, _| self.record(name, None));
+    }
+}
+
+/// Calls `visit` for each occurrence of a variable in an expression, from left to right.
+pub fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
+    match &expr.kind {
+        ExprKind::Term(TermKind::Variable(name)) => visit(name, expr.span),
+        ExprKind::Term(_) => {}
+        ExprKind::Negate(operand) => visit_variables(operand, visit),
+        ExprKind::Apply(_, arguments) => {
+            for argument in arguments {
+                visit_variables(argument, visit);
             }
+        }
+        ExprKind::Binary(_, left, right) => {
+            visit_variables(left, visit);
+            visit_variables(right, visit);
         }
     }
 }
 
-/// Returns the variable if the argument is nothing else.
-fn plain(argument: &Argument) -> Option<&str> {
+fn as_variable(argument: &Argument) -> Option<&str> {
     match argument {
         Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Variable(name)), .. }) => Some(name),
         _ => None,

@@ -1,8 +1,11 @@
-//! Checks assumptions and lemmas, and takes the rules that only proofs read out of the program.
+//! Reads the *premises* of proofs: assumptions, lemmas, and facts with a body.
+//!
+//! Their bodies were expanded to rules with generated heads, and resolved as observer rules. Those
+//! of lemmas stay in the program, since searches test them. The others move to
+//! [`Program::premises`].
 
-use super::constants::Constants;
-use super::declarations::known;
-use super::relations::Drafts;
+use super::declarations::find_relation;
+use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Kind, Premise, Program, Promise, Property, PropertyKind, RelationId, Rule};
@@ -15,59 +18,67 @@ use crate::syntax::expand::premises::Generated;
 pub fn read(
     program: &mut Program,
     drafts: &Drafts<'_>,
-    (generated, roles): (Option<&Generated>, &[Role]),
-    constants: &Constants<'_>,
+    generated: Option<&Generated>,
+    roles: &[Role],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     program.premises.roles =
         roles.iter().filter_map(|role| drafts.named(&role.name.text)).collect();
-    let is_lasting =
-        |&id: &RelationId| program.relation(id).kind == Kind::Event && drafts.entry(id).static_fact;
-    program.premises.lasting =
-        (0..program.relations.len() as u32).map(RelationId).filter(is_lasting).collect();
-    let Some(generated) = generated else { return };
-    let take = |program: &mut Program, head: &str| {
-        let at = program
-            .observers
-            .iter()
-            .position(|rule| Some(rule.head.relation) == drafts.named(head))?;
-        Some(program.observers.remove(at))
+    let is_lasting = |&id: &RelationId| {
+        program.relation(id).kind == Kind::Event && drafts.entry(id).has_static_fact
     };
-    for (head, relation) in &generated.initial {
-        if let (Some(mut rule), Some(relation)) = (take(program, head), drafts.named(relation)) {
-            rule.head.relation = relation;
-            // The facts that it has in this instance have the position of its head.
-            program.premises.facts.retain(|written| written.span != rule.head.span);
-            program.premises.initial.extend((!program.relation(relation).is_edb()).then_some(rule));
+    program.premises.lasting = drafts.ids().filter(is_lasting).collect();
+
+    let Some(generated) = generated else { return };
+    move_initial_rules(program, drafts, generated);
+    program.premises.between = generated.between.as_ref().and_then(|name| drafts.named(name));
+
+    for (assumption, span, head) in &generated.assumptions {
+        let rule = head.as_ref().and_then(|head| take_observer_rule(program, drafts, head));
+        let mut reader = AssumptionReader { program, drafts, diagnostics };
+        for premise in reader.read(assumption, rule) {
+            program.premises.assumptions.push((premise, *span));
         }
     }
-    program.premises.between = generated.between.as_ref().and_then(|name| drafts.named(name));
-    for (premise, span, head) in &generated.assumptions {
-        let rule = head.as_ref().and_then(|head| take(program, head));
-        let mut reader = Reader { program, drafts, diagnostics };
-        let read: Vec<Premise> = match premise {
-            ast::Premise::Never(_) => rule.into_iter().map(|rule| reader.never(rule)).collect(),
-            ast::Premise::Shared(names) => {
-                names.iter().filter_map(|name| reader.input("shared", name)).collect()
-            }
-            ast::Premise::Once(names) => {
-                names.iter().filter_map(|name| reader.input("once", name)).collect()
-            }
-            ast::Premise::Ring(name) => reader.input("ring", name).into_iter().collect(),
-            ast::Premise::Nodes(nodes) => nodes
-                .iter()
-                .filter_map(|node| constants.symbols.value(node.kind.constant()?))
-                .map(Premise::Node)
-                .collect(),
-        };
-        program.premises.assumptions.extend(read.into_iter().map(|premise| (premise, *span)));
+    add_lemmas(program, drafts, generated, diagnostics);
+}
+
+/// Removes the rule with this generated head from the program.
+fn take_observer_rule(program: &mut Program, drafts: &Drafts<'_>, head: &str) -> Option<Rule> {
+    let head = drafts.named(head)?;
+    let index = program.observers.iter().position(|rule| rule.head.relation == head)?;
+    Some(program.observers.remove(index))
+}
+
+/// Makes a premise of each fact with a body, such as `term(#R, 0)@1 :- replica(R);`. A proof about
+/// all instances needs this rule instead of the facts that it yields in the program's own instance.
+fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &Generated) {
+    for (head, relation) in &generated.initial {
+        let Some(mut rule) = take_observer_rule(program, drafts, head) else { continue };
+        let Some(relation) = drafts.named(relation) else { continue };
+        rule.head.relation = relation;
+        // The facts that it yields have the position of its head.
+        program.premises.facts.retain(|written| written.span != rule.head.span);
+        if !program.relation(relation).is_edb() {
+            program.premises.initial.push(rule);
+        }
     }
+}
+
+fn add_lemmas(
+    program: &mut Program,
+    drafts: &Drafts<'_>,
+    generated: &Generated,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    // In a lemma, `notin` means "in no step of the run", which no finite prefix can establish. So
+    // one that negates a changing relation is an eventual property.
     for &(ref head, span, is_eventual) in &generated.lemmas {
         let Some(relation) = drafts.named(head) else { continue };
         if is_eventual && program.faults.crashes > 0 {
             let message = "a lemma with `notin` is not tested if nodes can crash";
-            let finding = Diagnostic::at(codes::LEMMA_NOT_TESTED, span, message, "left out");
-            diagnostics.push(finding.help("test it without `--crashes`"));
+            let warning = Diagnostic::at(codes::LEMMA_NOT_TESTED, span, message, "left out");
+            diagnostics.push(warning.help("test it without `--crashes`"));
             continue;
         }
         let kind = if is_eventual { PropertyKind::FinallyNever } else { PropertyKind::Never };
@@ -75,88 +86,123 @@ pub fn read(
     }
 }
 
-/// Returns the helpers through which lemmas read other relations, each with that relation.
-pub fn seen(drafts: &Drafts<'_>, generated: Option<&Generated>) -> Vec<(RelationId, RelationId)> {
-    let pair = |(name, seen): (&String, &String)| drafts.named(seen).zip(drafts.named(name));
-    generated.iter().flat_map(|generated| &generated.seen).filter_map(pair).collect()
+/// Returns each relation that remembers facts for lemmas, followed by the one that it remembers.
+pub fn lemma_helpers(
+    drafts: &Drafts<'_>,
+    generated: Option<&Generated>,
+) -> Vec<(RelationId, RelationId)> {
+    let Some(generated) = generated else { return Vec::new() };
+    generated
+        .seen
+        .iter()
+        .filter_map(|(original, helper)| Some((drafts.named(helper)?, drafts.named(original)?)))
+        .collect()
 }
 
-struct Reader<'r> {
+/// The assumptions that name an input relation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum InputAssumption {
+    Shared,
+    Once,
+    Ring,
+}
+
+impl InputAssumption {
+    fn keywords(self) -> &'static str {
+        match self {
+            Self::Shared => "assume shared",
+            Self::Once => "assume once",
+            Self::Ring => "assume ring",
+        }
+    }
+}
+
+struct AssumptionReader<'r> {
     program: &'r Program,
     drafts: &'r Drafts<'r>,
     diagnostics: &'r mut Vec<Diagnostic>,
 }
 
-impl Reader<'_> {
-    fn refuse(&mut self, span: Span, message: String, label: &str, help: &str) {
-        self.diagnostics
-            .push(Diagnostic::at(codes::WRONG_ASSUMPTION, span, message, label).help(help));
+impl AssumptionReader<'_> {
+    /// Returns the premises of one declaration. `rule` has the resolved body of an `assume never`.
+    fn read(&mut self, assumption: &ast::Premise, rule: Option<Rule>) -> Vec<Premise> {
+        let (kind, names) = match assumption {
+            ast::Premise::Never(_) => {
+                let Some(rule) = rule else { return Vec::new() };
+                self.check_reads_only_inputs(&rule);
+                return vec![Premise::Never(Box::new(rule))];
+            }
+            ast::Premise::Nodes(nodes) => {
+                let values = nodes
+                    .iter()
+                    .filter_map(|node| self.program.symbols.value(node.kind.constant()?));
+                return values.map(Premise::Node).collect();
+            }
+            ast::Premise::Shared(names) => (InputAssumption::Shared, &names[..]),
+            ast::Premise::Once(names) => (InputAssumption::Once, &names[..]),
+            ast::Premise::Ring(name) => (InputAssumption::Ring, std::slice::from_ref(name)),
+        };
+        names.iter().filter_map(|name| self.input_premise(kind, name)).collect()
     }
 
-    fn never(&mut self, rule: Rule) -> Premise {
-        let (program, is_static) = (self.program, self.program.static_relations());
+    /// Checks that the body of an `assume never` is about the instance, and not about what runs do.
+    fn check_reads_only_inputs(&mut self, rule: &Rule) {
+        let is_static = self.program.static_relations();
         let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
-        for (id, time, span) in
-            positive.chain(rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span)))
-        {
-            let relation = program.relation(id);
-            let is_event = relation.kind == Kind::Event && !program.is_built_in(id);
+        let negative = rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span));
+        for (id, time, span) in positive.chain(negative) {
+            let relation = self.program.relation(id);
+            let name = &relation.name;
+            let is_event = relation.kind == Kind::Event && !self.program.is_built_in(id);
             if time.is_some() {
-                let message = "an assumption reads the facts of a numbered step".to_string();
-                self.refuse(
-                    span,
-                    message,
-                    "expected no `@`",
-                    "without `@`, an event atom means \"in some step\"",
-                );
+                let message = "an assumption reads the facts of a numbered step";
+                let help = "without `@`, an event atom means \"in some step\"";
+                self.reject(span, message, "expected no `@`", help);
             } else if is_event && relation.lattice.is_some() {
-                let message = format!(
-                    "an assumption reads the event `{}`, whose last column merges",
-                    relation.name
-                );
-                self.refuse(
-                    span,
-                    message,
-                    "expected an input that does not merge",
-                    "give the values to a plain event, and merge them by a rule",
-                );
-            } else if !is_static[id.0 as usize] && !is_event {
                 let message =
-                    format!("an assumption reads `{}`, which changes in a run", relation.name);
+                    format!("an assumption reads the event `{name}`, whose last column merges");
+                let help = "give the values to a plain event, and merge them by a rule";
+                self.reject(span, &message, "expected an input that does not merge", help);
+            } else if !is_static[id.0 as usize] && !is_event {
+                let message = format!("an assumption reads `{name}`, which changes in a run");
                 let help =
                     "assuming that could hide a bug; to state what runs do, write `lemma never …`";
-                self.refuse(span, message, "expected an input", help);
+                self.reject(span, &message, "expected an input", help);
             }
         }
-        Premise::Never(Box::new(rule))
     }
 
-    fn input(&mut self, word: &str, name: &Name) -> Option<Premise> {
-        let id = known(
-            self.drafts,
-            name,
-            &format!("assume {word}"),
-            &mut Suggestions::default(),
-            self.diagnostics,
-        )?;
-        let relation = self.program.relation(id);
-        let (premise, kind, expected) = match word {
-            "once" => (Premise::Once(id), Kind::Event, "an event relation"),
-            "ring" => (
+    fn input_premise(&mut self, assumption: InputAssumption, name: &Name) -> Option<Premise> {
+        let keywords = assumption.keywords();
+        let suggestions = &mut Suggestions::default();
+        let id = find_relation(self.drafts, name, keywords, suggestions, self.diagnostics)?;
+        let (premise, kind, expected) = match assumption {
+            InputAssumption::Shared => (Premise::Shared(id), Kind::Static, "a static input"),
+            InputAssumption::Once => (Premise::Once(id), Kind::Event, "an event relation"),
+            InputAssumption::Ring => (
                 Premise::Ring(id),
                 Kind::Static,
                 "a static input with one column beside its location",
             ),
-            _ => (Premise::Shared(id), Kind::Static, "a static input"),
         };
+
+        let relation = self.program.relation(id);
         let is_plain =
             !relation.observer && !self.program.is_built_in(id) && relation.lattice.is_none();
-        if relation.kind == kind && is_plain && (word != "ring" || relation.arity == 1) {
+        let has_right_arity = assumption != InputAssumption::Ring || relation.arity == 1;
+        if relation.kind == kind && is_plain && has_right_arity {
             return Some(premise);
         }
-        let message = format!("`assume {word}` names `{name}`, which is not {expected}");
-        let help = "an assumption is about the facts that an instance gives, with `@` for events and without it otherwise";
-        self.refuse(name.span, message, &format!("expected {expected}"), help);
+
+        let message = format!("`{keywords}` names `{name}`, which is not {expected}");
+        let help = "an assumption is about the facts that an instance gives, with `@` for events \
+                    and without it otherwise";
+        self.reject(name.span, &message, &format!("expected {expected}"), help);
         None
+    }
+
+    fn reject(&mut self, span: Span, message: &str, label: &str, help: &str) {
+        let error = Diagnostic::at(codes::WRONG_ASSUMPTION, span, message, label);
+        self.diagnostics.push(error.help(help));
     }
 }

@@ -1,17 +1,18 @@
-//! Adds the rules that check `key` and `seal` declarations, and makes a property of each.
+//! Turns `key` and `seal` declarations into invariants.
+//!
+//! Such a declaration is a *promise* about a relation. For example, `key owner(K, _);` expands to a
+//! rule that derives a fact if one `K` has two owners, and to a `never` property about that fact.
 
-use super::persistence::is_exact_persistence;
-use super::relations::Drafts;
+use super::drafts::{Drafts, location_arguments};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{
-    Key, Kind, Promise, Property, PropertyKind, Relation, RelationId, Rule, RuleKind, Spelling,
-};
+use crate::program::{Key, Kind, Promise, Property, PropertyKind, Relation, Rule, RuleKind};
 use crate::syntax::ast::{Ast, Name};
 use crate::syntax::expand::promises::{self, PromiseKind};
 
 /// The declared promises, and the rules that check them.
 pub struct Promises {
     promises: Vec<promises::Promise>,
+    /// The names of the generated relations.
     helpers: Vec<String>,
 }
 
@@ -24,12 +25,11 @@ impl Promises {
 
     /// Returns the rules that check the promises, or `None` if there are none.
     pub fn checks(&self) -> Option<Ast> {
+        if self.promises.is_empty() {
+            return None;
+        }
         let items = self.promises.iter().flat_map(|promise| promise.rules.clone()).collect();
-        (!self.promises.is_empty()).then(|| Ast {
-            items,
-            helpers: self.helpers.clone(),
-            ..Ast::default()
-        })
+        Some(Ast { items, helpers: self.helpers.clone(), ..Ast::default() })
     }
 
     /// Returns a property for each promise, and the keys. Reports seals on relations that can lose
@@ -41,52 +41,52 @@ impl Promises {
         rules: &[Rule],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> (Vec<Property>, Vec<Key>) {
-        let growing = grow_only(drafts, relations, rules);
-        let mut check = |name: &Name| {
-            let Some(id) = drafts.named(&name.text) else { return };
-            if !growing[id.0 as usize] {
-                let message = format!("cannot seal `{}`, because it can lose facts", name.text);
-                let finding =
-                    Diagnostic::at(codes::NOT_GROWING, name.span, message, "not grow-only");
-                diagnostics.push(
-                    finding.help(format!("if its facts stay forever, write `keep {};`", name.text)),
-                );
-            }
-        };
-        let (mut properties, mut keys) = (Vec::new(), Vec::new());
+        let is_grow_only = grow_only(drafts, relations, rules);
+        let mut properties = Vec::new();
+        let mut keys = Vec::new();
         for promise in &self.promises {
-            let (Some(about), Some(relation)) =
-                (drafts.named(&promise.about.text), drafts.named(&promise.broken))
-            else {
-                continue;
-            };
-            let kind = match &promise.kind {
-                PromiseKind::Key(columns) => {
-                    let skipped = usize::from(drafts.spelling == Spelling::FirstColumn);
-                    let columns =
-                        columns.iter().filter_map(|column| column.checked_sub(skipped)).collect();
-                    // All parts of a generated declaration have the same position.
-                    let is_implicit =
-                        promise.rules.iter().all(|rule| rule.span == promise.about.span);
-                    keys.push(Key { relation: about, columns, is_implicit });
-                    Promise::Key(about)
-                }
-                PromiseKind::Seal(right) => {
-                    check(&promise.about);
-                    check(right);
-                    Promise::Seal(about)
-                }
-            };
+            let Some(subject) = drafts.named(&promise.about.text) else { continue };
+            let Some(violation) = drafts.named(&promise.broken) else { continue };
             let span = promise.about.span;
+            let resolved = match &promise.kind {
+                PromiseKind::Key(arguments) => {
+                    // The location always belongs to the key, and is not counted as a column.
+                    let offset = location_arguments(drafts.spelling);
+                    let columns = arguments
+                        .iter()
+                        .filter_map(|argument| argument.checked_sub(offset))
+                        .collect();
+                    // The key of a `table` is generated, so all its parts have the same position.
+                    let is_implicit = promise.rules.iter().all(|rule| rule.span == span);
+                    keys.push(Key { relation: subject, columns, is_implicit });
+                    Promise::Key(subject)
+                }
+                PromiseKind::Seal(condition) => {
+                    for name in [&promise.about, condition] {
+                        if let Some(id) = drafts.named(&name.text)
+                            && !is_grow_only[id.0 as usize]
+                        {
+                            diagnostics.push(not_grow_only(name));
+                        }
+                    }
+                    Promise::Seal(subject)
+                }
+            };
             properties.push(Property {
                 kind: PropertyKind::Never,
-                relation,
+                relation: violation,
                 span,
-                promise: Some(kind),
+                promise: Some(resolved),
             });
         }
         (properties, keys)
     }
+}
+
+fn not_grow_only(name: &Name) -> Diagnostic {
+    let message = format!("cannot seal `{}`, because it can lose facts", name.text);
+    Diagnostic::at(codes::NOT_GROWING, name.span, message, "not grow-only")
+        .help(format!("if its facts stay forever, write `keep {};`", name.text))
 }
 
 /// Returns for each relation whether it is grow-only: once a fact holds at a node, it holds there
@@ -102,36 +102,43 @@ impl Promises {
 /// A relation is constant if it is static, or if deductive rules derive it only from constant
 /// relations.
 fn grow_only(drafts: &Drafts<'_>, relations: &[Relation], rules: &[Rule]) -> Vec<bool> {
-    let is_static = |relation: &Relation| relation.kind == Kind::Static;
-    let is_given =
-        |id: usize| drafts.relations[id].event.is_some() || drafts.relations[id].first_step_fact;
-    let is_possible = |(id, relation): (usize, &Relation)| {
-        is_static(relation) || relation.kind == Kind::Idb && !relation.observer && !is_given(id)
-    };
-    let mut constant: Vec<bool> = relations.iter().enumerate().map(is_possible).collect();
-    let mut growing = constant.clone();
-    let mut memory = vec![false; relations.len()];
-    for rule in rules.iter().filter(|rule| is_exact_persistence(rule, rule.head.relation)) {
-        memory[rule.head.relation.0 as usize] = true;
+    let mut is_constant: Vec<bool> = std::iter::zip(relations, &drafts.relations)
+        .map(|(relation, entry)| match relation.kind {
+            Kind::Static => true,
+            Kind::Event => false,
+            Kind::Idb => !relation.observer && !entry.has_timed_fact(),
+        })
+        .collect();
+    let mut is_grow_only = is_constant.clone();
+    let mut is_persisted = vec![false; relations.len()];
+    for rule in rules.iter().filter(|rule| rule.is_exact_persistence()) {
+        is_persisted[rule.head.relation.0 as usize] = true;
+        is_grow_only[rule.head.relation.0 as usize] = true;
     }
-    loop {
-        let before = (constant.clone(), growing.clone());
+
+    // A greatest fixpoint: withdraw these optimistic guesses until every rule agrees with them.
+    let mut changed = true;
+    while changed {
+        changed = false;
         for rule in rules {
-            let head = rule.head.relation.0 as usize;
-            let holds = |known: &[bool], id: RelationId| known[id.0 as usize];
-            let plain = rule.kind == RuleKind::Deductive && !rule.head.is_aggregated();
-            let negative = rule.negative.iter().all(|atom| holds(&constant, atom.relation));
-            let stays = rule
-                .positive
-                .iter()
-                .all(|atom| holds(&growing, atom.relation) || memory[atom.relation.0 as usize]);
-            let is_constant = rule.positive.iter().all(|atom| holds(&constant, atom.relation));
-            growing[head] &= plain && negative && stays;
-            constant[head] &= rule.kind == RuleKind::Deductive && negative && is_constant;
-        }
-        if before == (constant.clone(), growing.clone()) {
-            break;
+            let head = rule.head.relation;
+            let is_deductive = rule.kind == RuleKind::Deductive;
+            let derives_constant =
+                is_deductive && rule.reads().all(|read| is_constant[read.0 as usize]);
+            let is_monotonic = is_deductive
+                && !rule.head.is_aggregated()
+                && rule.positive.iter().all(|atom| is_grow_only[atom.relation.0 as usize])
+                && rule.negative.iter().all(|atom| is_constant[atom.relation.0 as usize]);
+
+            if is_constant[head.0 as usize] && !derives_constant {
+                is_constant[head.0 as usize] = false;
+                changed = true;
+            }
+            if is_grow_only[head.0 as usize] && !is_monotonic && !is_persisted[head.0 as usize] {
+                is_grow_only[head.0 as usize] = false;
+                changed = true;
+            }
         }
     }
-    growing.iter().zip(memory).map(|(&growing, memory)| growing || memory).collect()
+    is_grow_only
 }

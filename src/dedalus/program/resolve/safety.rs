@@ -1,21 +1,23 @@
-//! Sorts the comparisons and equations of a body so that each can be evaluated after those before
-//! it.
+//! Sorts the conditions of a body so that each can be evaluated after those before it.
 //!
-//! Semantics §1 evaluates them from left to right. A condition whose variables are not bound yet
-//! has to wait. The next condition is always the first one in source order that can be evaluated.
-//! So the source order stays where it is possible. `X == e` binds `X` if it is unbound, and
-//! `(X, Y) == e` binds both. With a heap and a count of unbound variables for each condition, this
-//! takes O(n log n) for conditions of total size n.
+//! An equation can bind variables: `X == e` binds `X` if it is unbound, and `(X, Y) == e` binds
+//! both. So in `p(X), Y > 3, Y == X + 1`, the comparison has to wait for the equation.
+//!
+//! Semantics §1 evaluates conditions from left to right, so the next one is always the first in
+//! source order that can be evaluated. This is Kahn's topological sort with a heap, and with a
+//! count of unbound variables for each condition.
 
 use crate::function::Function;
 use crate::program::{Condition, Expr, Pattern, VariableId};
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
+use itertools::Itertools;
+use rustc_hash::FxHashSet;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 /// A condition that is not sorted yet.
-pub enum Pending {
+pub enum PendingCondition {
     Compare {
         comparator: Comparator,
         left: Expr,
@@ -31,235 +33,265 @@ pub enum Pending {
     },
 }
 
-impl Pending {
+impl PendingCondition {
     fn span(&self) -> Span {
         match self {
-            Pending::Compare { span, .. } | Pending::Member { span, .. } => *span,
+            PendingCondition::Compare { span, .. } | PendingCondition::Member { span, .. } => *span,
+        }
+    }
+
+    /// Returns the distinct variables of the condition, apart from those that its pattern can bind.
+    fn variables(&self) -> Vec<VariableId> {
+        match self {
+            Self::Compare { left, right, .. } => {
+                distinct(left.variables().chain(right.variables()))
+            }
+            Self::Member { pattern, value, .. } => {
+                let bindable = pattern.binds();
+                let in_pattern = pattern.exprs().into_iter().flat_map(Expr::variables);
+                let compared = in_pattern.filter(|variable| !bindable.contains(variable));
+                distinct(compared.chain(value.variables()))
+            }
+        }
+    }
+
+    /// Returns whether the condition can be evaluated although `missing` of its variables are
+    /// unbound.
+    fn is_ready(&self, missing: usize, bound: &[bool]) -> bool {
+        let is_equation = matches!(self, Self::Compare { comparator: Comparator::Eq, .. });
+        missing == 0 || (is_equation && self.newly_bound(bound).len() == missing)
+    }
+
+    /// Returns the variables that the condition would bind if it came next.
+    fn newly_bound(&self, bound: &[bool]) -> Vec<VariableId> {
+        let sides = match self {
+            Self::Compare { comparator: Comparator::Eq, left, right, .. } => {
+                [(left, right), (right, left)]
+            }
+            Self::Compare { .. } => return Vec::new(),
+            Self::Member { pattern, .. } => return unbound_in(pattern, bound),
+        };
+
+        // `X == e`
+        for (target, value) in sides {
+            if let Expr::Variable(variable) = target
+                && !bound[variable.0 as usize]
+                && !value.variables().contains(variable)
+            {
+                return vec![*variable];
+            }
+        }
+
+        // `(X, Y) == e`
+        for (target, value) in sides {
+            if matches!(target, Expr::Apply(Function::Tuple, _))
+                && value.variables().all(|variable| bound[variable.0 as usize])
+            {
+                let unbound = unbound_in(&to_pattern(target), bound);
+                if !unbound.is_empty() {
+                    return unbound;
+                }
+            }
+        }
+        Vec::new()
+    }
+
+    /// Returns the variables that are a whole side of an equation, or that a pattern can bind.
+    fn targets(&self) -> Vec<VariableId> {
+        match self {
+            Self::Compare { comparator: Comparator::Eq, left, right, .. } => {
+                [left, right].into_iter().filter_map(as_variable).collect()
+            }
+            Self::Compare { .. } => Vec::new(),
+            Self::Member { pattern, .. } => pattern.binds(),
+        }
+    }
+
+    /// Returns the checked form, given the variables that the condition binds at its position.
+    fn into_condition(self, binds: &[VariableId]) -> Condition {
+        match self {
+            Self::Compare { comparator, left, right, span } => match *binds {
+                [] => Condition::Compare { comparator, left, right, checked: false, span },
+                [variable] if as_variable(&left) == Some(variable) => {
+                    Condition::Bind { variable, value: right, span }
+                }
+                [variable] if as_variable(&right) == Some(variable) => {
+                    Condition::Bind { variable, value: left, span }
+                }
+                // The equation takes a tuple apart.
+                _ => {
+                    let binds_right = right.variables().any(|variable| binds.contains(&variable));
+                    let (tuple, value) = if binds_right { (right, left) } else { (left, right) };
+                    let mut pattern = to_pattern(&tuple);
+                    bind_first_occurrences(&mut pattern, &mut binds.to_vec());
+                    Condition::Member { pattern, value, each: false, span }
+                }
+            },
+            Self::Member { mut pattern, value, each, span } => {
+                bind_first_occurrences(&mut pattern, &mut binds.to_vec());
+                Condition::Member { pattern, value, each, span }
+            }
         }
     }
 }
 
 /// An order of conditions, and the variables that they bind.
-pub struct Order {
+pub struct ConditionOrder {
     /// The indices of the sorted conditions, with the variables that each one binds.
-    steps: Vec<(usize, Vec<VariableId>)>,
+    sorted: Vec<(usize, Vec<VariableId>)>,
+    /// The indices of the conditions that can never be evaluated.
+    stuck: Vec<usize>,
+    /// Whether each variable is bound after all conditions.
     bound: Vec<bool>,
-    /// Unbound variables for which an equation exists, but whose other side is not bound either.
-    waiting: Vec<bool>,
-    left_over: Vec<usize>,
+    /// See [`Self::is_waiting`].
+    waiting: FxHashSet<VariableId>,
 }
 
-impl Order {
+impl ConditionOrder {
     /// Sorts the conditions. `bound` says which variables have a value before all of them.
-    pub fn of(bound: &[bool], pending: &[Pending]) -> Self {
-        let mut bound = bound.to_vec();
-        if pending.is_empty() {
-            return Order { steps: Vec::new(), bound, waiting: Vec::new(), left_over: Vec::new() };
+    pub fn new(bound: &[bool], pending: &[PendingCondition]) -> Self {
+        let mut order = ConditionOrder {
+            sorted: Vec::new(),
+            stuck: Vec::new(),
+            bound: bound.to_vec(),
+            waiting: FxHashSet::default(),
+        };
+        if !pending.is_empty() {
+            order.sort(pending);
+            order.find_waiting(pending);
         }
-        let variables: Vec<Vec<VariableId>> = pending.iter().map(variables).collect();
-        let mut users: Vec<Vec<usize>> = vec![Vec::new(); bound.len()];
-        let mut missing = Vec::with_capacity(pending.len());
+        order
+    }
+
+    fn sort(&mut self, pending: &[PendingCondition]) {
+        // For each variable, the conditions that use it.
+        let mut users: Vec<Vec<usize>> = vec![Vec::new(); self.bound.len()];
+        // For each condition, the number of its unbound variables.
+        let mut missing = vec![0; pending.len()];
         let mut ready = BinaryHeap::new();
-        for (i, used) in variables.iter().enumerate() {
-            for variable in used {
-                users[index(*variable)].push(i);
+        for (index, condition) in pending.iter().enumerate() {
+            for variable in condition.variables() {
+                users[variable.0 as usize].push(index);
+                if !self.binds(variable) {
+                    missing[index] += 1;
+                }
             }
-            missing.push(used.iter().filter(|v| !bound[index(**v)]).count());
-            if evaluable(&pending[i], missing[i], &bound) {
-                ready.push(Reverse(i));
+            if condition.is_ready(missing[index], &self.bound) {
+                ready.push(Reverse(index));
             }
         }
-        let mut done = vec![false; pending.len()];
-        let mut steps = Vec::with_capacity(pending.len());
-        while let Some(Reverse(i)) = ready.pop() {
-            if std::mem::replace(&mut done[i], true) {
+
+        let mut is_sorted = vec![false; pending.len()];
+        while let Some(Reverse(index)) = ready.pop() {
+            if is_sorted[index] {
                 continue;
             }
-            let binds = binding(&pending[i], &bound);
-            for &variable in &binds {
-                bound[index(variable)] = true;
-                for &user in &users[index(variable)] {
+            is_sorted[index] = true;
+            let newly_bound = pending[index].newly_bound(&self.bound);
+            for &variable in &newly_bound {
+                self.bound[variable.0 as usize] = true;
+                for &user in &users[variable.0 as usize] {
                     missing[user] -= 1;
-                    if !done[user] && evaluable(&pending[user], missing[user], &bound) {
+                    if !is_sorted[user] && pending[user].is_ready(missing[user], &self.bound) {
                         ready.push(Reverse(user));
                     }
                 }
             }
-            steps.push((i, binds));
+            self.sorted.push((index, newly_bound));
         }
-        let left_over: Vec<usize> = (0..pending.len()).filter(|&i| !done[i]).collect();
-        let mut waiting = vec![false; bound.len()];
-        let mut roots = false;
-        for &i in &left_over {
-            let bindable = match &pending[i] {
-                Pending::Compare { comparator: Comparator::Eq, left, right, .. } => {
-                    let sides = [left, right].into_iter();
-                    sides
-                        .filter_map(
-                            |side| if let Expr::Variable(one) = side { Some(*one) } else { None },
-                        )
-                        .collect()
-                }
-                Pending::Compare { .. } => Vec::new(),
-                Pending::Member { pattern, .. } => pattern.binds(),
-            };
-            for variable in bindable {
-                waiting[index(variable)] |= !bound[index(variable)];
-            }
-        }
-        for &i in &left_over {
-            roots |= variables[i].iter().any(|v| !bound[index(*v)] && !waiting[index(*v)]);
-        }
-        if !roots {
-            waiting.fill(false);
-        }
-        Order { steps, bound, waiting, left_over }
+        self.stuck = (0..pending.len()).filter(|&index| !is_sorted[index]).collect();
     }
 
-    /// Whether the variable is bound after all conditions.
+    fn find_waiting(&mut self, pending: &[PendingCondition]) {
+        let targets = self.stuck.iter().flat_map(|&index| pending[index].targets());
+        let waiting: FxHashSet<_> = targets.filter(|&variable| !self.binds(variable)).collect();
+        // If the variables only wait for each other, as in `X == Y`, all of them must be reported.
+        let has_root_cause =
+            self.unbound_uses(pending).iter().any(|(variable, _)| !waiting.contains(variable));
+        if has_root_cause {
+            self.waiting = waiting;
+        }
+    }
+
+    /// Returns whether the variable is bound after all conditions.
     pub fn binds(&self, variable: VariableId) -> bool {
-        self.bound.get(index(variable)).copied().unwrap_or(false)
+        self.bound.get(variable.0 as usize).copied().unwrap_or(false)
     }
 
-    /// Whether the variable lacks a value only because another variable does. Then only the other
-    /// variable is reported.
-    pub fn waits(&self, variable: VariableId) -> bool {
-        self.waiting.get(index(variable)).copied().unwrap_or(false)
+    /// Returns whether the variable lacks a value only because another one does, like `Y` in
+    /// `Y == X + 1` with an unbound `X`. Then only `X` is reported.
+    pub fn is_waiting(&self, variable: VariableId) -> bool {
+        self.waiting.contains(&variable)
     }
 
-    /// Returns the unbound variables of conditions that can never be evaluated, with the positions
-    /// of these conditions.
-    pub fn stuck(&self, pending: &[Pending]) -> Vec<(VariableId, Span)> {
-        let mut stuck = Vec::new();
-        for &i in &self.left_over {
-            for variable in variables(&pending[i]) {
+    /// Returns the unbound variables of the stuck conditions, with the positions of these
+    /// conditions.
+    pub fn unbound_uses(&self, pending: &[PendingCondition]) -> Vec<(VariableId, Span)> {
+        let mut uses = Vec::new();
+        for &index in &self.stuck {
+            for variable in pending[index].variables() {
                 if !self.binds(variable) {
-                    stuck.push((variable, pending[i].span()));
+                    uses.push((variable, pending[index].span()));
                 }
             }
         }
-        stuck
+        uses
     }
 
     /// Returns the sorted conditions, or `None` if one can never be evaluated.
-    pub fn conditions(&self, pending: Vec<Pending>) -> Option<Vec<Condition>> {
-        if !self.left_over.is_empty() {
+    pub fn conditions(&self, pending: Vec<PendingCondition>) -> Option<Vec<Condition>> {
+        if !self.stuck.is_empty() {
             return None;
         }
-        let mut pending: Vec<Option<Pending>> = pending.into_iter().map(Some).collect();
-        let condition = |(i, binds): &(usize, Vec<VariableId>)| match pending[*i]
-            .take()
-            .expect("each condition comes once")
-        {
-            Pending::Compare { comparator, left, right, span } => match binds[..] {
-                [] => Condition::Compare { comparator, left, right, checked: false, span },
-                [variable] if matches!(left, Expr::Variable(own) if own == variable) => {
-                    Condition::Bind { variable, value: right, span }
-                }
-                [variable] if matches!(right, Expr::Variable(own) if own == variable) => {
-                    Condition::Bind { variable, value: left, span }
-                }
-                _ => {
-                    let is_bound =
-                        |side: &Expr| side.variables().all(|variable| !binds.contains(&variable));
-                    let (tuple, value) =
-                        if is_bound(&right) { (left, right) } else { (right, left) };
-                    let mut pattern = pattern(&tuple);
-                    bind_first(&mut pattern, &mut binds.clone());
-                    Condition::Member { pattern, value, each: false, span }
-                }
-            },
-            Pending::Member { mut pattern, value, each, span } => {
-                bind_first(&mut pattern, &mut binds.clone());
-                Condition::Member { pattern, value, each, span }
-            }
-        };
-        Some(self.steps.iter().map(condition).collect())
+        let mut pending: Vec<_> = pending.into_iter().map(Some).collect();
+        let mut conditions = Vec::with_capacity(pending.len());
+        for (index, binds) in &self.sorted {
+            let condition = pending[*index].take().expect("each condition comes once");
+            conditions.push(condition.into_condition(binds));
+        }
+        Some(conditions)
     }
 }
 
-fn index(variable: VariableId) -> usize {
-    variable.0 as usize
-}
-
-/// Replaces each variable of a pattern that is not in `unbound`, or that occurs again, by a
-/// comparison.
-fn bind_first(pattern: &mut Pattern, unbound: &mut Vec<VariableId>) {
+/// Lets only the first occurrence of each `unbound` variable bind it. All other occurrences of
+/// variables, such as the second one in `(X, X)`, become tests for equality.
+fn bind_first_occurrences(pattern: &mut Pattern, unbound: &mut Vec<VariableId>) {
     match pattern {
         Pattern::Any | Pattern::Equal(_) => {}
-        Pattern::Bind(variable) => match unbound.iter().position(|one| one == variable) {
-            Some(at) => drop(unbound.remove(at)),
-            None => *pattern = Pattern::Equal(Expr::Variable(*variable)),
-        },
-        Pattern::Tuple(parts) => parts.iter_mut().for_each(|part| bind_first(part, unbound)),
+        Pattern::Bind(variable) => {
+            if let Some(index) = unbound.iter().position(|candidate| candidate == variable) {
+                unbound.remove(index);
+            } else {
+                *pattern = Pattern::Equal(Expr::Variable(*variable));
+            }
+        }
+        Pattern::Tuple(fields) => {
+            for field in fields {
+                bind_first_occurrences(field, unbound);
+            }
+        }
     }
 }
 
-/// Returns the distinct variables of a condition, without those that it can bind because they are
-/// in a pattern.
-fn variables(condition: &Pending) -> Vec<VariableId> {
-    let mut found: Vec<VariableId> = match condition {
-        Pending::Compare { left, right, .. } => left.variables().chain(right.variables()).collect(),
-        Pending::Member { pattern, value, .. } => {
-            let own = pattern.binds();
-            let inside = pattern
-                .exprs()
-                .into_iter()
-                .flat_map(Expr::variables)
-                .filter(|one| !own.contains(one));
-            inside.chain(value.variables()).collect()
-        }
-    };
-    found.sort_unstable();
-    found.dedup();
-    found
-}
-
-fn evaluable(condition: &Pending, missing: usize, bound: &[bool]) -> bool {
-    let equates = matches!(condition, Pending::Compare { comparator: Comparator::Eq, .. });
-    missing == 0 || (equates && binding(condition, bound).len() == missing)
-}
-
-/// Returns what the values of an expression are like. Variables of tuples are bound.
-fn pattern(expr: &Expr) -> Pattern {
+/// Reads an expression as a pattern. For example, `(X, Y + 1)` binds `X` and compares with `Y + 1`.
+fn to_pattern(expr: &Expr) -> Pattern {
     match expr {
         Expr::Variable(variable) => Pattern::Bind(*variable),
-        Expr::Apply(Function::Tuple, parts) => Pattern::Tuple(parts.iter().map(pattern).collect()),
+        Expr::Apply(Function::Tuple, fields) => {
+            Pattern::Tuple(fields.iter().map(to_pattern).collect())
+        }
         _ => Pattern::Equal(expr.clone()),
     }
 }
 
-/// Returns the variables that a condition binds. An equation binds one of its sides, or the
-/// variables in a tuple.
-fn binding(condition: &Pending, bound: &[bool]) -> Vec<VariableId> {
-    let (left, right) = match condition {
-        Pending::Compare { comparator: Comparator::Eq, left, right, .. } => (left, right),
-        Pending::Compare { .. } => return Vec::new(),
-        Pending::Member { pattern, .. } => {
-            let mut free = pattern.binds();
-            free.retain(|variable| !bound[index(*variable)]);
-            free.sort_unstable();
-            free.dedup();
-            return free;
-        }
-    };
-    let free = |side: &Expr, other: &Expr| match side {
-        Expr::Variable(variable) if !bound[index(*variable)] => {
-            other.variables().all(|used| used != *variable).then_some(*variable)
-        }
-        _ => None,
-    };
-    if let Some(variable) = free(left, right).or_else(|| free(right, left)) {
-        return vec![variable];
-    }
-    let apart = |tuple: &Expr, value: &Expr| {
-        let is_known = value.variables().all(|variable| bound[index(variable)]);
-        let mut free = pattern(tuple).binds();
-        free.retain(|variable| !bound[index(*variable)]);
-        free.sort_unstable();
-        free.dedup();
-        (is_known && matches!(tuple, Expr::Apply(Function::Tuple, _)) && !free.is_empty())
-            .then_some(free)
-    };
-    apart(left, right).or_else(|| apart(right, left)).unwrap_or_default()
+fn unbound_in(pattern: &Pattern, bound: &[bool]) -> Vec<VariableId> {
+    distinct(pattern.binds().into_iter().filter(|variable| !bound[variable.0 as usize]))
+}
+
+fn distinct(variables: impl Iterator<Item = VariableId>) -> Vec<VariableId> {
+    variables.sorted_unstable().dedup().collect()
+}
+
+fn as_variable(expr: &Expr) -> Option<VariableId> {
+    if let Expr::Variable(variable) = expr { Some(*variable) } else { None }
 }

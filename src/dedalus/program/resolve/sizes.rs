@@ -22,10 +22,10 @@ const MAX_NESTED_CALLS: usize = 64;
 
 /// Returns the number of parts of a type.
 pub fn type_parts(lattice: &Lattice) -> usize {
-    1 + inner(lattice).into_iter().map(type_parts).sum::<usize>()
+    1 + component_types(lattice).into_iter().map(type_parts).sum::<usize>()
 }
 
-fn inner(lattice: &Lattice) -> Vec<&Lattice> {
+fn component_types(lattice: &Lattice) -> Vec<&Lattice> {
     match lattice {
         Lattice::Max | Lattice::Min | Lattice::Bool(_) | Lattice::Set | Lattice::Order(_) => {
             Vec::new()
@@ -33,7 +33,7 @@ fn inner(lattice: &Lattice) -> Vec<&Lattice> {
         Lattice::Map(values) => vec![values],
         Lattice::Dom(types) => vec![&types.0, &types.1],
         Lattice::Record(fields) => fields.iter().collect(),
-        Lattice::Own(own) => own.meaning.fields.iter().flatten().collect(),
+        Lattice::Own(declared) => declared.meaning.fields.iter().flatten().collect(),
     }
 }
 
@@ -45,8 +45,20 @@ pub fn large_type(name: &Name) -> Diagnostic {
         .help("use a map instead of many fields, or split the value into several relations")
 }
 
-/// A declared join or function: whether it is a join, and its name.
-pub type Callee<'a> = (bool, &'a str);
+/// The name of a declared function, or of a type with a declared join.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Callee<'a> {
+    Function(&'a str),
+    Join(&'a str),
+}
+
+impl<'a> Callee<'a> {
+    pub fn name(self) -> &'a str {
+        match self {
+            Callee::Function(name) | Callee::Join(name) => name,
+        }
+    }
+}
 
 /// The joins and functions of a program, each with its position and its clauses.
 pub type Callees<'a> = BTreeMap<Callee<'a>, (Span, &'a [Rule])>;
@@ -58,84 +70,93 @@ struct Cost {
     nested_calls: usize,
 }
 
-/// Returns the error for the first join or function that is computed by itself or is too large.
+/// Returns an error for the first join or function that is recursive or too large.
 pub fn check_calls(callees: &Callees<'_>) -> Option<Diagnostic> {
-    let mut known = BTreeMap::new();
-    callees
-        .keys()
-        .find_map(|&callee| cost(callee, callees, &mut Vec::new(), &mut known).err())
-        .map(|finding| *finding)
+    let mut cache = BTreeMap::new();
+    for &callee in callees.keys() {
+        if let Err(error) = cost(callee, callees, &mut Vec::new(), &mut cache) {
+            return Some(*error);
+        }
+    }
+    None
 }
 
-/// Returns the cost of a call. `path` has the calls that lead to it.
+/// Computes the cost of a call by a depth-first search. `stack` has the calls that lead to it.
 fn cost<'a>(
     callee: Callee<'a>,
     callees: &Callees<'a>,
-    path: &mut Vec<Callee<'a>>,
-    known: &mut BTreeMap<Callee<'a>, Cost>,
+    stack: &mut Vec<Callee<'a>>,
+    cache: &mut BTreeMap<Callee<'a>, Cost>,
 ) -> Result<Cost, Box<Diagnostic>> {
-    let (None, Some(&(span, clauses))) = (known.get(&callee), callees.get(&callee)) else {
-        return Ok(known.get(&callee).copied().unwrap_or_default());
-    };
-    if path.contains(&callee) {
+    if let Some(&cached) = cache.get(&callee) {
+        return Ok(cached);
+    }
+    // A callee is missing if its declaration has an error.
+    let Some(&(span, clauses)) = callees.get(&callee) else { return Ok(Cost::default()) };
+    if stack.contains(&callee) {
         return Err(Box::new(recursive(callee, span)));
     }
-    if path.len() == MAX_NESTED_CALLS {
-        return Err(Box::new(large_function(path[0], callees[&path[0]].0)));
+    if stack.len() == MAX_NESTED_CALLS {
+        let outermost = stack[0];
+        let (outermost_span, _) = callees[&outermost];
+        return Err(Box::new(large_function(outermost, outermost_span)));
     }
-    path.push(callee);
+
+    stack.push(callee);
     let mut total = Cost { operations: 0, nested_calls: 1 };
-    for part in clauses.iter().flat_map(Rule::exprs).flat_map(Expr::parts) {
-        let mut called = Vec::new();
-        match part {
-            Expr::Apply(Function::Own(own), _) => called.push((false, &*own.name)),
-            Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => {
-                joins(lattice, &mut called)
-            }
-            Expr::Apply(Function::Versions(Some(lattice)), _) => joins(lattice, &mut called),
-            _ => {}
-        }
+    for operation in clauses.iter().flat_map(Rule::exprs).flat_map(Expr::parts) {
         total.operations += 1;
-        for other in called {
-            let other = cost(other, callees, path, known)?;
-            total.operations += other.operations;
-            total.nested_calls = total.nested_calls.max(other.nested_calls + 1);
+        for called in direct_callees(operation) {
+            let nested = cost(called, callees, stack, cache)?;
+            total.operations += nested.operations;
+            total.nested_calls = total.nested_calls.max(nested.nested_calls + 1);
         }
         if total.operations > MAX_OPERATIONS || total.nested_calls > MAX_NESTED_CALLS {
             return Err(Box::new(large_function(callee, span)));
         }
     }
-    path.pop();
-    known.insert(callee, total);
+    stack.pop();
+
+    cache.insert(callee, total);
     Ok(total)
 }
 
-/// Adds the declared joins that are computed to join two values of a type.
-fn joins<'a>(lattice: &'a Lattice, found: &mut Vec<Callee<'a>>) {
-    match lattice {
-        Lattice::Own(own) => found.push((true, &own.name)),
-        _ => inner(lattice).into_iter().for_each(|part| joins(part, found)),
+/// Returns what the outermost operation of an expression calls.
+fn direct_callees(expr: &Expr) -> Vec<Callee<'_>> {
+    match expr {
+        Expr::Apply(Function::Own(declared), _) => vec![Callee::Function(&declared.name)],
+        Expr::Apply(Function::Join(lattice) | Function::Above(lattice), _) => called_joins(lattice),
+        Expr::Apply(Function::Versions(Some(lattice)), _) => called_joins(lattice),
+        _ => Vec::new(),
     }
 }
 
-fn recursive((is_join, name): Callee<'_>, span: Span) -> Diagnostic {
-    let finding = Diagnostic::at(
-        codes::MALFORMED_LATTICE,
-        span,
-        format!("`{name}` is defined recursively"),
-        "calls itself",
-    );
-    finding.help(if is_join {
-        "`|` joins two values of the whole type here: join their fields"
-    } else {
-        "a function cannot be recursive, but the rules of a relation can"
-    })
+/// Returns the declared joins that are called to join two values of a type.
+fn called_joins(lattice: &Lattice) -> Vec<Callee<'_>> {
+    match lattice {
+        Lattice::Own(declared) => vec![Callee::Join(&declared.name)],
+        _ => component_types(lattice).into_iter().flat_map(called_joins).collect(),
+    }
 }
 
-fn large_function((_, name): Callee<'_>, span: Span) -> Diagnostic {
+fn recursive(callee: Callee<'_>, span: Span) -> Diagnostic {
+    let message = format!("`{}` is defined recursively", callee.name());
+    let help = match callee {
+        Callee::Join(_) => "`|` joins two values of the whole type here: join their fields",
+        Callee::Function(_) => "a function cannot be recursive, but the rules of a relation can",
+    };
+    Diagnostic::at(codes::MALFORMED_LATTICE, span, message, "calls itself").help(help)
+}
+
+fn large_function(callee: Callee<'_>, span: Span) -> Diagnostic {
+    let name = callee.name();
     let message = format!(
-        "`{name}` is too large: expected at most {MAX_OPERATIONS} operations and {MAX_NESTED_CALLS} nested calls"
+        "`{name}` is too large: expected at most {MAX_OPERATIONS} operations and \
+         {MAX_NESTED_CALLS} nested calls"
     );
     Diagnostic::at(codes::TOO_LARGE, span, message, "called functions count in full at each call")
-        .help("call a function once and name its result, `Y == f(X)`, or compute the values with rules")
+        .help(
+            "call a function once and name its result, `Y == f(X)`, or compute the values with \
+             rules",
+        )
 }

@@ -2,24 +2,25 @@
 //! aggregation (semantics §1, *Safety*).
 //!
 //! The dependency graph has an edge from each relation of a body to the head. The edge is *strict*
-//! if the atom is negated or if the head has an aggregate. A strict edge inside a strongly
-//! connected component is an error. Otherwise, the stratum of a relation is the maximum number of
-//! strict edges on a path to it.
+//! if the atom is negated or `exact`, or if the head has an aggregate. A strict edge inside a
+//! strongly connected component is an error. Otherwise, the stratum of a relation is the maximum
+//! number of strict edges on a path to it.
 //!
 //! Components are computed with Kosaraju's algorithm, because its implementation is not recursive
 //! and programs may have chains of 10,000 rules. The time is linear in the size of the rules.
 
-use super::relations::Entry;
+use super::drafts::RelationEntry;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Rule, RuleKind};
+use crate::program::{RelationId, Rule, RuleKind};
 use crate::source::Span;
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 use petgraph::visit::EdgeRef;
+use rustc_hash::FxHashMap;
 use std::collections::VecDeque;
 
 /// Maximum number of literals of a cycle that a diagnostic shows.
-const SHOWN: usize = 8;
+const MAX_SHOWN: usize = 8;
 
 #[derive(Clone, Copy)]
 struct Edge {
@@ -36,117 +37,131 @@ enum Strict {
 }
 
 /// Returns the stratum of each relation for the deductive rules among `rules`. The lowest stratum
-/// is 0. Each component with recursion through negation or aggregation is an error.
-pub fn strata<'r>(
-    relations: &[Entry<'_>],
+/// is 0. Reports one cycle for each component with a strict edge.
+pub fn stratify<'r>(
+    relations: &[RelationEntry<'_>],
     rules: impl IntoIterator<Item = &'r Rule>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<usize> {
-    let graph = graph(relations.len(), rules);
-    // `kosaraju_scc` returns components in reverse topological order. Reversed, bodies come before
-    // heads.
+    let graph = dependency_graph(relations.len(), rules);
+    // `kosaraju_scc` returns components in reverse topological order, but bodies must come first.
     let mut components = kosaraju_scc(&graph);
     components.reverse();
-    let mut component = vec![0; relations.len()];
-    for (i, members) in components.iter().enumerate() {
+    let mut component_of = vec![0; relations.len()];
+    for (component, members) in components.iter().enumerate() {
         for member in members {
-            component[member.index()] = i;
+            component_of[member.index()] = component;
         }
     }
-    let mut found = Vec::new();
+
     let mut strata = vec![0; relations.len()];
-    for (i, members) in components.iter().enumerate() {
-        let within = |edge: EdgeIndex| {
-            let (from, to) = graph.edge_endpoints(edge).expect("an edge of this graph");
-            component[from.index()] == component[to.index()]
-        };
+    let mut offending_edges = Vec::new();
+    for (component, members) in components.iter().enumerate() {
         let mut stratum = 0;
-        let mut broken: Option<EdgeIndex> = None;
+        let mut strict_inner_edges = Vec::new();
         for edge in
             members.iter().flat_map(|member| graph.edges_directed(*member, petgraph::Incoming))
         {
-            let strict = edge.weight().strict.is_some();
-            if !within(edge.id()) {
-                stratum = stratum.max(strata[edge.source().index()] + usize::from(strict));
-            } else if strict {
-                broken = Some(broken.map_or(edge.id(), |other| other.min(edge.id())));
+            let source = edge.source().index();
+            let is_strict = edge.weight().strict.is_some();
+            if component_of[source] != component {
+                let lowest_allowed = if is_strict { strata[source] + 1 } else { strata[source] };
+                stratum = stratum.max(lowest_allowed);
+            } else if is_strict {
+                strict_inner_edges.push(edge.id());
             }
         }
         for member in members {
             strata[member.index()] = stratum;
         }
-        if let Some(edge) = broken {
-            found.push((edge, cycle(&graph, &component, i, edge)));
-        }
+        offending_edges.extend(strict_inner_edges.into_iter().min());
     }
-    found.sort_unstable_by_key(|(edge, _)| *edge);
-    diagnostics.extend(found.into_iter().map(|(_, path)| report(&graph, relations, &path)));
+
+    offending_edges.sort_unstable();
+    for edge in offending_edges {
+        let cycle = shortest_cycle(&graph, &component_of, edge);
+        diagnostics.push(unstratifiable(&graph, relations, &cycle));
+    }
     strata
 }
 
-fn graph<'r>(relations: usize, rules: impl IntoIterator<Item = &'r Rule>) -> DiGraph<(), Edge> {
-    let mut graph = DiGraph::with_capacity(relations, relations);
-    for _ in 0..relations {
+fn dependency_graph<'r>(
+    relation_count: usize,
+    rules: impl IntoIterator<Item = &'r Rule>,
+) -> DiGraph<(), Edge> {
+    let mut graph = DiGraph::with_capacity(relation_count, relation_count);
+    for _ in 0..relation_count {
         graph.add_node(());
     }
-    let node = |id: crate::program::RelationId| NodeIndex::new(id.0 as usize);
+
+    let vertex = |id: RelationId| NodeIndex::new(id.0 as usize);
     for rule in rules.into_iter().filter(|rule| rule.kind == RuleKind::Deductive) {
-        let head = node(rule.head.relation);
-        let aggregated = rule.head.is_aggregated().then_some(Strict::Aggregation);
+        let head = vertex(rule.head.relation);
+        let is_aggregated = rule.head.is_aggregated();
         for atom in &rule.positive {
-            let strict = aggregated.or(atom.exact.then_some(Strict::Exactness));
-            graph.add_edge(node(atom.relation), head, Edge { strict, literal: atom.span });
+            let strict = if is_aggregated {
+                Some(Strict::Aggregation)
+            } else if atom.exact {
+                Some(Strict::Exactness)
+            } else {
+                None
+            };
+            graph.add_edge(vertex(atom.relation), head, Edge { strict, literal: atom.span });
         }
         for atom in &rule.negative {
-            graph.add_edge(
-                node(atom.relation),
-                head,
-                Edge { strict: Some(Strict::Negation), literal: atom.span },
-            );
+            let strict = Some(Strict::Negation);
+            graph.add_edge(vertex(atom.relation), head, Edge { strict, literal: atom.span });
         }
     }
     graph
 }
 
-/// Returns a shortest cycle through `edge`, which comes first.
-fn cycle(
+/// Returns a shortest cycle that starts with `first`, by a breadth-first search of its component.
+fn shortest_cycle(
     graph: &DiGraph<(), Edge>,
-    component: &[usize],
-    number: usize,
-    edge: EdgeIndex,
+    component_of: &[usize],
+    first: EdgeIndex,
 ) -> Vec<EdgeIndex> {
-    let (goal, start) = graph.edge_endpoints(edge).expect("an edge of this graph");
-    let mut reached: rustc_hash::FxHashMap<NodeIndex, EdgeIndex> = rustc_hash::FxHashMap::default();
+    let (goal, start) = endpoints(graph, first);
+    let mut reached_by = FxHashMap::default();
     let mut queue = VecDeque::from([start]);
-    while let Some(at) = queue.pop_front() {
-        if at == goal {
+    while let Some(vertex) = queue.pop_front() {
+        if vertex == goal {
             break;
         }
-        for next in graph.edges(at) {
-            if component[next.target().index()] == number
-                && next.target() != start
-                && !reached.contains_key(&next.target())
-            {
-                reached.insert(next.target(), next.id());
-                queue.push_back(next.target());
+        for edge in graph.edges(vertex) {
+            let target = edge.target();
+            let is_new = target != start && !reached_by.contains_key(&target);
+            if is_new && component_of[target.index()] == component_of[start.index()] {
+                reached_by.insert(target, edge);
+                queue.push_back(target);
             }
         }
     }
-    let mut path = Vec::new();
-    let mut at = goal;
-    while at != start {
-        let step = reached[&at];
-        path.push(step);
-        at = graph.edge_endpoints(step).expect("an edge of this graph").0;
+
+    let mut cycle = Vec::new();
+    let mut vertex = goal;
+    while vertex != start {
+        let edge = reached_by[&vertex];
+        cycle.push(edge.id());
+        vertex = edge.source();
     }
-    path.push(edge);
-    path.reverse();
-    path
+    cycle.push(first);
+    cycle.reverse();
+    cycle
 }
 
-fn report(graph: &DiGraph<(), Edge>, relations: &[Entry<'_>], path: &[EdgeIndex]) -> Diagnostic {
+fn endpoints(graph: &DiGraph<(), Edge>, edge: EdgeIndex) -> (NodeIndex, NodeIndex) {
+    graph.edge_endpoints(edge).expect("an edge of this graph")
+}
+
+fn unstratifiable(
+    graph: &DiGraph<(), Edge>,
+    relations: &[RelationEntry<'_>],
+    cycle: &[EdgeIndex],
+) -> Diagnostic {
     let names = |edge: EdgeIndex| {
-        let (from, to) = graph.edge_endpoints(edge).expect("an edge of this graph");
+        let (from, to) = endpoints(graph, edge);
         (relations[from.index()].name, relations[to.index()].name)
     };
     let label = |edge: EdgeIndex| {
@@ -158,21 +173,23 @@ fn report(graph: &DiGraph<(), Edge>, relations: &[Entry<'_>], path: &[EdgeIndex]
             Some(Strict::Exactness) => format!("`{to}` reads the final value of `{from}`"),
         }
     };
-    let first = path[0];
+
+    let first = cycle[0];
+    let (_, head) = names(first);
     let how = match graph[first].strict {
         Some(Strict::Aggregation) => "aggregation",
         Some(Strict::Exactness) => "`exact`",
         _ => "negation",
     };
-    let message = format!("`{}` depends on itself through {how} in one step", names(first).1);
+    let message = format!("`{head}` depends on itself through {how} in one step");
     let mut diagnostic =
         Diagnostic::at(codes::NOT_STRATIFIABLE, graph[first].literal, message, label(first));
-    for &edge in path[1..].iter().take(SHOWN - 1) {
+    for &edge in cycle[1..].iter().take(MAX_SHOWN - 1) {
         diagnostic = diagnostic.with(graph[edge].literal, label(edge));
     }
-    if path.len() > SHOWN {
+    if cycle.len() > MAX_SHOWN {
         diagnostic = diagnostic
-            .help(format!("the cycle has {} rules; the first {SHOWN} are shown", path.len()));
+            .help(format!("the cycle has {} rules; the first {MAX_SHOWN} are shown", cycle.len()));
     }
     diagnostic.help("let one rule of the cycle take effect later, with `@next` or `@async`")
 }

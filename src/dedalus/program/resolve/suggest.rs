@@ -1,98 +1,84 @@
-//! Suggests a similar name ("did you mean …?") for an unknown relation.
+//! Suggests a similar name ("did you mean …?") for an unknown one.
+//!
+//! Names are compared by their optimal string alignment distance (restricted Damerau–Levenshtein),
+//! which counts insertions, deletions, replacements and swaps of neighboring letters.
 
-use super::relations::{Drafts, Entry};
+use super::drafts::Drafts;
 use crate::diagnostic::Diagnostic;
+use strsim::osa_distance;
 
-/// Maximum number of names that get a suggestion. It keeps the search linear in the size of the
-/// program.
-const MOST: usize = 16;
+/// Maximum number of unknown relations that are compared with all known ones. It keeps the time
+/// linear in the size of the program.
+const MAX_SEARCHES: usize = 16;
 
-/// Maximum length in bytes of names that are compared.
-const LONGEST: usize = 64;
+/// Maximum length of the names that are compared.
+const MAX_NAME_BYTES: usize = 64;
 
+/// The length of the longest character in UTF-8.
+const MAX_BYTES_PER_LETTER: usize = 4;
+
+/// Suggests relations, up to [`MAX_SEARCHES`] times.
 #[derive(Default)]
 pub struct Suggestions {
-    made: usize,
+    searches: usize,
 }
 
 impl Suggestions {
     /// Adds a suggestion to the diagnostic of an unknown name, if a similar relation has facts,
     /// rules or an `input` declaration.
-    pub fn unknown(
+    pub fn add_to(
         &mut self,
         drafts: &Drafts<'_>,
         name: &str,
         diagnostic: Diagnostic,
     ) -> Diagnostic {
-        if self.made == MOST || name.len() > LONGEST {
+        if self.searches == MAX_SEARCHES || name.len() > MAX_NAME_BYTES {
             return diagnostic;
         }
-        self.made += 1;
-        let known =
-            |entry: &&Entry<'_>| entry.derived.or(entry.fact).or(entry.declared_input).is_some();
-        match nearest(name, drafts.relations.iter().filter(known).map(|entry| entry.name)) {
+        self.searches += 1;
+
+        let defined = drafts.relations.iter().filter(|entry| {
+            entry.first_head.is_some()
+                || entry.first_fact.is_some()
+                || entry.declared_input.is_some()
+        });
+        match nearest(name, defined.map(|entry| entry.name)) {
             Some(near) => diagnostic.help(format!("did you mean `{near}`?")),
             None => diagnostic,
         }
     }
 }
 
-/// Returns the name that is most similar to `name`, or `None` if all differ too much.
+/// Returns the candidate that is most similar to `name` without being equal, or `None` if all
+/// differ too much. Ties go to the first in byte order.
 ///
-/// The limit is a third of the letters, but at least one and at most three. Insertions, deletions,
-/// replacements and swaps of neighboring letters count.
-pub fn nearest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Option<&'n str> {
-    // All names with one letter are equally similar, so they get no suggestion.
-    let most = match name.chars().count() {
-        0 | 1 => 0,
+/// It allows one edit for every three letters, but at least one and at most three. A name of a
+/// single letter gets no suggestion, because all such names are equally similar.
+///
+/// ```
+/// use dedalus::program::resolve::nearest;
+///
+/// assert_eq!(nearest("laeder", ["leader", "follower"].into_iter()), Some("leader"));
+/// assert_eq!(nearest("client", ["leader", "follower"].into_iter()), None);
+/// ```
+pub fn nearest<'n>(name: &str, candidates: impl Iterator<Item = &'n str>) -> Option<&'n str> {
+    let max_edits = match name.chars().count() {
+        0 | 1 => return None,
         letters => (letters / 3).clamp(1, 3),
     };
-    known
-        .filter(|near| {
-            *near != name && near.len() <= LONGEST && near.len().abs_diff(name.len()) <= 4 * most
+    let (distance, closest) = candidates
+        .filter(|candidate| *candidate != name && candidate.len() <= MAX_NAME_BYTES)
+        .filter(|candidate| {
+            candidate.len().abs_diff(name.len()) <= MAX_BYTES_PER_LETTER * max_edits
         })
-        .map(|near| (distance(near, name), near))
-        .filter(|(distance, _)| *distance <= most)
-        .min()
-        .map(|(_, near)| near)
+        .map(|candidate| (osa_distance(candidate, name), candidate))
+        .min()?;
+    if distance <= max_edits { Some(closest) } else { None }
 }
 
-/// Returns whether a single insertion, deletion, replacement or swap turns one name into the other.
-pub fn is_one_typo_apart(name: &str, other: &str) -> bool {
-    name.len() <= LONGEST && name.len().abs_diff(other.len()) <= 1 && distance(name, other) == 1
-}
-
-/// Returns the restricted Damerau–Levenshtein distance of two names: the number of insertions,
-/// deletions, replacements and swaps of neighboring letters.
-fn distance(a: &str, b: &str) -> usize {
-    let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
-    let mut before: Vec<usize> = vec![0; b.len() + 1];
-    let mut last: Vec<usize> = (0..=b.len()).collect();
-    for i in 0..a.len() {
-        let mut row = vec![i + 1; b.len() + 1];
-        for j in 0..b.len() {
-            let replaced = last[j] + usize::from(a[i] != b[j]);
-            row[j + 1] = replaced.min(last[j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && a[i] == b[j - 1] && a[i - 1] == b[j] {
-                row[j + 1] = row[j + 1].min(before[j - 1] + 1);
-            }
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[b.len()]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::distance;
-
-    #[test]
-    fn distances() {
-        assert_eq!(distance("", "abc"), 3);
-        assert_eq!(distance("runaway", "runaway"), 0);
-        assert_eq!(distance("runaway", "runawya"), 1);
-        assert_eq!(distance("seen", "sen"), 1);
-        assert_eq!(distance("log", "leg"), 1);
-        assert_eq!(distance("kitten", "sitting"), 3);
-    }
+/// Returns whether a single edit turns one name into the other.
+pub fn is_one_typo_apart(name: &str, candidate: &str) -> bool {
+    name.len() <= MAX_NAME_BYTES
+        && name.len().abs_diff(candidate.len()) <= 1
+        && osa_distance(name, candidate) == 1
 }

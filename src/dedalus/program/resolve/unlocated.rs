@@ -1,334 +1,350 @@
-//! Finds the locations in observer rules and history rules (semantics §1, *Observer rules*, and §3,
-//! *History*).
+//! Fills in the locations that observer rules and history rules leave out (semantics §1, *Observer
+//! rules*, and §3, *History*).
 //!
-//! In a checked observer rule, each atom has its location as first term. So a head without a
-//! location gets [`NOWHERE`], and an atom that can be at any node gets `_`.
+//! In the hash spelling, history and the observer relations whose heads have no `#` are
+//! *unlocated*: their facts belong to no node. Yet in a checked observer rule, every atom has a
+//! location as its first term. So such a fact is derived at the dummy location [`NOWHERE`], and
+//! read at `_`.
 
-use super::location::{BodyLocation, same, show};
-use super::observers::{Role, Roles};
+use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
+use super::location::BodyLocation;
+use super::observers::{Roles, RuleRole};
 use super::occurrences::Occurrences;
-use super::relations::{Draft, Drafts, Literal, Located, LocationTerm};
+use super::starts_within;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Environment, NOWHERE};
 use crate::program::{Kind, Program, RelationId, Rule, RuleKind, Spelling, Symbols};
 use crate::source::Span;
+use std::collections::BTreeMap;
 
-/// Fills in the locations, and records the relations that have none.
-pub fn assign<'a>(
+/// Fills in the locations, and sets [`Environment::unlocated`] and [`Environment::anywhere`].
+pub fn fill_in_locations<'a>(
     drafts: &mut Drafts<'a>,
-    places: &mut [BodyLocation<'a>],
-    (roles, symbols): (&Roles, &Symbols),
+    locations: &mut [BodyLocation<'a>],
+    roles: &Roles,
+    symbols: &Symbols,
     environment: &mut Environment,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    let is_hash = drafts.spelling == Spelling::Hash;
-    if is_hash {
-        environment.unlocated = unlocated(drafts, roles, environment, diagnostics);
+    let spelling = drafts.spelling;
+    if spelling == Spelling::Hash {
+        environment.unlocated = unlocated_observers(drafts, roles, diagnostics);
+        environment.unlocated.extend(&environment.history);
     }
-    let names: Vec<&str> = drafts.relations.iter().map(|entry| entry.name).collect();
-    let rules = Rules { environment, roles, names: &names, symbols };
-    let is_open = |atom: &&mut Located<'_>| {
-        matches!(atom.place, LocationTerm::Unwritten) && !rules.is_unlocated(atom)
-    };
-    let mut anywhere = Vec::new();
-    for ((draft, place), role) in drafts.rules.iter_mut().zip(places).zip(&roles.rules) {
-        let errors = diagnostics.len();
+
+    let names = drafts.relations.iter().map(|entry| entry.name).collect();
+    let mut locator = Locator { environment, roles, spelling, names, symbols };
+    for ((draft, location), &role) in drafts.rules.iter_mut().zip(locations).zip(&roles.rules) {
+        let earlier_diagnostics = diagnostics.len();
         match role {
-            Role::Operational | Role::Synchronous => continue,
-            Role::History => rules.history_rule(draft, place, diagnostics),
-            Role::Observer if is_hash && rules.has_no_own_node(draft, place) => {
-                for atom in atoms_mut(draft).filter(is_open) {
-                    atom.place = LocationTerm::Anonymous;
-                    anywhere.push((atom.relation, atom.span));
-                }
-            }
-            // `notin p(#_)` is about all nodes, so it does not name the location of the body.
-            Role::Observer if is_hash && matches!(place.own, LocationTerm::Anonymous) => {
-                if place
-                    .own_literal
-                    .is_some_and(|at| matches!(draft.body[at], Literal::Negative(_)))
-                {
-                    place.own = LocationTerm::Unwritten;
-                    place.own_literal = None;
-                }
-            }
-            // In `up(), notin vote(#N, N)`, both atoms are at N, as they would be in a rule of the
-            // protocol.
-            Role::Observer => {
-                for atom in atoms_mut(draft).filter(is_open) {
-                    atom.place = place.own;
-                }
-            }
+            RuleRole::Operational | RuleRole::Synchronous => continue,
+            RuleRole::History => locator.locate_history_rule(draft, location, diagnostics),
+            RuleRole::Observer => locator.locate_observer_rule(draft, location),
         }
-        rules.remove_locations(draft, diagnostics);
-        draft.sound &= diagnostics.len() == errors;
-        if is_hash && *role == Role::Observer {
-            diagnostics.extend(negated_everywhere(draft, place));
+        locator.set_dummy_locations(draft, diagnostics);
+        if diagnostics.len() > earlier_diagnostics {
+            draft.is_valid = false;
+        }
+        if spelling == Spelling::Hash && role == RuleRole::Observer {
+            diagnostics.extend(negated_everywhere(draft, location));
         }
     }
-    environment.anywhere = anywhere;
 }
 
 /// Warns about a body like `notin up(#N)`, which looks as if it were about some node, but is about
 /// all of them.
-fn negated_everywhere<'a>(draft: &Draft<'a>, place: &BodyLocation<'a>) -> Option<Diagnostic> {
-    let LocationTerm::Variable(name) = place.own else { return None };
-    let at = place.own_literal.filter(|&at| matches!(draft.body[at], Literal::Negative(_)))?;
-    let is_misleading = place.across.is_none() && !name.starts_with('_');
-    (is_misleading && Occurrences::read(draft, place, true).existential(name, at)).then(|| {
-        let message =
-            format!("`{name}` is unbound, so this atom says that no node at all has such a fact");
-        Diagnostic::at(codes::NEGATED_EVERYWHERE, place.own_span, message, "stands for every node")
-            .help(format!(
-                "add `node({name})` if you mean that some node lacks it, or else write `#_`"
-            ))
-    })
+fn negated_everywhere<'a>(
+    draft: &RuleDraft<'a>,
+    location: &BodyLocation<'a>,
+) -> Option<Diagnostic> {
+    let LocationTerm::Variable(name) = location.term else { return None };
+    let index = location.negated_literal(draft)?;
+    let is_misleading = location.across.is_none()
+        && !name.starts_with('_')
+        && Occurrences::read(draft, location, RuleRole::Observer).is_existential(name, index);
+    if !is_misleading {
+        return None;
+    }
+
+    let message =
+        format!("`{name}` is unbound, so this atom says that no node at all has such a fact");
+    let help =
+        format!("add `node({name})` if you mean that some node lacks it, or else write `#_`");
+    let warning =
+        Diagnostic::at(codes::NEGATED_EVERYWHERE, location.span, message, "stands for every node");
+    Some(warning.help(help))
 }
 
-/// Returns the history relations, and the observer relations whose heads have no `#`.
-fn unlocated(
+/// Returns the observer relations whose first head has no `#`, and rejects later heads that differ.
+fn unlocated_observers(
     drafts: &mut Drafts<'_>,
     roles: &Roles,
-    environment: &Environment,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<RelationId> {
-    let mut first: Vec<Option<(bool, Span)>> = vec![None; drafts.relations.len()];
-    for (draft, _) in
-        drafts.rules.iter_mut().zip(&roles.rules).filter(|(_, role)| **role == Role::Observer)
-    {
-        let (index, is_unlocated) =
-            (draft.head.relation.0 as usize, matches!(draft.head.place, LocationTerm::Unwritten));
-        let (was_unlocated, before) = *first[index].get_or_insert((is_unlocated, draft.head.span));
-        if was_unlocated != is_unlocated {
-            let message = format!(
-                "`{}` has a location in one head, and none in another",
-                drafts.relations[index].name
-            );
-            let finding = Diagnostic::at(
-                codes::OBSERVER_LOCATION,
-                draft.head.span,
-                message,
-                "inconsistent with the first head",
-            );
-            let help = "in an observer rule, a head without `#` has no location; write `#` in all heads, or in none";
-            diagnostics.push(finding.with(before, "the first head").help(help));
-            draft.sound = false;
+    let mut first_heads: BTreeMap<RelationId, &AtomDraft<'_>> = BTreeMap::new();
+    for (draft, &role) in drafts.rules.iter_mut().zip(&roles.rules) {
+        if role != RuleRole::Observer {
+            continue;
+        }
+        let head = &draft.head;
+        let first = first_heads.entry(head.relation).or_insert(head);
+        if first.location.is_written() != head.location.is_written() {
+            let name = drafts.relations[head.relation.0 as usize].name;
+            let message = format!("`{name}` has a location in one head, and none in another");
+            let label = "inconsistent with the first head";
+            let help = "in an observer rule, a head without `#` has no location; write `#` in \
+                        all heads, or in none";
+            let error = Diagnostic::at(codes::OBSERVER_LOCATION, head.span, message, label);
+            diagnostics.push(error.with(first.span, "the first head").help(help));
+            draft.is_valid = false;
         }
     }
-    let without =
-        (0..).map(RelationId).zip(first).filter(|(_, first)| first.is_some_and(|first| first.0));
-    without.map(|(relation, _)| relation).chain(environment.history.iter().copied()).collect()
+
+    first_heads.retain(|_, head| !head.location.is_written());
+    first_heads.into_keys().collect()
 }
 
-fn atoms_mut<'d, 'a>(draft: &'d mut Draft<'a>) -> impl Iterator<Item = &'d mut Located<'a>> {
+fn atoms_mut<'d, 'a>(draft: &'d mut RuleDraft<'a>) -> impl Iterator<Item = &'d mut AtomDraft<'a>> {
     draft.body.iter_mut().filter_map(|literal| match literal {
-        Literal::Positive(atom) | Literal::Negative(atom) => Some(atom),
-        Literal::Comparison(..) | Literal::Member(..) => None,
+        LiteralDraft::Positive(atom) | LiteralDraft::Negative(atom) => Some(atom),
+        LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => None,
     })
 }
 
-struct Rules<'r> {
-    environment: &'r Environment,
+struct Locator<'r> {
+    environment: &'r mut Environment,
     roles: &'r Roles,
-    names: &'r [&'r str],
+    spelling: Spelling,
+    /// The name of each relation.
+    names: Vec<&'r str>,
     symbols: &'r Symbols,
 }
 
-impl Rules<'_> {
-    fn is_unlocated(&self, atom: &Located<'_>) -> bool {
+impl Locator<'_> {
+    fn is_unlocated(&self, atom: &AtomDraft<'_>) -> bool {
         self.environment.unlocated.contains(&atom.relation)
     }
 
-    /// Returns whether an atom without `#` cannot be at the location of the body: the body has
-    /// several, or it is that of a crashed node, or `notin crashed(#n)` names it, or the body names
-    /// none and reads what holds in the whole network.
-    fn has_no_own_node(&self, draft: &Draft<'_>, place: &BodyLocation<'_>) -> bool {
-        let is_crashed = |atom: &Located<'_>| Some(atom.relation) == self.environment.crashed;
-        let is_about_other = |literal: &Literal<'_>| match literal {
-            Literal::Positive(atom) => is_crashed(atom),
-            Literal::Negative(atom) => {
-                is_crashed(atom) && matches!(atom.place, LocationTerm::Constant(_))
-            }
-            Literal::Comparison(..) | Literal::Member(..) => false,
-        };
-        let is_of_network = |atom: &Located<'_>| {
-            self.is_unlocated(atom) && !self.environment.history.contains(&atom.relation)
-        };
-        place.own_literal.is_none() && draft.atoms().any(is_of_network)
-            || place.across.is_some_and(|across| !across.head)
-            || draft.body.iter().any(is_about_other)
+    fn is_history(&self, atom: &AtomDraft<'_>) -> bool {
+        self.environment.history.contains(&atom.relation)
     }
 
-    /// Gives the atoms of relations without a location the location `_`, and the head [`NOWHERE`].
-    fn remove_locations(&self, draft: &mut Draft<'_>, diagnostics: &mut Vec<Diagnostic>) {
-        let mut remove = |atom: &mut Located<'_>, place: LocationTerm<'static>| {
-            if !matches!(std::mem::replace(&mut atom.place, place), LocationTerm::Unwritten) {
-                let message = format!("`{}` has no location", self.names[atom.relation.0 as usize]);
-                let finding = Diagnostic::at(
-                    codes::OBSERVER_LOCATION,
-                    atom.place_span,
-                    message,
-                    "expected no `#`",
-                );
-                diagnostics.push(finding.help("history, and a head without `#` in an observer rule, have no location; to name a node, use a column"));
+    fn is_crashed(&self, atom: &AtomDraft<'_>) -> bool {
+        self.environment.crashed == Some(atom.relation)
+    }
+
+    /// Returns whether an atom is at a node that it does not name.
+    fn omits_location(&self, atom: &AtomDraft<'_>) -> bool {
+        !atom.location.is_written() && !self.is_unlocated(atom)
+    }
+
+    /// Decides at which node an observer rule reads its atoms without `#`.
+    fn locate_observer_rule<'a>(
+        &mut self,
+        draft: &mut RuleDraft<'a>,
+        location: &mut BodyLocation<'a>,
+    ) {
+        let is_hash = self.spelling == Spelling::Hash;
+        if is_hash && self.lacks_default_node(draft, location) {
+            // Any node will do if all have the same facts, which is checked once these are known.
+            for atom in atoms_mut(draft) {
+                if self.omits_location(atom) {
+                    atom.location = LocationTerm::Anonymous;
+                    self.environment.anywhere.push((atom.relation, atom.span));
+                }
             }
-        };
-        atoms_mut(draft)
-            .filter(|atom| self.is_unlocated(atom))
-            .for_each(|atom| remove(atom, LocationTerm::Anonymous));
-        if self.is_unlocated(&draft.head) {
-            remove(&mut draft.head, LocationTerm::Constant(NOWHERE));
+        } else if is_hash && matches!(location.term, LocationTerm::Anonymous) {
+            // `notin p(#_)` is about all nodes, so it does not name the location of the body.
+            if location.negated_literal(draft).is_some() {
+                location.term = LocationTerm::Unwritten;
+                location.literal = None;
+            }
+        } else {
+            // In `up(), notin vote(#N, N)`, both atoms are at N, as in a rule of the protocol.
+            for atom in atoms_mut(draft).filter(|atom| self.omits_location(atom)) {
+                atom.location = location.term;
+            }
         }
     }
 
-    /// Checks a history rule, and finds the node whose step it reads.
-    fn history_rule<'a>(
+    /// Returns whether a body has no obvious node for its atoms without `#`.
+    fn lacks_default_node(&self, draft: &RuleDraft<'_>, location: &BodyLocation<'_>) -> bool {
+        let has_several_locations = location.across.is_some_and(|remote| !remote.is_head);
+        let is_about_whole_network = location.literal.is_none()
+            && draft.atoms().any(|atom| self.is_unlocated(atom) && !self.is_history(atom));
+        // `crashed(#N)` and `notin crashed(#n)` name a node to ask about, not one to read facts at.
+        let asks_about_crash = draft.body.iter().any(|literal| match literal {
+            LiteralDraft::Positive(atom) => self.is_crashed(atom),
+            LiteralDraft::Negative(atom) => {
+                self.is_crashed(atom) && matches!(atom.location, LocationTerm::Constant(_))
+            }
+            LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => false,
+        });
+        has_several_locations || is_about_whole_network || asks_about_crash
+    }
+
+    /// Gives unlocated relations the location `_` in the body, and [`NOWHERE`] in the head.
+    fn set_dummy_locations(&self, draft: &mut RuleDraft<'_>, diagnostics: &mut Vec<Diagnostic>) {
+        for atom in atoms_mut(draft).filter(|atom| self.is_unlocated(atom)) {
+            self.reject_written_location(atom, diagnostics);
+            atom.location = LocationTerm::Anonymous;
+        }
+        if self.is_unlocated(&draft.head) {
+            self.reject_written_location(&draft.head, diagnostics);
+            draft.head.location = LocationTerm::Constant(NOWHERE);
+        }
+    }
+
+    fn reject_written_location(&self, atom: &AtomDraft<'_>, diagnostics: &mut Vec<Diagnostic>) {
+        if atom.location.is_written() {
+            let span = atom.location_span;
+            let message = format!("`{}` has no location", self.names[atom.relation.0 as usize]);
+            let help = "history, and a head without `#` in an observer rule, have no location; \
+                        to name a node, use a column";
+            let error = Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected no `#`");
+            diagnostics.push(error.help(help));
+        }
+    }
+
+    /// Checks a history rule, and sets `location` to the node whose step it reads.
+    fn locate_history_rule<'a>(
         &self,
-        draft: &Draft<'a>,
-        place: &mut BodyLocation<'a>,
+        draft: &RuleDraft<'a>,
+        location: &mut BodyLocation<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) {
+        let mut reject = |span, message, label, help| {
+            diagnostics.push(Diagnostic::at(codes::WRONG_HISTORY, span, message, label).help(help));
+        };
         let name = self.names[draft.head.relation.0 as usize];
         if draft.kind != RuleKind::Deductive {
             let message =
                 format!("`{name}` is history, so its rules have no `@`, and it needs no `keep`");
-            let finding = Diagnostic::at(
-                codes::WRONG_HISTORY,
-                draft.head.span,
-                message,
-                "expected a plain rule",
-            );
-            diagnostics.push(finding.help("history is permanent and belongs to no node"));
+            let help = "history is permanent and belongs to no node";
+            reject(draft.head.span, message, "expected a plain rule", help);
         }
-        *place = BodyLocation {
-            own: LocationTerm::Unwritten,
-            own_literal: None,
-            across: None,
-            ..*place
-        };
-        for (index, atom) in draft
-            .body
-            .iter()
-            .enumerate()
-            .filter_map(|(index, literal)| Some((index, literal.atom()?)))
-        {
-            if self.environment.history.contains(&atom.relation)
-                || Some(atom.relation) == self.environment.crashed
-            {
+
+        // Start over, because atoms of history and `crashed` say nothing about who takes the step.
+        *location = BodyLocation::unwritten(location.span);
+        for (index, literal) in draft.body.iter().enumerate() {
+            let Some(atom) = literal.atom() else { continue };
+            if self.is_history(atom) || self.is_crashed(atom) {
                 continue;
             }
-            if self.roles.relations[atom.relation.0 as usize] {
-                let message = format!(
-                    "a history rule reads `{}`, which an observer rule derives",
-                    self.names[atom.relation.0 as usize]
-                );
-                let finding = Diagnostic::at(
-                    codes::WRONG_HISTORY,
-                    atom.span,
-                    message,
-                    "expected a fact of one step, or history",
-                );
-                diagnostics.push(
-                    finding.help(
-                        "write the body of that rule here, or declare its head with `history`",
-                    ),
-                );
-            } else if matches!(atom.place, LocationTerm::Unwritten) {
-            } else if place.own_literal.is_none() {
-                (place.own, place.own_span, place.own_literal) =
-                    (atom.place, atom.place_span, Some(index));
-            } else if !same(place.own, atom.place) {
-                let [own, other] = [place.own, atom.place].map(|place| show(place, self.symbols));
+            if self.roles.is_observer[atom.relation.0 as usize] {
+                let read = self.names[atom.relation.0 as usize];
                 let message =
-                    format!("a history rule for `{name}` reads facts at {own} and at {other}");
-                let finding = Diagnostic::at(
-                    codes::WRONG_HISTORY,
-                    atom.place_span,
-                    message,
-                    "expected one node",
-                );
-                diagnostics.push(finding.help(
-                    "a history rule sees one step of one node; record the other node in another history relation",
-                ));
+                    format!("a history rule reads `{read}`, which an observer rule derives");
+                let help = "write the body of that rule here, or declare its head with `history`";
+                reject(atom.span, message, "expected a fact of one step, or history", help);
+                continue;
+            }
+            if !atom.location.is_written() {
+                continue;
+            }
+
+            if location.literal.is_none() {
+                *location = BodyLocation::of_atom(atom, index);
+            } else if !location.term.is_same_node(atom.location) {
+                let first = location.term.show(self.symbols);
+                let second = atom.location.show(self.symbols);
+                let message =
+                    format!("a history rule for `{name}` reads facts at {first} and at {second}");
+                let help = "a history rule sees one step of one node; record the other node in \
+                            another history relation";
+                reject(atom.location_span, message, "expected one node", help);
             }
         }
     }
 }
 
-/// Returns an error for each atom of [`Environment::anywhere`] whose relation is not static and the
-/// same at all nodes. `may_differ` has the names of relations that are not, whatever facts the
-/// program has.
+/// Returns an error for each atom that an observer rule reads at an unspecified node
+/// ([`Environment::anywhere`]), unless its relation is static and the same at all nodes.
+///
+/// The relations named in `may_differ` count as differing, whatever facts the program has.
+// RENAME: ambiguous_locations
 pub fn ambiguous(program: &Program, may_differ: &[&str]) -> Vec<Diagnostic> {
-    let is_same = |relation: RelationId| {
-        let at = |node| {
-            program
-                .facts
-                .iter()
-                .filter(move |given| given.node == node && given.fact.relation == relation)
-        };
-        let facts = |node| at(node).map(|given| &given.fact);
-        let first = program.node_ids().next();
-        program.relation(relation).kind == Kind::Static
-            && !program.relation(relation).observer
-            && !may_differ.contains(&program.relation(relation).name.as_str())
-            && program
-                .node_ids()
-                .all(|node| first.is_some_and(|first| facts(node).eq(facts(first))))
-    };
-    let report = |&(relation, span): &(RelationId, Span)| {
-        let name = &program.relation(relation).name;
-        let message = format!("this rule does not say at which node it reads `{name}`");
-        let mut finding =
-            Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location").help(
-                format!(
-                    "write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for at least one node"
-                ),
-            );
-        let is_unplaced =
-            |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.location.is_none();
-        let definitions =
-            program.rules.iter().filter(|rule| rule.head.relation == relation).filter(is_unplaced);
-        if let Some(negated) = definitions
-            .flat_map(|rule| &rule.negative)
-            .find(|atom| !program.helpers.contains(&atom.relation))
-        {
-            let negated = &program.relation(negated.relation).name;
-            finding = finding.help(format!(
-                "each node derives `{name}` from its own `{negated}`; if you mean all nodes at once, write locations in that rule instead, as in `{negated}(#_, …)`"
-            ));
+    let mut errors = Vec::new();
+    for &(relation, span) in &program.environment.anywhere {
+        let name = program.relation(relation).name.as_str();
+        if may_differ.contains(&name) || !is_same_at_all_nodes(program, relation) {
+            errors.push(missing_location(program, relation, span));
         }
-        let encloses = |rule: &&Rule| {
-            rule.span.file == span.file && (rule.span.start..rule.span.end).contains(&span.start)
-        };
-        let mut beside = program.observers.iter().filter(encloses).flat_map(Rule::reads);
-        let is_own = |id: &RelationId| !program.is_history(*id) && !program.helpers.contains(id);
-        let Some(global) =
-            beside.find(|id| program.environment.unlocated.contains(id) && is_own(id))
-        else {
-            return finding;
-        };
-        let global = &program.relation(global).name;
-        finding.help(format!("`{global}` is about the whole network; if you mean the same node, also write `{global}(#N, …)` here and in its heads"))
-    };
-    program
-        .environment
-        .anywhere
-        .iter()
-        .filter(|(relation, _)| !is_same(*relation))
-        .map(report)
-        .collect()
+    }
+    errors
 }
 
-/// Returns an error if only one of `pre` and `post` has a location. Then none of their facts would
-/// be equal.
-pub fn unequal_conditions(program: &Program) -> Option<Diagnostic> {
-    let [pre, post] = [program.relation_named("pre")?, program.relation_named("post")?];
+fn is_same_at_all_nodes(program: &Program, id: RelationId) -> bool {
+    let relation = program.relation(id);
+    if relation.kind != Kind::Static || relation.observer {
+        return false;
+    }
+    let facts_at = |node| {
+        let at_node = program.facts.iter().filter(move |given| given.node == node);
+        at_node.map(|given| &given.fact).filter(move |fact| fact.relation == id)
+    };
+    let Some(first) = program.node_ids().next() else { return true };
+    program.node_ids().all(|node| facts_at(node).eq(facts_at(first)))
+}
+
+fn missing_location(program: &Program, relation: RelationId, span: Span) -> Diagnostic {
+    let name = &program.relation(relation).name;
+    let message = format!("this rule does not say at which node it reads `{name}`");
+    let help =
+        format!("write `{name}(#N, …)` for the node N, or `{name}(#_, …)` for at least one node");
+    let mut error =
+        Diagnostic::at(codes::OBSERVER_LOCATION, span, message, "expected a location").help(help);
+
+    // A definition such as `idle() :- notin busy();` may be meant for the whole network.
+    let negation = program
+        .rules
+        .iter()
+        .filter(|rule| rule.head.relation == relation)
+        .filter(|rule| rule.kind == RuleKind::Deductive && rule.location.is_none())
+        .flat_map(|rule| &rule.negative)
+        .find(|atom| !program.helpers.contains(&atom.relation));
+    if let Some(atom) = negation {
+        let negated = &program.relation(atom.relation).name;
+        error = error.help(format!(
+            "each node derives `{name}` from its own `{negated}`; if you mean all nodes at once, \
+             write locations in that rule instead, as in `{negated}(#_, …)`"
+        ));
+    }
+
+    // Conversely, a network-wide relation in the same body may be meant for one node.
+    let network_wide = program
+        .observers
+        .iter()
+        .filter(|rule| starts_within(span, rule.span))
+        .flat_map(Rule::reads)
+        .filter(|id| program.environment.unlocated.contains(id))
+        .find(|id| !program.is_history(*id) && !program.helpers.contains(id));
+    if let Some(id) = network_wide {
+        let global = &program.relation(id).name;
+        error = error.help(format!(
+            "`{global}` is about the whole network; if you mean the same node, also write \
+             `{global}(#N, …)` here and in its heads"
+        ));
+    }
+    error
+}
+
+/// Returns an error if only one of `pre` and `post` has a location. `watershed faults` compares
+/// their facts, and none would be equal.
+pub fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
+    let pre = program.relation_named("pre")?;
+    let post = program.relation_named("post")?;
     let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
-    let (without, with) = if is_unlocated(pre) { (pre, post) } else { (post, pre) };
-    (is_unlocated(without) && !is_unlocated(with)).then(|| {
-        let [without, with] = [without, with].map(|relation| program.relation(relation));
-        let message = format!("`{}` has a location, but `{}` has none", with.name, without.name);
-        Diagnostic::at(codes::OBSERVER_LOCATION, without.span, message, "expected a location")
-            .help("in an observer rule, a head without `#` has no location; write the node in the head: `#N`")
-    })
+    if is_unlocated(pre) == is_unlocated(post) {
+        return None;
+    }
+
+    let unlocated = program.relation(if is_unlocated(pre) { pre } else { post });
+    let located = program.relation(if is_unlocated(pre) { post } else { pre });
+    let message = format!("`{}` has a location, but `{}` has none", located.name, unlocated.name);
+    let help =
+        "in an observer rule, a head without `#` has no location; write the node in the head: `#N`";
+    let error =
+        Diagnostic::at(codes::OBSERVER_LOCATION, unlocated.span, message, "expected a location");
+    Some(error.help(help))
 }

@@ -1,33 +1,37 @@
-//! Types and functions that the program declares (lattices §6).
+//! Resolves the lattice types and functions that the program declares (lattices §6).
 //!
-//! A type gets its name first, and its join later: clauses can use other types and functions. A
-//! clause is resolved like a rule whose only atom has the parameters.
+//! Their clauses can refer to each other, so this takes two phases: [`UserTypes::collect`] creates
+//! all types and functions with empty bodies, and [`UserTypes::define`] fills these in. A clause
+//! such as `function half(N) = N / 2 :- N > 0;` is resolved like the rule
+//! `result(N / 2) :- parameters(N), N > 0;`.
 
-use super::body::{self, Context};
+use super::body::{self, RuleContext};
 use super::constants::Constants;
+use super::drafts::{AtomDraft, LiteralDraft, LocationTerm, RuleDraft};
 use super::lattices::{check_clause, keeps_promise};
-use super::laws::Laws;
+use super::laws;
 use super::location::BodyLocation;
 use super::names;
-use super::observers::Role;
-use super::relations::{Draft, Literal, Located, LocationTerm};
-use super::sizes::{self, MAX_TYPE_PARTS};
+use super::observers::RuleRole;
+use super::sizes::{self, Callee, MAX_TYPE_PARTS};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::function::{Call, Declared, Function, OwnFunction, Role as Promise};
+use crate::function::{Call, Declared, Function, OwnFunction, Role};
 use crate::lattice::{Lattice, NoOrder, Order, OwnLattice};
 use crate::program::clauses::Clauses;
-use crate::program::{RelationId, RuleKind, Value};
-use crate::source::{FileId, Span};
+use crate::program::{RelationId, Rule, RuleKind, Symbols, Value};
 use crate::syntax::ast::{
     Ast, Clause, ClauseKind, Declaration, ItemKind, LiteralKind, MergeType, Name, Term,
 };
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The declared types and functions.
 #[derive(Default)]
 pub struct UserTypes<'a> {
+    /// The declarations of types.
     declared: BTreeMap<&'a str, &'a Declaration>,
+    /// The resolved types. One that has an error, or is still being resolved, is `None`.
     types: BTreeMap<&'a str, Option<Lattice>>,
     /// The types whose declaration has an error, or uses such a type.
     failed: BTreeSet<&'a str>,
@@ -36,8 +40,9 @@ pub struct UserTypes<'a> {
     /// The functions by name.
     pub functions: BTreeMap<String, Function>,
     /// The clauses of each join and function.
-    clauses: BTreeMap<(bool, &'a str), Vec<&'a Clause>>,
-    bodies: BTreeMap<(bool, &'a str), Arc<Clauses>>,
+    clauses: BTreeMap<Callee<'a>, Vec<&'a Clause>>,
+    /// The resolved clauses, which are shared with the type or function that calls them.
+    bodies: BTreeMap<Callee<'a>, Arc<Clauses>>,
 }
 
 impl<'a> UserTypes<'a> {
@@ -47,65 +52,64 @@ impl<'a> UserTypes<'a> {
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Self {
-        let mut own = UserTypes::default();
+        let mut types = UserTypes::default();
         for item in trees.iter().flat_map(|tree| &tree.items) {
-            let ItemKind::Declaration(declaration) = &item.kind else { continue };
-            match declaration {
-                Declaration::Order(name, _) | Declaration::Record(name, _) => {
-                    if Lattice::NAMES.contains(&name.text.as_str()) {
-                        let message = format!("`{name}` is a built-in type");
-                        let finding = Diagnostic::at(
-                            codes::UNKNOWN_LATTICE,
-                            name.span,
-                            message,
-                            "expected a new name",
-                        );
-                        diagnostics.push(finding.help("rename your type"));
-                    }
-                    let before = own.declared.insert(&name.text, declaration);
-                    if before.is_some() {
-                        let message = format!("the type `{}` is declared twice", name.text);
-                        let finding = Diagnostic::at(
-                            codes::UNKNOWN_LATTICE,
-                            name.span,
-                            message,
-                            "declared again",
-                        );
-                        diagnostics.push(finding);
-                    }
-                }
-                Declaration::Clause(clause) => {
-                    let key = (clause.kind == ClauseKind::Join, clause.name.text.as_str());
-                    own.clauses.entry(key).or_default().push(clause);
-                }
-                _ => {}
+            if let ItemKind::Declaration(declaration) = &item.kind {
+                types.register(declaration, diagnostics);
             }
         }
-        own.bodies = own.clauses.keys().map(|key| (*key, Arc::default())).collect();
-        for name in own.declared.keys().copied().collect::<Vec<_>>() {
-            own.named(name, constants, diagnostics);
+
+        for name in types.declared.keys().copied().collect_vec() {
+            types.declared_type(name, constants, diagnostics);
         }
-        for (&(is_join, name), clauses) in &own.clauses.clone() {
-            if !is_join {
-                own.function(name, clauses[0], constants, diagnostics);
-                diagnostics.extend(
-                    clauses[1..].iter().filter_map(|later| other_signature(clauses[0], later)),
-                );
-            } else if !matches!(own.declared.get(name), Some(Declaration::Record(..))) {
-                let message =
-                    format!("`join` names `{name}`, but the program has no such tuple type");
-                let finding = Diagnostic::at(
-                    codes::MISSING_JOIN,
-                    clauses[0].name.span,
-                    message,
-                    "no such type",
-                );
-                diagnostics.push(
-                    finding.help(format!("declare it: `lattice {name} = (Time, Values: set);`")),
-                );
+
+        for (callee, clauses) in types.clauses.clone() {
+            let first = clauses[0];
+            match callee {
+                Callee::Function(name) => {
+                    types.declare_function(name, first, constants, diagnostics);
+                    for later in &clauses[1..] {
+                        diagnostics.extend(signature_mismatch(first, later));
+                    }
+                }
+                Callee::Join(name) => {
+                    if !matches!(types.declared.get(name), Some(Declaration::Record(..))) {
+                        diagnostics.push(join_without_type(first));
+                    }
+                }
             }
         }
-        own
+        types
+    }
+
+    /// Files the declaration of a type or a clause under its name.
+    fn register(&mut self, declaration: &'a Declaration, diagnostics: &mut Vec<Diagnostic>) {
+        match declaration {
+            Declaration::Order(name, _) | Declaration::Record(name, _) => {
+                let error = |message, label| {
+                    Diagnostic::at(codes::UNKNOWN_LATTICE, name.span, message, label)
+                };
+                if Lattice::NAMES.contains(&name.text.as_str()) {
+                    let message = format!("`{name}` is a built-in type");
+                    diagnostics
+                        .push(error(message, "expected a new name").help("rename your type"));
+                }
+                let earlier = self.declared.insert(&name.text, declaration);
+                if earlier.is_some() {
+                    let message = format!("the type `{}` is declared twice", name.text);
+                    diagnostics.push(error(message, "declared again"));
+                }
+            }
+            Declaration::Clause(clause) => {
+                let callee = match clause.kind {
+                    ClauseKind::Join => Callee::Join(&clause.name.text),
+                    _ => Callee::Function(&clause.name.text),
+                };
+                self.clauses.entry(callee).or_default().push(clause);
+                self.bodies.entry(callee).or_default();
+            }
+            _ => {}
+        }
     }
 
     /// Returns the type that a declaration names.
@@ -114,252 +118,293 @@ impl<'a> UserTypes<'a> {
     /// Returns a diagnostic if there is no such type.
     pub fn lattice(
         &mut self,
-        merge: &MergeType,
+        written_type: &MergeType,
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Result<Lattice, Box<Diagnostic>> {
         let truth = constants.symbols.get("true").map(Value::Symbol);
-        names::lattice(merge, truth, &mut |name| {
-            let name = *self.declared.get_key_value(name)?.0;
-            self.named(name, constants, diagnostics)
+        names::lattice(written_type, truth, &mut |name| {
+            let (&name, _) = self.declared.get_key_value(name)?;
+            self.declared_type(name, constants, diagnostics)
         })
     }
 
     /// Returns whether a type depends on a declaration with an error, which is already reported.
-    pub fn is_reported(&self, merge: &MergeType) -> bool {
-        self.failed.contains(merge.name.text.as_str())
-            || merge.arguments.iter().any(|argument| self.is_reported(argument))
+    pub fn is_reported(&self, written_type: &MergeType) -> bool {
+        self.failed.contains(written_type.name.text.as_str())
+            || written_type.arguments.iter().any(|argument| self.is_reported(argument))
     }
 
-    /// Returns a declared type. It is `None` if its declaration has an error.
-    fn named(
+    /// Returns a declared type, which is resolved on first use, or `None` if it has an error.
+    fn declared_type(
         &mut self,
         name: &'a str,
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Option<Lattice> {
-        if let Some(known) = self.types.get(name) {
-            return known.clone();
+        if let Some(resolved) = self.types.get(name) {
+            return resolved.clone();
         }
-        // While its fields are read, the type has no meaning yet.
+        // A type that contains itself finds this entry, and so gets an error instead of looping.
         self.types.insert(name, None);
+
         let declaration = *self.declared.get(name)?;
         self.depth += 1;
-        let made = match declaration {
-            Declaration::Order(written, chains) => {
-                let of = |chain: &Vec<Term>| {
-                    chain.iter().filter_map(|term| constants.value(&term.kind)).collect()
-                };
-                let chains: Vec<Vec<Value>> = chains.iter().map(of).collect();
-                let pairs =
-                    chains.iter().flat_map(|chain| chain.windows(2)).map(|pair| (pair[0], pair[1]));
-                let order = Order::new(chains.concat(), &pairs.collect::<Vec<_>>());
-                order
-                    .map(|order| Lattice::Order(declared(name, order)))
-                    .map_err(|wrong| no_order(written, &wrong, constants))
-            }
-            Declaration::Record(written, _) if self.depth > MAX_TYPE_PARTS => {
-                Err(sizes::large_type(written).into())
-            }
-            Declaration::Record(written, fields) => {
-                match self.record(written, fields, constants, diagnostics) {
-                    Ok(made) if sizes::type_parts(&made) > MAX_TYPE_PARTS => {
-                        Err(sizes::large_type(written).into())
-                    }
-                    made => made,
-                }
+        let resolved = match declaration {
+            Declaration::Order(name, chains) => order_type(name, chains, constants),
+            Declaration::Record(name, fields) => {
+                self.record_type(name, fields, constants, diagnostics)
             }
             _ => unreachable!("internal error: a type that is neither an order nor a record"),
         };
         self.depth -= 1;
-        let made = made.map_err(|diagnostic| {
-            let follows = matches!(declaration, Declaration::Record(_, fields)
-                if fields.iter().flat_map(|(_, merge)| merge).any(|merge| self.is_reported(merge)));
-            diagnostics.extend((!follows).then_some(*diagnostic));
-            self.failed.insert(name);
-        });
-        let made = made.ok();
-        self.types.insert(name, made.clone());
-        made
+
+        match resolved {
+            Ok(lattice) => {
+                self.types.insert(name, Some(lattice.clone()));
+                Some(lattice)
+            }
+            Err(error) => {
+                if !self.has_reported_field(declaration) {
+                    diagnostics.push(*error);
+                }
+                self.failed.insert(name);
+                None
+            }
+        }
     }
 
-    fn record(
+    fn has_reported_field(&self, declaration: &Declaration) -> bool {
+        let Declaration::Record(_, fields) = declaration else { return false };
+        fields.iter().flat_map(|(_, written)| written).any(|written| self.is_reported(written))
+    }
+
+    /// Resolves a tuple type, which merges by its declared `join`, or else field by field.
+    fn record_type(
         &mut self,
         name: &'a Name,
         fields: &'a [(Name, Option<MergeType>)],
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Result<Lattice, Box<Diagnostic>> {
-        let mut types = Vec::with_capacity(fields.len());
-        for (_, merge) in fields {
-            let lattice = merge
-                .as_ref()
-                .map(|merge| self.lattice(merge, constants, diagnostics))
-                .transpose()?;
-            types.push(lattice);
+        if self.depth > MAX_TYPE_PARTS {
+            return Err(sizes::large_type(name).into());
         }
-        if let Some(join) = self.bodies.get(&(true, name.text.as_str())) {
+        let mut field_types = Vec::with_capacity(fields.len());
+        for (_, written) in fields {
+            field_types.push(match written {
+                Some(written) => Some(self.lattice(written, constants, diagnostics)?),
+                None => None,
+            });
+        }
+
+        let lattice = if let Some(join) = self.bodies.get(&Callee::Join(&name.text)) {
             let meaning = OwnLattice {
-                fields: types,
+                fields: field_types,
                 join: join.clone() as Arc<dyn Call>,
                 proved: OnceLock::new(),
                 met: Mutex::default(),
             };
-            return Ok(Lattice::Own(declared(&name.text, meaning)));
+            Lattice::Own(declared(&name.text, meaning))
+        } else if let Some((field, _)) = fields.iter().find(|(_, written)| written.is_none()) {
+            return Err(untyped_field(name, field).into());
+        } else {
+            Lattice::Record(field_types.into_iter().flatten().collect())
+        };
+
+        if sizes::type_parts(&lattice) > MAX_TYPE_PARTS {
+            return Err(sizes::large_type(name).into());
         }
-        match types.iter().position(Option::is_none) {
-            None => Ok(Lattice::Record(types.into_iter().flatten().collect())),
-            Some(at) => {
-                let message = format!(
-                    "the field `{}` of `{}` has no lattice type",
-                    fields[at].0.text, name.text
-                );
-                let finding =
-                    Diagnostic::at(codes::MISSING_JOIN, fields[at].0.span, message, "has no type");
-                let help = format!("give each field a type, or write `join {}(…) = …;`", name.text);
-                Err(Box::new(finding.help(help)))
-            }
-        }
+        Ok(lattice)
     }
 
-    fn function(
+    /// Creates a function with the signature of its `first` clause.
+    fn declare_function(
         &mut self,
         name: &'a str,
         first: &'a Clause,
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
     ) {
-        let mut of = |merge: &Option<MergeType>| {
-            let merge = merge.as_ref().filter(|merge| !self.is_reported(merge))?;
-            self.lattice(merge, constants, diagnostics)
-                .map_err(|diagnostic| diagnostics.push(*diagnostic))
-                .ok()
+        let mut resolve_type = |written: &Option<MergeType>| {
+            let written = written.as_ref().filter(|written| !self.is_reported(written))?;
+            match self.lattice(written, constants, diagnostics) {
+                Ok(lattice) => Some(lattice),
+                Err(error) => {
+                    diagnostics.push(*error);
+                    None
+                }
+            }
         };
+
         let meaning = OwnFunction {
-            parameters: first.types.iter().map(&mut of).collect(),
-            result: of(&first.result),
+            parameters: first.types.iter().map(&mut resolve_type).collect(),
+            result: resolve_type(&first.result),
             role: match first.kind {
-                ClauseKind::Monotone => Some(Promise::Monotone),
-                ClauseKind::Morphism => Some(Promise::Morphism),
+                ClauseKind::Monotone => Some(Role::Monotone),
+                ClauseKind::Morphism => Some(Role::Morphism),
                 ClauseKind::Function | ClauseKind::Join => None,
             },
-            body: self.bodies[&(false, name)].clone() as Arc<dyn Call>,
+            body: self.bodies[&Callee::Function(name)].clone() as Arc<dyn Call>,
             proved: OnceLock::new(),
             met: Mutex::default(),
         };
         self.functions.insert(name.to_string(), Function::Own(declared(name, meaning)));
     }
 
-    /// Returns the joins and functions whose clauses are resolved.
-    fn callees(&self) -> sizes::Callees<'_> {
-        let bodies = self.bodies.iter();
-        bodies
-            .filter_map(|(key, body)| {
-                Some((*key, (self.clauses[key][0].name.span, &body.0.get()?[..])))
-            })
-            .collect()
+    /// Resolves all clauses, and checks the laws of joins and functions.
+    pub fn define(&self, context: &RuleContext<'_, 'a>, diagnostics: &mut Vec<Diagnostic>) {
+        let earlier_diagnostics = diagnostics.len();
+        let mut callees = sizes::Callees::new();
+        for (&callee, clauses) in &self.clauses {
+            if let Some(rules) = self.resolve_clauses(callee, context, diagnostics) {
+                let rules = self.bodies[&callee].0.get_or_init(|| rules);
+                callees.insert(callee, (clauses[0].name.span, rules));
+            }
+        }
+        diagnostics.extend(sizes::check_calls(&callees));
+
+        // Testing the laws runs the clauses, which is safe only if they are valid and terminate.
+        if diagnostics.len() == earlier_diagnostics && self.failed.is_empty() {
+            self.check_joins(&callees, &context.constants.symbols, diagnostics);
+            self.check_functions(&callees, &context.constants.symbols, diagnostics);
+        }
     }
 
-    /// Resolves all clauses, and checks that joins and functions keep their promises.
-    pub fn define(&self, context: &Context<'_, 'a>, diagnostics: &mut Vec<Diagnostic>) {
-        let before = diagnostics.len();
-        for (key @ (is_join, name), clauses) in &self.clauses {
-            let (parameters, result) = if *is_join {
-                let Some(Some(lattice)) = self.types.get(name) else { continue };
-                (vec![Some(lattice.clone()); 2], Some(lattice.clone()))
-            } else {
-                let Some(Function::Own(own)) = self.functions.get(*name) else { continue };
-                (own.meaning.parameters.clone(), own.meaning.result.clone())
-            };
-            let mut rules = Vec::with_capacity(clauses.len());
-            for clause in clauses {
-                if clause.parameters.len() != parameters.len() {
-                    let message = format!("`{name}` needs {} parameters", parameters.len());
-                    diagnostics.push(Diagnostic::at(
-                        codes::UNKNOWN_LATTICE,
-                        clause.name.span,
-                        message,
-                        "wrong arity",
-                    ));
-                    continue;
-                }
-                let draft = draft(clause, diagnostics);
-                let Some(mut rule) =
-                    body::rule(context, &draft, &NOWHERE, Role::Operational, diagnostics)
-                else {
-                    continue;
-                };
-                check_clause(&mut rule, &parameters, result.as_ref(), diagnostics);
+    /// Returns the valid clauses of a join or function, or `None` if its signature is unknown.
+    fn resolve_clauses(
+        &self,
+        callee: Callee<'a>,
+        context: &RuleContext<'_, 'a>,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> Option<Vec<Rule>> {
+        let (parameters, result) = match callee {
+            Callee::Join(name) => {
+                let lattice = self.types.get(name)?.as_ref()?;
+                (vec![Some(lattice.clone()); 2], Some(lattice))
+            }
+            Callee::Function(name) => {
+                let Function::Own(function) = self.functions.get(name)? else { return None };
+                (function.meaning.parameters.clone(), function.meaning.result.as_ref())
+            }
+        };
+
+        let mut rules = Vec::new();
+        for clause in &self.clauses[&callee] {
+            let span = clause.name.span;
+            if clause.parameters.len() != parameters.len() {
+                let message = format!("`{}` needs {} parameters", callee.name(), parameters.len());
+                diagnostics.push(Diagnostic::at(
+                    codes::UNKNOWN_LATTICE,
+                    span,
+                    message,
+                    "wrong arity",
+                ));
+                continue;
+            }
+            let draft = clause_as_rule(clause, diagnostics);
+            let location = BodyLocation::unwritten(span);
+            if let Some(mut rule) =
+                body::resolve_rule(context, &draft, &location, RuleRole::Operational, diagnostics)
+            {
+                check_clause(&mut rule, &parameters, result, diagnostics);
                 rules.push(rule);
             }
-            let _ = self.bodies[key].0.set(rules);
         }
-        diagnostics.extend(sizes::check_calls(&self.callees()));
-        if diagnostics.len() == before && self.failed.is_empty() {
-            let laws = Laws::new(context.constants);
-            for (name, lattice) in &self.types {
-                if let (Some(Lattice::Own(own)), Some(clauses)) =
-                    (lattice, self.clauses.get(&(true, *name)))
-                {
-                    diagnostics.extend(laws.of_join(own, clauses[0].name.span));
-                }
+        Some(rules)
+    }
+
+    fn check_joins(
+        &self,
+        callees: &sizes::Callees<'_>,
+        symbols: &Symbols,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
+        for (name, lattice) in &self.types {
+            if let Some(Lattice::Own(join)) = lattice {
+                let (span, _) = callees[&Callee::Join(name)];
+                diagnostics.push(laws::test_join(join, symbols, span));
             }
-            let functions: Vec<(&Declared<OwnFunction>, &Clause)> = (self.functions.iter())
-                .filter_map(|(name, function)| {
-                    match (function, self.clauses.get(&(false, name.as_str()))) {
-                        (Function::Own(own), Some(clauses)) => Some((own, clauses[0])),
-                        _ => None,
-                    }
-                })
-                .collect();
-            // A function can be proved after the functions that it calls.
-            let is_proved = |own: &Declared<OwnFunction>| own.meaning.proved.get().is_some();
-            let keeps = |own: &Declared<OwnFunction>| {
-                let clauses = self.bodies[&(false, &*own.name)].0.get();
-                matches!(clauses.map_or(&[][..], Vec::as_slice), [only] if keeps_promise(only, &own.meaning))
+        }
+    }
+
+    /// Proves the promises of functions where that is easy, and tests all of them on small values.
+    fn check_functions(
+        &self,
+        callees: &sizes::Callees<'_>,
+        symbols: &Symbols,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) {
+        let mut functions = Vec::new();
+        for function in self.functions.values() {
+            if let Function::Own(function) = function {
+                functions.push(function);
+            }
+        }
+
+        // A proof needs those of the called functions, so repeat until no further one succeeds.
+        let is_newly_provable = |function: &Declared<OwnFunction>| {
+            let (_, [only_clause]) = callees[&Callee::Function(&function.name)] else {
+                return false;
             };
-            while let Some((own, _)) =
-                functions.iter().find(|(own, _)| !is_proved(own) && keeps(own))
-            {
-                let _ = own.meaning.proved.set(());
-            }
-            for (own, clause) in functions {
-                let finding = laws.of_function(own, clause.name.span);
-                diagnostics.extend(finding.filter(|finding| finding.is_error() || !is_proved(own)));
+            function.meaning.proved.get().is_none() && keeps_promise(only_clause, &function.meaning)
+        };
+        while let Some(function) = functions.iter().find(|function| is_newly_provable(function)) {
+            function.meaning.proved.get_or_init(|| ());
+        }
+
+        for function in functions {
+            let (span, _) = callees[&Callee::Function(&function.name)];
+            let Some(diagnostic) = laws::test_function(function, symbols, span) else { continue };
+            // A proved function needs no warning that it was only tested.
+            if diagnostic.is_error() || function.meaning.proved.get().is_none() {
+                diagnostics.push(diagnostic);
             }
         }
     }
 }
 
-/// The location of a clause, which has none.
-const NOWHERE: BodyLocation<'static> = BodyLocation {
-    own: LocationTerm::Unwritten,
-    own_span: Span { file: FileId(0), start: 0, end: 0 },
-    own_literal: None,
-    across: None,
-};
+/// Resolves a finite lattice such as `lattice phase = idle < voting < done;`.
+fn order_type(
+    name: &Name,
+    chains: &[Vec<Term>],
+    constants: &Constants<'_>,
+) -> Result<Lattice, Box<Diagnostic>> {
+    let mut elements = Vec::new();
+    let mut edges = Vec::new();
+    for chain in chains {
+        let values = chain.iter().filter_map(|term| constants.value(&term.kind)).collect_vec();
+        edges.extend(values.windows(2).map(|pair| (pair[0], pair[1])));
+        elements.extend(values);
+    }
+    match Order::new(elements, &edges) {
+        Ok(order) => Ok(Lattice::Order(declared(&name.text, order))),
+        Err(problem) => Err(invalid_order(name, &problem, constants)),
+    }
+}
 
 fn declared<T>(name: &str, meaning: T) -> Declared<T> {
     Declared { name: name.into(), meaning: meaning.into() }
 }
 
 /// Reads a clause as a rule that derives the result from an atom with the parameters.
-fn draft<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> Draft<'a> {
+fn clause_as_rule<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> RuleDraft<'a> {
     let span = clause.name.span;
-    let located = |columns| Located {
+    let atom = |columns| AtomDraft {
+        // A placeholder, since a clause reads and derives no relation.
         relation: RelationId(0),
-        place: LocationTerm::Unwritten,
-        place_span: span,
+        location: LocationTerm::Unwritten,
+        location_span: span,
         columns,
         time: None,
         exact: false,
         span,
     };
-    let mut body = vec![Literal::Positive(located(&clause.parameters[..]))];
+    let mut body = vec![LiteralDraft::Positive(atom(&clause.parameters[..]))];
     for condition in &clause.conditions {
         match &condition.kind {
             LiteralKind::Comparison(left, comparator, right) => {
-                body.push(Literal::Comparison(left, *comparator, right, condition.span));
+                body.push(LiteralDraft::Comparison(left, *comparator, right, condition.span));
             }
             _ => {
                 let message = "the condition of a clause must be a comparison";
@@ -372,14 +417,19 @@ fn draft<'a>(clause: &'a Clause, diagnostics: &mut Vec<Diagnostic>) -> Draft<'a>
             }
         }
     }
-    Draft { kind: RuleKind::Deductive, head: located(&clause.value[..]), body, span, sound: true }
+    RuleDraft {
+        kind: RuleKind::Deductive,
+        head: atom(&clause.value[..]),
+        body,
+        span,
+        is_valid: true,
+    }
 }
 
-fn no_order(name: &Name, wrong: &NoOrder, constants: &Constants<'_>) -> Box<Diagnostic> {
+fn invalid_order(name: &Name, problem: &NoOrder, constants: &Constants<'_>) -> Box<Diagnostic> {
     let show = |value: &Value| constants.symbols.show(*value);
-    let listed =
-        |values: &[Value], separator| values.iter().map(show).collect::<Vec<_>>().join(separator);
-    let (message, label) = match wrong {
+    let listed = |values: &[Value], separator| values.iter().map(show).join(separator);
+    let (message, label) = match problem {
         NoOrder::Cycle(cycle) => {
             (format!("{}: {}", name.text, listed(cycle, " < ")), "not a partial order")
         }
@@ -402,8 +452,8 @@ fn no_order(name: &Name, wrong: &NoOrder, constants: &Constants<'_>) -> Box<Diag
 
 /// Returns an error if a later clause of a function has a promise or a type that its first clause
 /// lacks, because only the first one declares these.
-fn other_signature(first: &Clause, later: &Clause) -> Option<Diagnostic> {
-    let text = |merge: &Option<MergeType>| merge.as_ref().map(MergeType::to_string);
+fn signature_mismatch(first: &Clause, later: &Clause) -> Option<Diagnostic> {
+    let text = |written_type: &Option<MergeType>| written_type.as_ref().map(MergeType::to_string);
     let mut types = first.types.iter().zip(&later.types).chain([(&first.result, &later.result)]);
     let has_other_type =
         types.any(|(declared, written)| written.is_some() && text(written) != text(declared));
@@ -413,15 +463,28 @@ fn other_signature(first: &Clause, later: &Clause) -> Option<Diagnostic> {
     }
 
     let message = format!("the clauses of `{}` have different signatures", later.name);
-    let finding = Diagnostic::at(
+    let diagnostic = Diagnostic::at(
         codes::MALFORMED_LATTICE,
         later.name.span,
         message,
         "differs from the first clause",
     );
     Some(
-        finding
+        diagnostic
             .with(first.name.span, "the first clause")
             .help("write the same keyword and types in each clause"),
     )
+}
+
+fn join_without_type(clause: &Clause) -> Diagnostic {
+    let name = &clause.name.text;
+    let message = format!("`join` names `{name}`, but the program has no such tuple type");
+    Diagnostic::at(codes::MISSING_JOIN, clause.name.span, message, "no such type")
+        .help(format!("declare it: `lattice {name} = (Time, Values: set);`"))
+}
+
+fn untyped_field(record: &Name, field: &Name) -> Diagnostic {
+    let message = format!("the field `{}` of `{}` has no lattice type", field.text, record.text);
+    Diagnostic::at(codes::MISSING_JOIN, field.span, message, "has no type")
+        .help(format!("give each field a type, or write `join {}(…) = …;`", record.text))
 }

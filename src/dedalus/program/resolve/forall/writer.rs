@@ -1,4 +1,5 @@
-//! Generates the rules for `forall`.
+//! Generates the *helpers* for `forall`: relations such as `done_missing` and `done_match` in the
+//! example of the parent module.
 //!
 //! If all atoms of a rule are at one node, its helpers are views of that node, so they are
 //! evaluated in the same step as the rule. Otherwise the helpers are observer relations without a
@@ -7,22 +8,26 @@
 //!
 //! - `running(#_)` gives the body several locations, so that it is not evaluated in the steps of
 //!   one node.
-//! - `notin m_none(#N)`, for an event relation without facts, stands in for an event `m(#N)` that
-//!   is now in another rule.
+//! - A *marker* `notin m_none(#N)`, for an event relation without facts, stands in for an event
+//!   `m(#N)` that is now in another rule.
 
-use super::{binds, bound_variables, is_forall, literal, location, parsed, quantified, variables};
+use super::{
+    bound_variables, is_binding, is_deductive, is_forall, literal, location, name_supply,
+    outside_foralls, parse_literal, quantified_rule, spelling_of, variables,
+};
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::drafts::location_arguments;
 use crate::program::{Kind, Program, RelationId, RuleKind};
 use crate::source::Span;
 use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, ExprKind, Item, ItemKind, Literal, LiteralKind, Rule, Term,
     TermKind, Time,
 };
-use crate::syntax::expand::{Relations, Variables, item, plain_at, term};
-use crate::syntax::visit::read::Visitor;
+use crate::syntax::expand::{Relations, item, plain_at, term};
+use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
-type Written<T> = Result<T, Box<Diagnostic>>;
+type Fallible<T> = Result<T, Box<Diagnostic>>;
 
 /// What a body inherits from the bodies around it.
 #[derive(Clone, Default)]
@@ -41,19 +46,22 @@ struct Scope {
     events: Vec<Atom>,
 }
 
-pub struct Writer<'p> {
+pub struct ForallWriter<'p> {
+    /// The resolved outline of the program.
     outline: &'p Program,
+    /// The relations of the outline, by name.
     ids: BTreeMap<&'p str, RelationId>,
+    /// The source of fresh names for relations.
     relations: Relations,
     /// The rules that were generated for the current item.
     generated: Vec<Item>,
 }
 
-impl<'p> Writer<'p> {
+impl<'p> ForallWriter<'p> {
     pub fn new(outline: &'p Program, trees: &[Ast]) -> Self {
         let named = outline.relations.iter().zip(0..).filter(|(relation, _)| !relation.builtin);
         let ids = named.map(|(relation, id)| (relation.name.as_str(), RelationId(id))).collect();
-        Writer { outline, ids, relations: Relations::of(trees), generated: Vec::new() }
+        ForallWriter { outline, ids, relations: Relations::of(trees), generated: Vec::new() }
     }
 
     /// Writes out all rules, and returns the errors.
@@ -61,18 +69,25 @@ impl<'p> Writer<'p> {
         let mut errors = Vec::new();
         // A rule that changes several columns of a table has become several rules with one body,
         // which share their helpers.
-        let mut previous = (Vec::new(), Vec::new());
+        let mut previous_body = Vec::new();
+        let mut previous_expansion = Vec::new();
         for tree in trees.iter_mut() {
             for mut item in std::mem::take(&mut tree.items) {
-                match quantified(&mut item) {
-                    Some(rule) if rule.body == previous.0 => rule.body.clone_from(&previous.1),
+                match quantified_rule(&mut item) {
+                    Some(rule) if rule.body == previous_body => {
+                        rule.body.clone_from(&previous_expansion)
+                    }
                     Some(rule) => {
-                        let written = rule.body.clone();
-                        errors.extend(self.rule(rule).err().map(|error| *error));
-                        previous = (written, rule.body.clone());
+                        previous_body.clone_from(&rule.body);
+                        if let Err(error) = self.expand_rule(rule) {
+                            errors.push(*error);
+                        }
+                        previous_expansion.clone_from(&rule.body);
                     }
                     None => {}
                 }
+
+                // Inner helpers are generated first, but read better after the rule that uses them.
                 let span = item.span;
                 tree.items.push(item);
                 tree.items.extend(self.generated.drain(..).rev().map(|new| Item { span, ..new }));
@@ -82,300 +97,359 @@ impl<'p> Writer<'p> {
         errors
     }
 
-    fn rule(&mut self, rule: &mut Rule) -> Written<()> {
-        let span = rule
-            .body
-            .iter()
-            .find(|literal| is_forall(literal))
-            .map_or(rule.head.span, |first| first.span);
-        let outermost = self.place(rule, span)?;
+    fn expand_rule(&mut self, rule: &mut Rule) -> Fallible<()> {
+        let first_forall = rule.body.iter().find(|literal| is_forall(literal));
+        let span = first_forall.map_or(rule.head.span, |literal| literal.span);
+        let outermost = self.outermost_scope(rule, span)?;
         let mut scope = self.enter(&outermost, &mut rule.body);
-        let (inside, outside): (Vec<_>, Vec<_>) =
-            rule.body.iter().partition(|literal| is_forall(literal));
+
+        let inside = variables(rule.body.iter().filter(|literal| is_forall(literal)));
+        let outside = variables(outside_foralls(&rule.body));
         if let Some(name) =
-            (&variables(inside) & &variables(outside)).difference(&scope.variables).next()
+            inside.intersection(&outside).find(|&name| !scope.variables.contains(name))
         {
             let message = format!(
                 "this `forall` shares `{name}` with a negated atom, which does not bind it"
             );
-            return Err(refusal(
-                span,
-                message,
-                "bind the variable with a positive atom, or use two names",
-            ));
+            let help = "bind the variable with a positive atom, or use two names";
+            return Err(misplaced_forall(span, &message, help));
         }
-        // A helper that read what depends on the head would not be stratified, and a node cannot
-        // read history.
-        let recursive = self.depending_on_head(rule);
-        let is_readable = |literal: &Literal| {
-            let mut read = literal.atoms().into_iter().filter_map(|atom| self.id(atom));
-            !read.any(|id| {
-                recursive.contains(&id) || outermost.is_local && self.outline.relation(id).observer
-            })
-        };
-        if !scope.context.iter().all(is_readable) {
-            scope.context.retain(is_readable);
-            let matched = matched_variables(&scope.context);
-            scope.context.retain(|literal| variables([literal]).is_subset(&matched));
-        }
+
+        self.restrict_context(rule, &mut scope);
         self.replace_quantifiers(&scope, &mut rule.body)?;
-        self.keep_moments(&scope, &mut rule.body, span);
+        self.preserve_moments(&scope, &mut rule.body, span);
         Ok(())
+    }
+
+    /// Removes the literals that helpers must not repeat from the context. A helper that read what
+    /// depends on the head would not be stratified, and a node cannot read history.
+    fn restrict_context(&self, rule: &Rule, scope: &mut Scope) {
+        let recursive = self.depending_on_head(rule);
+        let is_forbidden =
+            |id| recursive.contains(&id) || (scope.is_local && self.outline.relation(id).observer);
+        let is_repeatable = |literal: &Literal| {
+            !literal.atoms().into_iter().filter_map(|atom| self.id(atom)).any(is_forbidden)
+        };
+        if scope.context.iter().all(is_repeatable) {
+            return;
+        }
+
+        scope.context.retain(is_repeatable);
+        // Other literals may have relied on the removed ones to bind their variables.
+        let matched = matched_variables(&scope.context);
+        scope.context.retain(|literal| variables([literal]).is_subset(&matched));
     }
 
     /// Finds out where a rule is evaluated. If helpers need its node, the body gets a literal that
     /// binds it.
-    fn place(&mut self, rule: &mut Rule, span: Span) -> Written<Scope> {
+    fn outermost_scope(&mut self, rule: &mut Rule, span: Span) -> Fallible<Scope> {
         let environment = &self.outline.environment;
-        let observes =
+        let is_observer =
             self.is_global(&rule.head) && !self.is_among(&rule.head, &environment.history);
-        let mut inner =
-            rule.body.iter().filter(|literal| is_forall(literal)).flat_map(Literal::atoms);
-        if let Some(atom) = inner.find(|atom| !observes && self.is_global(atom)) {
-            let message = format!(
-                "this `forall` can read only the facts of one step, but it reads `{}`",
-                atom.name
-            );
-            return Err(refusal(
-                atom.span,
-                message,
-                "move the `forall` into the rule of the property",
-            ));
-        }
         let mut atoms: Vec<Atom> = rule.body.iter().flat_map(Literal::atoms).cloned().collect();
         let reads_global = atoms.iter().any(|atom| self.is_global(atom));
-        atoms.retain(|atom| observes || !self.is_global(atom));
-        let mut places = self.places(&atoms);
-        let mut names = Variables::default();
-        Visitor(|part| names.see(&part)).rule(rule);
-        let fresh = TermKind::Variable(names.fresh("Node"));
-        // In `up(), notin vote(#N, N)`, the atom without a location binds N.
-        let binds_node = matches!(places[..], [TermKind::Variable(_)])
-            && positive(&rule.body).any(|atom| self.is_implicit(atom));
-        let is_outer = |literal: &Literal| {
-            if observes && !binds_node { binds(&literal) } else { !is_forall(literal) }
+        if !is_observer {
+            self.check_reads_one_step(rule)?;
+            atoms.retain(|atom| !self.is_global(atom));
+        }
+        let mut locations = self.locations(&atoms);
+
+        // Which literals can fix the node of the rule? In an observer rule, a negated atom ranges
+        // over all nodes, unless an atom without `#` binds its location: `up(), notin vote(#N, N)`.
+        let binds_node_implicitly = matches!(locations[..], [TermKind::Variable(_)])
+            && positive_atoms(&rule.body).any(|atom| self.omits_location(atom));
+        let can_fix_node = |literal: &Literal| match literal.kind {
+            LiteralKind::Forall(..) => false,
+            LiteralKind::Negative(_) => !is_observer || binds_node_implicitly,
+            _ => true,
         };
-        if places == [TermKind::Anonymous] {
-            let mut outer = rule
+
+        // Give the node a name if it has none, so that helpers can refer to it.
+        let fresh = TermKind::Variable(name_supply(rule).fresh("Node"));
+        let has_unnamed_node =
+            locations.is_empty() && atoms.iter().any(|atom| self.omits_location(atom));
+        if locations == [TermKind::Anonymous] {
+            let atom_at_wildcard = rule
                 .body
                 .iter_mut()
-                .filter(|literal| is_outer(literal))
-                .flat_map(Literal::atoms_mut);
-            if let Some(atom) =
-                outer.find(|atom| atoms.contains(atom) && self.location(atom).is_some())
-            {
-                self.locate(atom, &fresh);
-                places = vec![fresh.clone()];
+                .filter(|literal| can_fix_node(literal))
+                .flat_map(Literal::atoms_mut)
+                .find(|atom| atoms.contains(atom) && self.location(atom).is_some());
+            if let Some(atom) = atom_at_wildcard {
+                self.set_location(atom, &fresh);
+                locations = vec![fresh.clone()];
             }
-        } else if places.is_empty()
-            && observes
-            && reads_global
-            && atoms.iter().any(|atom| self.is_implicit(atom))
-        {
-            places.push(fresh.clone());
+        } else if has_unnamed_node && is_observer && reads_global {
+            locations.push(fresh.clone());
         }
-        let outer = variables(rule.body.iter().filter(|literal| is_outer(literal)));
-        let of_head =
-            self.location(&rule.head).filter(|_| !matches!(rule.head.time, Some((Time::Async, _))));
-        let is_fixed = |place: &TermKind| {
-            has_value(place, &outer) || Some(place) == of_head || *place == fresh
+
+        // A location is *fixed* if it is chosen outside the `forall`s, which do not range over it.
+        let outer_variables = variables(rule.body.iter().filter(|literal| can_fix_node(literal)));
+        let is_async = matches!(rule.head.time, Some((Time::Async, _)));
+        let head_location = if is_async { None } else { self.location(&rule.head) };
+        let is_fixed = |location: &TermKind| {
+            has_value(location, &outer_variables)
+                || Some(location) == head_location
+                || *location == fresh
         };
-        let is_at_one_node = places.len() <= 1 && places.iter().all(is_fixed);
-        if !observes && !is_at_one_node {
-            let message =
-                "this `forall` ranges over locations, but a node can read only its own facts"
-                    .to_string();
-            let help = "let the other nodes send their facts; if you mean this node, name it outside the `forall` too";
-            return Err(refusal(span, message, help));
+        let is_at_one_node = locations.len() <= 1 && locations.iter().all(is_fixed);
+        if !is_observer && !is_at_one_node {
+            return Err(ranges_over_locations(span));
         }
+
         let bound = bound_variables(&rule.body);
-        for place in places.iter().filter(|place| is_fixed(place) && !has_value(place, &bound)) {
-            rule.body.extend(self.running(place, span));
+        for location in &locations {
+            if is_fixed(location) && !has_value(location, &bound) {
+                rule.body.extend(self.running(location, span));
+            }
         }
-        let is_anywhere = |atom: &Atom| environment.anywhere.iter().any(|(_, at)| *at == atom.span);
-        let node = places.pop().filter(|_| places.is_empty() && !atoms.iter().any(is_anywhere));
-        let is_local = !observes || is_at_one_node && !reads_global;
+
+        let is_read_anywhere =
+            |atom: &Atom| environment.anywhere.iter().any(|&(_, span)| span == atom.span);
+        let node = match &locations[..] {
+            [only] if !atoms.iter().any(is_read_anywhere) => Some(only.clone()),
+            _ => None,
+        };
+        let is_local = !is_observer || (is_at_one_node && !reads_global);
         Ok(Scope { head: rule.head.name.text.clone(), is_local, node, ..Scope::default() })
     }
 
+    /// Checks that the `forall`s of a rule read only what a node has in a step.
+    fn check_reads_one_step(&self, rule: &Rule) -> Fallible<()> {
+        let mut atoms =
+            rule.body.iter().filter(|literal| is_forall(literal)).flat_map(Literal::atoms);
+        let Some(atom) = atoms.find(|atom| self.is_global(atom)) else { return Ok(()) };
+        let message = format!(
+            "this `forall` can read only the facts of one step, but it reads `{}`",
+            atom.name
+        );
+        let help = "move the `forall` into the rule of the property";
+        Err(misplaced_forall(atom.span, &message, help))
+    }
+
     /// Returns the relations that depend on the head of a deductive rule within one step, including
-    /// the head.
+    /// the head. For other rules, there are none.
     fn depending_on_head(&self, rule: &Rule) -> BTreeSet<RelationId> {
-        let is_deductive = rule.head.time.is_none() && rule.shorthand.is_none();
-        let mut open = Vec::from_iter(self.id(&rule.head).filter(|_| is_deductive));
-        let mut found = BTreeSet::new();
-        while let Some(relation) = open.pop() {
-            if found.insert(relation) {
-                let all = self.outline.rules.iter().chain(&self.outline.observers);
-                let readers = all.filter(|one| {
-                    one.kind == RuleKind::Deductive && one.reads().any(|id| id == relation)
-                });
-                open.extend(readers.map(|reader| reader.head.relation));
+        let mut dependents = BTreeSet::new();
+        if !is_deductive(rule) {
+            return dependents;
+        }
+        let mut worklist = Vec::from_iter(self.id(&rule.head));
+        while let Some(relation) = worklist.pop() {
+            if !dependents.insert(relation) {
+                continue;
+            }
+            for reader in self.outline.rules.iter().chain(&self.outline.observers) {
+                if reader.kind == RuleKind::Deductive && reader.reads().contains(&relation) {
+                    worklist.push(reader.head.relation);
+                }
             }
         }
-        found
+        dependents
     }
 
     /// Returns the scope inside a body. As soon as the node of the rule has a value, it is written
-    /// into all atoms at it.
+    /// into the atoms that omit their location.
     fn enter(&mut self, outer: &Scope, body: &mut Vec<Literal>) -> Scope {
         let mut scope = outer.clone();
         scope.variables.extend(bound_variables(body));
-        if let Some(node) = scope.node.as_ref().filter(|node| has_value(node, &scope.variables)) {
-            let atoms = body.iter_mut().flat_map(Literal::atoms_mut);
-            for atom in atoms.filter(|atom| self.is_implicit(atom) && self.id(atom).is_some()) {
-                self.locate(atom, node);
+
+        if let Some(node) = &scope.node
+            && has_value(node, &scope.variables)
+        {
+            for atom in body.iter_mut().flat_map(Literal::atoms_mut) {
+                if self.omits_location(atom) && self.id(atom).is_some() {
+                    self.set_location(atom, node);
+                }
             }
             // The built-in `node(M)` takes no location, but like any other atom it is false at a
             // node that has crashed.
-            let built_in = positive(body)
-                .find(|atom| !scope.is_local && self.is_implicit(atom))
-                .map(|atom| atom.span);
-            body.extend(built_in.and_then(|span| self.running(node, span)));
+            let built_in = positive_atoms(body).find(|atom| self.omits_location(atom));
+            if !scope.is_local
+                && let Some(atom) = built_in
+            {
+                let running = self.running(node, atom.span);
+                body.extend(running);
+            }
         }
-        let is_fixed = |atom: &Atom| {
-            self.location(atom).is_some_and(|place| has_value(place, &scope.variables))
-        };
-        let events =
-            unnegated(body).into_iter().filter(|atom| self.is_event(atom) && is_fixed(atom));
-        scope.events.extend(events.cloned());
-        scope
-            .context
-            .extend(body.iter().filter(binds).map(|one| literal(one.kind.clone(), one.span)));
+
+        for atom in unnegated_atoms(body) {
+            if self.is_event(atom)
+                && let Some(location) = self.location(atom)
+                && has_value(location, &scope.variables)
+            {
+                scope.events.push(atom.clone());
+            }
+        }
+        for binder in body.iter().filter(is_binding) {
+            // The copy leaves the comments behind.
+            scope.context.push(literal(binder.kind.clone(), binder.span));
+        }
         scope
     }
 
-    /// Replaces each `forall` of a body by a negated helper. A `forall` without a right side says
-    /// that its left side has no match.
-    fn replace_quantifiers(&mut self, scope: &Scope, body: &mut [Literal]) -> Written<()> {
+    /// Replaces each `forall (L => R)` by the negation of a helper for "L, and not R".
+    ///
+    /// Internally, a `forall` with an empty right side says that its left side has no match.
+    fn replace_quantifiers(&mut self, scope: &Scope, body: &mut [Literal]) -> Fallible<()> {
         for quantifier in body {
-            let LiteralKind::Forall(mut left, right) = quantifier.kind.clone() else { continue };
-            let suffix = if right.is_empty() { "match" } else { "missing" };
+            let LiteralKind::Forall(left, right) = &quantifier.kind else { continue };
+            let mut counterexample = left.clone();
             if let (Some(first), Some(last)) = (right.first(), right.last()) {
-                let sets_moment = |atom: &Atom| !scope.is_local && self.is_event(atom);
-                let is_negatable = |atom: &Atom| {
-                    !atom.exact && !sets_moment(atom) && !self.relations.merges(&atom.name.text)
-                };
-                let negation = match &first.kind {
-                    LiteralKind::Positive(atom)
-                        if right.len() == 1 && !computes(first) && is_negatable(atom) =>
-                    {
-                        LiteralKind::Negative(atom.clone())
-                    }
-                    _ => LiteralKind::Forall(right.clone(), Vec::new()),
-                };
-                left.push(literal(negation, first.span.to(last.span)));
+                counterexample.push(literal(self.negation(scope, right), first.span.to(last.span)));
             }
+
+            let suffix = if right.is_empty() { "match" } else { "missing" };
             let name = self.relations.fresh(&format!("{}_{suffix}", scope.head));
-            quantifier.kind =
-                LiteralKind::Negative(self.helper(scope, &name, left, quantifier.span)?);
+            let helper = self.add_helper(scope, &name, counterexample, quantifier.span)?;
+            quantifier.kind = LiteralKind::Negative(helper);
         }
         Ok(())
     }
 
+    /// Negates a conjunction: by `notin` if it is one simple atom, and otherwise by a nested
+    /// `forall`.
+    fn negation(&self, scope: &Scope, conjunction: &[Literal]) -> LiteralKind {
+        if let [only] = conjunction
+            && let LiteralKind::Positive(atom) = &only.kind
+        {
+            // Under `notin`, an event would no longer decide at which moment its node is read.
+            let sets_moment = !scope.is_local && self.is_event(atom);
+            let reads_lattice = atom.exact || self.relations.merges(&atom.name.text);
+            if !computes(only) && !sets_moment && !reads_lattice {
+                return LiteralKind::Negative(atom.clone());
+            }
+        }
+        LiteralKind::Forall(conjunction.to_vec(), Vec::new())
+    }
+
     /// Adds a rule that derives the values of the outer variables for which a body has a match.
     /// Returns the atom that reads it.
-    fn helper(
+    fn add_helper(
         &mut self,
         outer: &Scope,
         name: &str,
         mut body: Vec<Literal>,
         span: Span,
-    ) -> Written<Atom> {
+    ) -> Fallible<Atom> {
+        // A `forall` reads the final values of lattice columns.
         for literal in &mut body {
-            if let LiteralKind::Positive(atom) = &mut literal.kind {
-                atom.exact |= self.relations.merges(&atom.name.text);
+            if let LiteralKind::Positive(atom) = &mut literal.kind
+                && self.relations.merges(&atom.name.text)
+            {
+                atom.exact = true;
             }
         }
         let scope = self.enter(outer, &mut body);
         self.replace_quantifiers(&scope, &mut body)?;
-        let node = scope.node.as_ref().filter(|_| scope.is_local);
-        let mut shared = &variables(&body) & &outer.variables;
-        shared.retain(|name| node != Some(&TermKind::Variable(name.clone())));
-        let unmatched = &shared - &matched_variables(&body);
+
+        // The columns are the variables shared with the enclosing bodies, apart from the location.
+        let node = if scope.is_local { scope.node.as_ref() } else { None };
+        let mut columns = &variables(&body) & &outer.variables;
+        if let Some(TermKind::Variable(location)) = node {
+            columns.remove(location);
+        }
+
+        // The context must bind those columns that the body does not. It also supplies the types of
+        // lattice values, and the conditions that guard a division.
+        let unmatched = &columns - &matched_variables(&body);
         if let Some(variable) = unmatched.difference(&variables(&outer.context)).next() {
             let message =
                 format!("`forall` cannot use `{variable}`, which only recursion or history binds");
-            return Err(refusal(
-                span,
-                message,
-                "add an atom that lists its possible values to the enclosing body",
-            ));
+            let help = "add an atom that lists its possible values to the enclosing body";
+            return Err(misplaced_forall(span, &message, help));
         }
-        // Besides values, the context has the types of values that merge, and the conditions that
-        // guard a division.
         if !unmatched.is_empty() || body.iter().any(computes) {
-            body.splice(..0, outer.context.iter().cloned());
+            body = [outer.context.clone(), body].concat();
         }
-        if let Some(node) =
-            node.filter(|_| positive(&body).all(|atom| self.location(atom).is_none()))
+        if let Some(node) = node
+            && positive_atoms(&body).all(|atom| self.location(atom).is_none())
         {
             body.extend(self.running(node, span));
         }
-        self.keep_moments(&scope, &mut body, span);
-        // In the first-column spelling, a relation without a location is derived at 0, and read
-        // anywhere.
-        let [head, read] = ["0", "_"].map(|nowhere| {
-            let at = node.map(|node| format!("{}{node}", self.relations.location_mark()));
-            let at = at.or_else(|| self.relations.first_column.then(|| nowhere.to_string()));
-            let columns: Vec<String> = at.into_iter().chain(shared.iter().cloned()).collect();
-            parsed(&format!("{name}({})", columns.join(", ")), span)
-                .expect("a generated atom")
-                .atoms()[0]
-                .clone()
-        });
-        let rule = Rule { shorthand: None, head, body, closing_comments: Vec::new() };
+        self.preserve_moments(&scope, &mut body, span);
+
+        // In the first-column spelling, a relation without a location is derived at 0, and read at
+        // `_`.
+        let helper_atom = |dummy_location: &str| {
+            let location = match node {
+                Some(node) => Some(format!("{}{node}", self.relations.location_mark())),
+                None if self.relations.first_column => Some(dummy_location.to_string()),
+                None => None,
+            };
+            let arguments = location.iter().chain(&columns).join(", ");
+            let parsed = parse_literal(&format!("{name}({arguments})"), span);
+            parsed.expect("a generated atom").atoms()[0].clone()
+        };
+        let rule =
+            Rule { shorthand: None, head: helper_atom("0"), body, closing_comments: Vec::new() };
         self.generated.push(item(ItemKind::Rule(Box::new(rule)), span));
-        Ok(read)
+        Ok(helper_atom("_"))
     }
 
     /// Adds the literals that make a part of an observer rule read each atom at the same moment as
     /// the whole rule.
-    fn keep_moments(&mut self, scope: &Scope, body: &mut Vec<Literal>, span: Span) {
+    fn preserve_moments(&mut self, scope: &Scope, body: &mut Vec<Literal>, span: Span) {
         if scope.is_local {
             return;
         }
         let atoms: Vec<Atom> = body.iter().flat_map(Literal::atoms).cloned().collect();
-        let places = self.places(&atoms);
-        for place in &places {
-            let is_there = |atom: &&Atom| self.location(atom) == Some(place);
-            let changes = |atom: &Atom| {
-                self.id(atom).is_some_and(|id| self.outline.relation(id).kind != Kind::Static)
-            };
-            if let Some(event) = scope.events.iter().find(is_there)
-                && atoms.iter().filter(is_there).any(changes)
-                && !positive(body).filter(is_there).any(|atom| self.is_event(atom))
-            {
-                let none = self.relations.fresh(&format!("{}_none", event.name));
-                let at = self.relations.location_mark();
-                let columns =
-                    ", _".repeat(event.arguments.len() - usize::from(self.relations.first_column));
-                let rule = format!("{none}({at}N) :- {}({at}N{columns}), N != N;", event.name);
-                self.generated.extend(plain_at(&rule, event.span));
-                body.extend(parsed(&format!("notin {none}({at}{place})"), span));
+        let locations = self.locations(&atoms);
+
+        // A marker is needed where the whole rule has an event, but this part has none.
+        for location in &locations {
+            let is_there = |atom: &&Atom| self.location(atom) == Some(location);
+            let Some(event) = scope.events.iter().find(is_there) else { continue };
+            let depends_on_moment = atoms.iter().filter(is_there).any(|atom| self.changes(atom));
+            let has_event = positive_atoms(body).filter(is_there).any(|atom| self.is_event(atom));
+            if depends_on_moment && !has_event {
+                body.extend(self.add_marker(event, location, span));
             }
         }
-        let is_helper = |atom: &Atom| {
+
+        // Pad the body to two locations if one node could evaluate it, or if its atoms without `#`
+        // would be read at its only location.
+        let is_unlocated_helper = |atom: &Atom| {
             self.location(atom).is_none() && self.relations.added.contains(&atom.name.text)
         };
-        let reads_global = atoms.iter().any(|atom| is_helper(atom) || self.is_global(atom));
-        if !reads_global || atoms.iter().any(|atom| self.is_implicit(atom) && !is_helper(atom)) {
-            for _ in places.len()..2 {
+        let reads_global =
+            atoms.iter().any(|atom| is_unlocated_helper(atom) || self.is_global(atom));
+        let omits_location =
+            atoms.iter().any(|atom| self.omits_location(atom) && !is_unlocated_helper(atom));
+        if !reads_global || omits_location {
+            for _ in locations.len()..2 {
                 body.extend(self.running(&TermKind::Anonymous, span));
             }
         }
     }
 
+    /// Defines an empty event relation that stands in for `event`, and returns its negation.
+    fn add_marker(&mut self, event: &Atom, location: &TermKind, span: Span) -> Option<Literal> {
+        let marker = self.relations.fresh(&format!("{}_none", event.name));
+        let hash = self.relations.location_mark();
+        let arity = event.arguments.len() - location_arguments(spelling_of(&self.relations));
+        let columns = ", _".repeat(arity);
+        let rule = format!("{marker}({hash}N) :- {}({hash}N{columns}), N != N;", event.name);
+        self.generated.extend(plain_at(&rule, event.span));
+        parse_literal(&format!("notin {marker}({hash}{location})"), span)
+    }
+
+    /// Returns the literal `running(#node)`, which holds at every node, and defines it if
+    /// necessary.
     fn running(&mut self, node: &TermKind, span: Span) -> Option<Literal> {
         let name = self.relations.running(Span { end: span.start, ..span }, &mut self.generated);
-        parsed(&format!("{name}({}{node})", self.relations.location_mark()), span)
+        parse_literal(&format!("{name}({}{node})", self.relations.location_mark()), span)
     }
 
     /// Returns the relation of an atom, unless it is generated or the built-in `node`.
     fn id(&self, atom: &Atom) -> Option<RelationId> {
         let is_unary = atom.location.is_none() && atom.arguments.len() == 1;
         let is_built_in = !self.relations.first_column && atom.name.text == "node" && is_unary;
-        self.ids.get(atom.name.text.as_str()).copied().filter(|_| !is_built_in)
+        if is_built_in { None } else { self.ids.get(atom.name.text.as_str()).copied() }
+    }
+
+    fn changes(&self, atom: &Atom) -> bool {
+        self.id(atom).is_some_and(|id| self.outline.relation(id).kind != Kind::Static)
     }
 
     fn is_among(&self, atom: &Atom, relations: &[RelationId]) -> bool {
@@ -393,28 +467,31 @@ impl<'p> Writer<'p> {
     }
 
     /// Returns whether an atom is at a node that it does not name.
-    fn is_implicit(&self, atom: &Atom) -> bool {
+    fn omits_location(&self, atom: &Atom) -> bool {
         let is_unwritten = !self.relations.first_column && atom.location.is_none();
         is_unwritten && !self.is_among(atom, &self.outline.environment.unlocated)
     }
 
+    /// Returns the location that an atom names. The first column of history is not a location.
     fn location<'a>(&self, atom: &'a Atom) -> Option<&'a TermKind> {
-        location(atom, self.relations.first_column)
-            .filter(|_| !self.is_among(atom, &self.outline.environment.history))
+        if self.is_among(atom, &self.outline.environment.history) {
+            return None;
+        }
+        location(atom, spelling_of(&self.relations))
     }
 
     /// Returns the different locations that atoms name. Each `_` is another one.
-    fn places(&self, atoms: &[Atom]) -> Vec<TermKind> {
-        let mut places = Vec::new();
-        for place in atoms.iter().filter_map(|atom| self.location(atom)) {
-            if *place == TermKind::Anonymous || !places.contains(place) {
-                places.push(place.clone());
+    fn locations(&self, atoms: &[Atom]) -> Vec<TermKind> {
+        let mut locations = Vec::new();
+        for location in atoms.iter().filter_map(|atom| self.location(atom)) {
+            if *location == TermKind::Anonymous || !locations.contains(location) {
+                locations.push(location.clone());
             }
         }
-        places
+        locations
     }
 
-    fn locate(&self, atom: &mut Atom, node: &TermKind) {
+    fn set_location(&self, atom: &mut Atom, node: &TermKind) {
         if self.relations.first_column {
             atom.arguments[0] = Argument::Expr(super::expr(node.clone(), atom.span));
         } else {
@@ -423,19 +500,27 @@ impl<'p> Writer<'p> {
     }
 }
 
-fn refusal(span: Span, message: String, help: &str) -> Box<Diagnostic> {
+fn ranges_over_locations(span: Span) -> Box<Diagnostic> {
+    let message = "this `forall` ranges over locations, but a node can read only its own facts";
+    let help = "let the other nodes send their facts; if you mean this node, name it outside the \
+                `forall` too";
+    misplaced_forall(span, message, help)
+}
+
+fn misplaced_forall(span: Span, message: &str, help: &str) -> Box<Diagnostic> {
     Box::new(
         Diagnostic::at(codes::MISPLACED_FORALL, span, message, "not allowed in this rule")
             .help(help),
     )
 }
 
+/// Returns whether a term is a constant or one of these bound variables.
 fn has_value(term: &TermKind, variables: &BTreeSet<String>) -> bool {
     term.is_constant() || matches!(term, TermKind::Variable(name) if variables.contains(name))
 }
 
-fn positive(body: &[Literal]) -> impl Iterator<Item = &Atom> {
-    body.iter().filter(binds).flat_map(Literal::atoms)
+fn positive_atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
+    body.iter().filter(is_binding).flat_map(Literal::atoms)
 }
 
 /// Returns the variables of the positive atoms that have no expressions. They have values whatever
@@ -452,7 +537,7 @@ fn matched_variables(body: &[Literal]) -> BTreeSet<String> {
 fn computes(literal: &Literal) -> bool {
     match &literal.kind {
         LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
-            atom.arguments.iter().any(|one| term(one).is_none())
+            atom.arguments.iter().any(|argument| term(argument).is_none())
         }
         LiteralKind::Comparison(left, Comparator::Eq | Comparator::Ne, right) => {
             !matches!((&left.kind, &right.kind), (ExprKind::Term(_), ExprKind::Term(_)))
@@ -462,11 +547,11 @@ fn computes(literal: &Literal) -> bool {
 }
 
 /// Returns the atoms of a body that are written without `notin`, including those inside a `forall`.
-fn unnegated(body: &[Literal]) -> Vec<&Atom> {
-    let mut atoms: Vec<&Atom> = positive(body).collect();
+fn unnegated_atoms(body: &[Literal]) -> Vec<&Atom> {
+    let mut atoms: Vec<&Atom> = positive_atoms(body).collect();
     for literal in body {
         if let LiteralKind::Forall(left, right) = &literal.kind {
-            atoms.extend([unnegated(left), unnegated(right)].concat());
+            atoms.extend([unnegated_atoms(left), unnegated_atoms(right)].concat());
         }
     }
     atoms

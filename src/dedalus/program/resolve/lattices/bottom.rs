@@ -12,25 +12,26 @@ use crate::program::{Comparator, Condition, Expr, Relation, Rule, Term, Value, V
 
 impl Checker<'_> {
     /// Returns the conditions `E != {}` that a checked rule needs.
-    pub(super) fn guards(&self, rule: &Rule, relations: &[Relation]) -> Vec<Condition> {
+    pub(super) fn bottom_guards(&self, rule: &Rule, relations: &[Relation]) -> Vec<Condition> {
         let mut ordered: Vec<&Expr> =
             rule.exprs().flat_map(|expr| self.ordered_operands(expr)).collect();
         for condition in &rule.conditions {
             if let Condition::Compare { left, right, .. } = condition {
-                ordered.extend(
-                    [left, right]
-                        .into_iter()
-                        .filter(|side| self.grows_in_total_order(side))
-                        .flat_map(|side| self.candidates(side)),
-                );
+                for side in [left, right] {
+                    if self.grows_in_total_order(side) {
+                        ordered.extend(self.parts_to_guard(side));
+                    }
+                }
             }
         }
-        let is_stored = |variable| {
-            let mut merging = rule
+
+        // A value that comes straight from a lattice column is never ⊥.
+        let is_never_bottom = |variable| {
+            let mut lattice_atoms = rule
                 .positive
                 .iter()
                 .filter(|atom| relations[atom.relation.0 as usize].lattice.is_some());
-            merging.any(|atom| atom.terms.last() == Some(&Term::Variable(variable)))
+            lattice_atoms.any(|atom| atom.terms.last() == Some(&Term::Variable(variable)))
         };
         let guard = |expr: &Expr| Condition::Compare {
             comparator: Comparator::Ne,
@@ -39,22 +40,30 @@ impl Checker<'_> {
             checked: false,
             span: rule.span,
         };
-        ordered.into_iter().filter(|expr| is_possible(expr, &is_stored)).map(guard).collect()
+        ordered
+            .into_iter()
+            .filter(|expr| may_be_bottom(expr, &is_never_bottom))
+            .map(guard)
+            .collect()
     }
 
-    /// Returns the operands in an expression that a function orders while one of them grows.
+    /// Returns the operands that a call with a growing result compares: those of `min` and `max`,
+    /// and the totally ordered arguments of declared functions.
     pub(super) fn ordered_operands<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
         let mut operands = Vec::new();
-        for part in expr.parts().filter(|part| self.infer(part).is_ok_and(|found| found.grows)) {
+        for part in
+            expr.parts().filter(|part| self.infer(part).is_ok_and(|inferred| inferred.grows))
+        {
             match part {
                 Expr::Apply(Function::Min | Function::Max, _) => {
-                    operands.extend(self.candidates(part))
+                    operands.extend(self.parts_to_guard(part))
                 }
-                Expr::Apply(Function::Own(own), arguments) => {
-                    let typed = arguments.iter().zip(&own.meaning.parameters);
-                    let total = typed
-                        .filter(|(_, lattice)| lattice.as_ref().is_some_and(Lattice::is_total));
-                    operands.extend(total.flat_map(|(argument, _)| self.candidates(argument)));
+                Expr::Apply(Function::Own(declared), arguments) => {
+                    for (argument, lattice) in arguments.iter().zip(&declared.meaning.parameters) {
+                        if lattice.as_ref().is_some_and(Lattice::is_total) {
+                            operands.extend(self.parts_to_guard(argument));
+                        }
+                    }
                 }
                 _ => {}
             }
@@ -62,19 +71,20 @@ impl Checker<'_> {
         operands
     }
 
-    /// Returns the parts of an operand that need a guard. An integer is below `{}`, so it never
-    /// makes a maximum `{}`, and a minimum with it is not. Leaving such arithmetic out matters,
-    /// because a guard would evaluate it before a negated atom of the rule has excluded a runtime
-    /// error.
-    fn candidates<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
+    /// Returns the parts of an operand that need a guard.
+    ///
+    /// Integers sort below `{}`. So `max(X, 1 / N)` is `{}` only if `X` is, and `min(X, 1 / N)`
+    /// never is. The arithmetic must stay out of the guard, which would evaluate it before a
+    /// negated atom of the rule has excluded a runtime error.
+    fn parts_to_guard<'e>(&self, expr: &'e Expr) -> Vec<&'e Expr> {
         let Expr::Apply(function @ (Function::Min | Function::Max), parts) = expr else {
             return vec![expr];
         };
         let has_integer = parts
             .iter()
             .any(|part| part.is_arithmetic() || matches!(part, Expr::Constant(Value::Int(_))));
-        if self.grows_in_total_order(expr) || has_integer && *function == Function::Max {
-            parts.iter().flat_map(|part| self.candidates(part)).collect()
+        if self.grows_in_total_order(expr) || (has_integer && *function == Function::Max) {
+            parts.iter().flat_map(|part| self.parts_to_guard(part)).collect()
         } else if has_integer {
             Vec::new()
         } else {
@@ -83,16 +93,17 @@ impl Checker<'_> {
     }
 
     fn grows_in_total_order(&self, expr: &Expr) -> bool {
-        self.infer(expr)
-            .is_ok_and(|found| found.grows && found.lattice.as_ref().is_some_and(Lattice::is_total))
+        self.infer(expr).is_ok_and(|inferred| {
+            inferred.grows && inferred.lattice.as_ref().is_some_and(Lattice::is_total)
+        })
     }
 }
 
-/// Returns whether an expression can be `{}`. A stored value never is.
-pub(super) fn is_possible(expr: &Expr, is_stored: &dyn Fn(VariableId) -> bool) -> bool {
+/// Returns whether an expression can be `{}`, given the variables that cannot.
+pub(super) fn may_be_bottom(expr: &Expr, is_never_bottom: &dyn Fn(VariableId) -> bool) -> bool {
     match expr {
         Expr::Constant(value) => value.elements() == Some(&[]),
-        Expr::Variable(variable) => !is_stored(*variable),
+        Expr::Variable(variable) => !is_never_bottom(*variable),
         Expr::Negate(_)
         | Expr::Binary(..)
         | Expr::Apply(Function::Size | Function::Sum | Function::Tuple, _) => false,

@@ -2,39 +2,45 @@
 //! or a forgotten `never`. Their rules fire as usual, so no search notices that they have no
 //! effect.
 
-use super::Options;
-use super::suggest::is_one_typo_apart;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::Options;
+use crate::program::resolve::all_rules;
+use crate::program::resolve::suggest::is_one_typo_apart;
 use crate::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use crate::syntax::ready_made::is_ready_made;
+use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// The maximum number of unread relations that are examined, since each name is compared with all
 /// others.
 const MAX_UNREAD: usize = 64;
 
-/// Returns a warning for each unread relation, at its first rule. The program must have no errors.
-pub fn warnings(program: &Program, options: &Options) -> Vec<Diagnostic> {
-    let uses = Uses::of(program);
-    let mut seen = uses.generated.clone();
-    let unread = rules(program)
-        .filter(|rule| !rule.is_exact_persistence() && seen.insert(rule.head.relation))
-        .filter(|rule| {
-            !uses.is_used(rule.head.relation)
-                && !is_ready_made(&program.files[rule.span.file.0 as usize])
-        });
+/// Names up to this length resemble each other too easily to suggest a typo.
+const SHORT_NAME_BYTES: usize = 3;
+
+/// Warns about each unread relation, at its first rule. The program must have no errors.
+pub fn check(program: &Program, options: &Options, diagnostics: &mut Vec<Diagnostic>) {
+    let uses = Uses::new(program);
+    let first_rules = all_rules(program)
+        .filter(|rule| !rule.is_exact_persistence())
+        .unique_by(|rule| rule.head.relation);
+    let unread = first_rules.filter(|rule| {
+        !uses.generated.contains(&rule.head.relation)
+            && !uses.is_used(rule.head.relation)
+            && !is_ready_made(&program.files[rule.span.file.0 as usize])
+    });
     // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs
     // aside on purpose.
     let reports_only_typos = program.spelling == Spelling::FirstColumn || options.outputs.is_some();
 
-    let mut warnings = Vec::new();
     for rule in unread.take(MAX_UNREAD) {
         let name = &program.relation(rule.head.relation).name;
         let help = match similar_name(program, &uses, rule) {
             Some(similar) => format!("did you mean `{similar}`?"),
             None if reports_only_typos => continue,
             None => format!(
-                "ask about it with a declaration such as `never {name};`, read it in a rule, or remove it"
+                "ask about it with a declaration such as `never {name};`, read it in a rule, or \
+                 remove it"
             ),
         };
         let message = if uses.readers.contains_key(&rule.head.relation) {
@@ -42,14 +48,9 @@ pub fn warnings(program: &Program, options: &Options) -> Vec<Diagnostic> {
         } else {
             format!("nothing reads `{name}`")
         };
-        warnings
-            .push(Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused").help(help));
+        let warning = Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused");
+        diagnostics.push(warning.help(help));
     }
-    warnings
-}
-
-fn rules(program: &Program) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().chain(&program.observers).chain(&program.synchronous)
 }
 
 /// Where the facts of each relation go.
@@ -64,7 +65,7 @@ struct Uses {
 }
 
 impl Uses {
-    fn of(program: &Program) -> Self {
+    fn new(program: &Program) -> Self {
         let mut roots: FxHashSet<RelationId> = program.premises.reads().into_iter().collect();
         let stated =
             program.properties.iter().filter(|property| !program.is_implicit_key(property));
@@ -80,7 +81,7 @@ impl Uses {
         let generated =
             program.helpers.iter().chain(program.environment.hidden.keys()).copied().collect();
         let mut readers: FxHashMap<RelationId, Vec<RelationId>> = FxHashMap::default();
-        for rule in rules(program) {
+        for rule in all_rules(program) {
             for read in rule.reads() {
                 readers.entry(read).or_default().push(rule.head.relation);
             }
@@ -93,16 +94,17 @@ impl Uses {
     /// step.
     fn is_used(&self, relation: RelationId) -> bool {
         let mut seen = FxHashSet::from_iter([relation]);
-        let mut open = vec![relation];
-        while let Some(reached) = open.pop() {
-            if self.roots.contains(&reached)
-                || reached != relation && !self.generated.contains(&reached)
-            {
+        let mut worklist = vec![relation];
+        while let Some(reached) = worklist.pop() {
+            let is_other_user_relation = reached != relation && !self.generated.contains(&reached);
+            if self.roots.contains(&reached) || is_other_user_relation {
                 return true;
             }
-            open.extend(
-                self.readers.get(&reached).into_iter().flatten().filter(|&&head| seen.insert(head)),
-            );
+            for &head in self.readers.get(&reached).into_iter().flatten() {
+                if seen.insert(head) {
+                    worklist.push(head);
+                }
+            }
         }
         false
     }
@@ -118,14 +120,16 @@ fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'
     {
         return None;
     }
-    let is_candidate = |&(id, other): &(RelationId, &Relation)| {
+
+    let is_candidate = |&(id, candidate): &(RelationId, &Relation)| {
         // A view or a reply is often named after what it reads, as `votes` is after `vote`.
         let is_source = rule.kind != RuleKind::Inductive && rule.reads().any(|read| read == id);
-        let is_short = name.len().max(other.name.len()) <= 3;
-        let is_alike = other.arity == *arity && !is_short && is_one_typo_apart(name, &other.name);
+        let is_short = name.len().max(candidate.name.len()) <= SHORT_NAME_BYTES;
+        let is_alike =
+            candidate.arity == *arity && !is_short && is_one_typo_apart(name, &candidate.name);
         is_alike
             && !is_source
-            && !other.is_edb()
+            && !candidate.is_edb()
             && !uses.generated.contains(&id)
             && uses.is_used(id)
     };
@@ -133,6 +137,6 @@ fn similar_name<'p>(program: &'p Program, uses: &Uses, rule: &Rule) -> Option<&'
         .map(RelationId)
         .zip(&program.relations)
         .filter(is_candidate)
-        .map(|(_, other)| other.name.as_str())
+        .map(|(_, candidate)| candidate.name.as_str())
         .min()
 }

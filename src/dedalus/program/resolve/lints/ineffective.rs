@@ -1,8 +1,8 @@
 //! Warns about `choice`, `fifo` and `durable` declarations that have no effect, since their author
 //! probably relies on one.
 
-use super::relations::Drafts;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::drafts::Drafts;
 use crate::program::{Program, RelationId, RuleKind, When};
 use crate::syntax::ast::Declaration;
 
@@ -13,31 +13,28 @@ struct Reason {
 }
 
 /// Returns why one kind of declaration has no effect on a relation, or `None` if it may have one.
-type Test = fn(&Program, RelationId) -> Option<Reason>;
+type FindReason = fn(&Program, RelationId) -> Option<Reason>;
 
-/// Reports each name in such a declaration. The program must have no errors.
-pub fn warnings(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
+pub fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
     for declaration in &drafts.declarations {
-        let (word, names, test): (_, _, Test) = match declaration {
-            Declaration::Choice(names) => ("choice", names, choice),
-            Declaration::Fifo(names) => ("fifo", names, fifo),
-            Declaration::Durable(names) => ("durable", names, durable),
+        let (keyword, names, find_reason): (_, _, FindReason) = match declaration {
+            Declaration::Choice(names) => ("choice", names, ineffective_choice),
+            Declaration::Fifo(names) => ("fifo", names, ineffective_fifo),
+            Declaration::Durable(names) => ("durable", names, ineffective_durable),
             _ => continue,
         };
         for name in names {
-            if let Some(Reason { because, help }) =
-                drafts.named(&name.text).and_then(|id| test(program, id))
-            {
-                let message = format!("`{word} {name}` has no effect, because {because}");
-                diagnostics.push(
-                    Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored").help(help),
-                );
+            let Some(relation) = drafts.named(&name.text) else { continue };
+            if let Some(Reason { because, help }) = find_reason(program, relation) {
+                let message = format!("`{keyword} {name}` has no effect, because {because}");
+                let warning = Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored");
+                diagnostics.push(warning.help(help));
             }
         }
     }
 }
 
-fn choice(program: &Program, _: RelationId) -> Option<Reason> {
+fn ineffective_choice(program: &Program, _: RelationId) -> Option<Reason> {
     if program.asks_for_outcome() {
         return None;
     }
@@ -47,7 +44,7 @@ fn choice(program: &Program, _: RelationId) -> Option<Reason> {
     })
 }
 
-fn fifo(program: &Program, relation: RelationId) -> Option<Reason> {
+fn ineffective_fifo(program: &Program, relation: RelationId) -> Option<Reason> {
     if program.is_timer(relation) {
         Some(Reason {
             because: "timers fire in any order",
@@ -63,7 +60,7 @@ fn fifo(program: &Program, relation: RelationId) -> Option<Reason> {
     }
 }
 
-fn durable(program: &Program, relation: RelationId) -> Option<Reason> {
+fn ineffective_durable(program: &Program, relation: RelationId) -> Option<Reason> {
     let is_stored = program.is_timer(relation) || has_rule(program, relation, RuleKind::Inductive);
     // No restart changes these, so the declaration is redundant but true.
     let survives = program.static_relations()[relation.0 as usize] || program.is_history(relation);

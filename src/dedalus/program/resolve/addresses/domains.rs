@@ -1,0 +1,222 @@
+//! The possible values of the variables of one rule, narrowed literal by literal as in constraint
+//! propagation.
+
+use crate::program::scalar::{compare, evaluate};
+use crate::program::{Comparator, Condition, Expr, Term, Value, VariableId};
+use crate::source::Span;
+use itertools::Itertools;
+use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+
+/// Maximum number of combinations of values for which an expression is evaluated.
+const MAX_COMBINATIONS: usize = 4_096;
+
+/// Values, each with the position that it comes from.
+pub type Values = BTreeMap<Value, Span>;
+
+/// The possible values of a variable or column. `None` means any value.
+pub type Domain = Option<Values>;
+
+/// A fact of the program text.
+pub struct GivenFact {
+    /// `None` if the fact holds at every node.
+    pub node: Option<Value>,
+    /// The columns, with `None` for an expression that has an error.
+    pub values: Vec<Option<Value>>,
+    pub span: Span,
+}
+
+/// No values satisfy the body of the rule.
+pub struct CannotFire;
+
+fn require(is_satisfiable: bool) -> Result<(), CannotFire> {
+    if is_satisfiable { Ok(()) } else { Err(CannotFire) }
+}
+
+/// The domain of each variable of a rule.
+pub struct Domains {
+    by_variable: Vec<Domain>,
+}
+
+impl Domains {
+    pub fn unrestricted(variables: usize) -> Self {
+        Domains { by_variable: vec![None; variables] }
+    }
+
+    /// Returns the values of a variable, or `None` if it can have any.
+    pub fn get(&self, variable: VariableId) -> Option<&Values> {
+        self.by_variable[variable.0 as usize].as_ref()
+    }
+
+    pub fn set(&mut self, variable: VariableId, values: Values) {
+        self.by_variable[variable.0 as usize] = Some(values);
+    }
+
+    /// Requires a term to have one of the `allowed` values.
+    pub fn restrict(&mut self, term: Term, allowed: &Values) -> Result<(), CannotFire> {
+        match term {
+            Term::Anonymous => Ok(()),
+            Term::Constant(value) => require(allowed.contains_key(&value)),
+            Term::Variable(variable) if self.get(variable).is_none() => {
+                self.set(variable, allowed.clone());
+                require(!allowed.is_empty())
+            }
+            Term::Variable(variable) => self.retain(variable, |value| allowed.contains_key(&value)),
+        }
+    }
+
+    /// Filters the values of a variable, unless it can have any.
+    fn retain(
+        &mut self,
+        variable: VariableId,
+        keep: impl Fn(Value) -> bool,
+    ) -> Result<(), CannotFire> {
+        let Some(values) = &mut self.by_variable[variable.0 as usize] else { return Ok(()) };
+        values.retain(|&value, _| keep(value));
+        require(!values.is_empty())
+    }
+
+    /// Returns whether a term can match a part of a [`GivenFact`], where `None` matches anything.
+    fn allows(&self, term: Term, value: Option<Value>) -> bool {
+        let Some(value) = value else { return true };
+        match term {
+            Term::Constant(constant) => constant == value,
+            Term::Variable(variable) => {
+                self.get(variable).is_none_or(|values| values.contains_key(&value))
+            }
+            Term::Anonymous => true,
+        }
+    }
+
+    /// Restricts the location and the terms of an atom to the values of the facts that match it.
+    pub fn match_facts(
+        &mut self,
+        location: Option<Term>,
+        terms: &[Term],
+        facts: &[GivenFact],
+        nodes: &Values,
+    ) -> Result<(), CannotFire> {
+        let location = location.unwrap_or(Term::Anonymous);
+        let mut matched_columns = vec![Values::new(); terms.len()];
+        let mut matched_nodes = Values::new();
+        let mut has_match = false;
+        for fact in facts {
+            let matches = self.allows(location, fact.node)
+                && terms.iter().zip(&fact.values).all(|(&term, &value)| self.allows(term, value));
+            if !matches {
+                continue;
+            }
+            has_match = true;
+            for (column, value) in matched_columns.iter_mut().zip(&fact.values) {
+                if let Some(value) = value {
+                    column.insert(*value, fact.span);
+                }
+            }
+            if let Some(node) = fact.node {
+                matched_nodes.insert(node, fact.span);
+            } else {
+                matched_nodes.extend(nodes);
+            }
+        }
+
+        require(has_match)?;
+        for (&term, values) in terms.iter().zip(&matched_columns) {
+            self.restrict(term, values)?;
+        }
+        self.restrict(location, &matched_nodes)
+    }
+
+    /// Removes values that a condition rules out, as far as that is easy to see.
+    pub fn apply_condition(&mut self, condition: &Condition) -> Result<(), CannotFire> {
+        match condition {
+            Condition::Bind { variable, value, span } => match self.image(value, *span) {
+                Some(image) => self.restrict(Term::Variable(*variable), &image),
+                None => Ok(()),
+            },
+            // The elements of sets are not tracked.
+            Condition::Member { .. } => Ok(()),
+            Condition::Compare { comparator, left, right, .. } => {
+                self.apply_comparison(left, *comparator, right)
+            }
+        }
+    }
+
+    /// Applies a comparison that has at most one variable, or the form `X == Y`.
+    fn apply_comparison(
+        &mut self,
+        left: &Expr,
+        comparator: Comparator,
+        right: &Expr,
+    ) -> Result<(), CannotFire> {
+        let variables: Vec<_> = left.variables().chain(right.variables()).dedup().collect();
+        match (&variables[..], left, right) {
+            // Without variables, any value will do.
+            ([], ..) => require(may_hold(left, comparator, right, Value::Int(0))),
+            ([only], ..) => self.retain(*only, |value| may_hold(left, comparator, right, value)),
+            (_, Expr::Variable(left), Expr::Variable(right)) if comparator == Comparator::Eq => {
+                for (from, to) in [(left, right), (right, left)] {
+                    if let Some(allowed) = self.get(*from).cloned() {
+                        self.restrict(Term::Variable(*to), &allowed)?;
+                    }
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the possible values of an expression, or "any value" if there are too many.
+    /// Constants and computed values get `span` as their origin.
+    pub fn image(&self, expr: &Expr, span: Span) -> Domain {
+        match expr {
+            Expr::Constant(value) => return Some([(*value, span)].into()),
+            Expr::Variable(variable) => return self.get(*variable).cloned(),
+            _ => {}
+        }
+
+        let mut choices: Vec<(VariableId, Vec<Value>)> = Vec::new();
+        let mut combinations: usize = 1;
+        for variable in expr.variables().sorted_unstable().dedup() {
+            let values = self.get(variable)?;
+            combinations = combinations.checked_mul(values.len())?;
+            choices.push((variable, values.keys().copied().collect()));
+        }
+        if combinations > MAX_COMBINATIONS {
+            return None;
+        }
+
+        // Each combination is a mixed-radix number with one digit for each variable.
+        let evaluate_combination = |mut digits: usize| {
+            let mut binding: FxHashMap<VariableId, Value> = FxHashMap::default();
+            for (variable, values) in &choices {
+                binding.insert(*variable, values[digits % values.len()]);
+                digits /= values.len();
+            }
+            evaluate(expr, &|variable| binding[&variable]).ok()
+        };
+        let values = (0..combinations).filter_map(evaluate_combination);
+        Some(values.map(|value| (value, span)).collect())
+    }
+}
+
+/// Evaluates a comparison whose only variable has this value. A runtime error counts as true, so
+/// that no address is missed.
+fn may_hold(left: &Expr, comparator: Comparator, right: &Expr, value: Value) -> bool {
+    let Ok(left) = evaluate(left, &|_| value) else { return true };
+    let Ok(right) = evaluate(right, &|_| value) else { return true };
+    compare(comparator, left, right, false).unwrap_or(true)
+}
+
+/// Adds values to a domain, and returns whether it grew.
+pub fn join(domain: &mut Domain, added: Domain) -> bool {
+    let Some(values) = domain else { return false };
+    let Some(added) = added else {
+        *domain = None;
+        return true;
+    };
+    let old_size = values.len();
+    for (value, origin) in added {
+        values.entry(value).or_insert(origin);
+    }
+    values.len() > old_size
+}

@@ -1,0 +1,185 @@
+//! Warns about constants that match nothing: misspelled symbols, and integers in quotes.
+
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::{all_rules, nearest};
+use crate::program::{
+    Condition, Expr, HeadTerm, NegatedTerm, Program, Rule, SymbolId, Term, Value,
+};
+use crate::source::Span;
+use rustc_hash::FxHashSet;
+
+/// Maximum number of warnings about unknown symbols.
+const MAX_WARNINGS: usize = 8;
+
+/// Warns about symbols in a body that no fact can have, if they look like a misspelled symbol or a
+/// variable.
+pub fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let possible = possible_symbols(program);
+    let introduced: FxHashSet<SymbolId> = all_rules(program).flat_map(introduced_symbols).collect();
+
+    let mut reported = FxHashSet::default();
+    let mut causes = Vec::new();
+    let mut consequences = Vec::new();
+    for rule in all_rules(program) {
+        for (symbol, span) in required_symbols(rule).into_iter().chain(negated_symbols(rule)) {
+            if possible.contains(&symbol)
+                || reported.contains(&symbol)
+                || reported.len() >= MAX_WARNINGS
+            {
+                continue;
+            }
+            let Some(help) = likely_fix(program, rule, symbol, &possible) else { continue };
+            reported.insert(symbol);
+
+            let name = program.symbols.name(symbol);
+            let message = format!("no fact of this program can have the symbol `{name}`");
+            let warning =
+                Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "matches nothing").help(help);
+            // If a rule would introduce the symbol but cannot fire, the mistake is probably there.
+            if introduced.contains(&symbol) {
+                consequences.push(warning);
+            } else {
+                causes.push(warning);
+            }
+        }
+    }
+    // Rules that wait for each other in a cycle have no root cause.
+    diagnostics.extend(if causes.is_empty() { consequences } else { causes });
+}
+
+/// Returns the symbols that facts can have. Rules cannot compute symbols, so each is a node, is in
+/// a given fact, or is a constant of a rule that can fire without it.
+fn possible_symbols(program: &Program) -> FxHashSet<SymbolId> {
+    let given = program.facts.iter().flat_map(|given| given.fact.values.iter());
+    let mut possible: FxHashSet<_> =
+        given.chain(&program.nodes).filter_map(|value| value.symbol()).collect();
+    loop {
+        let old_size = possible.len();
+        for rule in all_rules(program) {
+            if required_symbols(rule).iter().all(|(symbol, _)| possible.contains(symbol)) {
+                possible.extend(written_symbols(rule));
+            }
+        }
+        if possible.len() == old_size {
+            return possible;
+        }
+    }
+}
+
+/// Returns the help for an impossible symbol, or `None` if it does not look like a mistake.
+fn likely_fix(
+    program: &Program,
+    rule: &Rule,
+    symbol: SymbolId,
+    possible: &FxHashSet<SymbolId>,
+) -> Option<String> {
+    let name = program.symbols.name(symbol);
+    if let Some(near) = nearest(name, possible.iter().map(|&id| program.symbols.name(id))) {
+        return Some(format!("did you mean `{near}`?"));
+    }
+
+    // As in `p(x) :- q(x);`.
+    let is_used_like_variable = name.len() <= 2 && written_symbols(rule).contains(&symbol);
+    let is_named_like_variable =
+        rule.variables.iter().any(|variable| variable.to_lowercase() == name);
+    if is_used_like_variable || is_named_like_variable {
+        return Some("a variable starts with an upper-case letter".to_string());
+    }
+    None
+}
+
+/// Returns the symbols in the positive atoms of a rule.
+fn required_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
+    let mut symbols = Vec::new();
+    for atom in &rule.positive {
+        for term in &atom.terms {
+            if let Term::Constant(Value::Symbol(symbol)) = term {
+                symbols.push((*symbol, atom.span));
+            }
+        }
+    }
+    symbols
+}
+
+fn negated_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
+    let mut symbols = Vec::new();
+    for atom in &rule.negative {
+        for term in &atom.terms {
+            if let NegatedTerm::Expr(Expr::Constant(Value::Symbol(symbol))) = term {
+                symbols.push((*symbol, atom.span));
+            }
+        }
+    }
+    symbols
+}
+
+/// Returns the symbols that a rule may write into a fact: those of its head and its conditions.
+fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
+    let mut exprs = Vec::new();
+    for term in &rule.head.terms {
+        if let HeadTerm::Expr(expr) = term {
+            exprs.push(expr);
+        }
+    }
+    for condition in &rule.conditions {
+        match condition {
+            Condition::Bind { value, .. } => exprs.push(value),
+            Condition::Compare { left, right, .. } => exprs.extend([left, right]),
+            Condition::Member { .. } => {}
+        }
+    }
+    exprs.into_iter().filter_map(as_constant).filter_map(|value| value.symbol()).collect()
+}
+
+/// Returns the symbols that a rule writes without requiring them.
+fn introduced_symbols(rule: &Rule) -> Vec<SymbolId> {
+    let required = required_symbols(rule);
+    let mut symbols = written_symbols(rule);
+    symbols.retain(|written| required.iter().all(|(symbol, _)| symbol != written));
+    symbols
+}
+
+/// Warns about the first symbol such as `"1"` in a program that also has the integer 1.
+pub fn check_quoted_integers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    let constants = all_constants(program);
+    let integers: FxHashSet<i64> =
+        constants.iter().filter_map(|(value, _)| value.integer()).collect();
+    for (value, span) in constants {
+        let Some(symbol) = value.symbol() else { continue };
+        let name = program.symbols.name(symbol);
+        let Ok(integer) = name.parse::<i64>() else { continue };
+        // A symbol such as `"007"` is not meant as an integer.
+        if integer.to_string() == name && integers.contains(&integer) {
+            let message = format!(
+                "`\"{name}\"` is a symbol, and not equal to the integer `{name}`, which the \
+                 program also has"
+            );
+            let warning = Diagnostic::at(codes::QUOTED_INTEGER, span, message, "quoted here");
+            diagnostics.push(warning.help("write integers without quotes"));
+            return;
+        }
+    }
+}
+
+/// Returns each constant with the position of its fact or rule.
+fn all_constants(program: &Program) -> Vec<(Value, Span)> {
+    let mut constants = Vec::new();
+    for given in &program.facts {
+        constants.extend(given.fact.values.iter().map(|&value| (value, given.span)));
+    }
+    for rule in all_rules(program) {
+        for term in rule.positive.iter().flat_map(|atom| &atom.terms) {
+            if let Term::Constant(value) = term {
+                constants.push((*value, rule.span));
+            }
+        }
+        for value in rule.exprs().flat_map(Expr::parts).filter_map(as_constant) {
+            constants.push((value, rule.span));
+        }
+    }
+    constants
+}
+
+fn as_constant(expr: &Expr) -> Option<Value> {
+    if let Expr::Constant(value) = expr { Some(*value) } else { None }
+}

@@ -1,0 +1,86 @@
+//! Warns about sums that ignore equal amounts.
+//!
+//! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the
+//! head drops the variables that distinguish them (semantics §1, *Aggregates*).
+
+use crate::aggregate::Behavior;
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::{Aggregate, Condition, Destination, Expr, HeadTerm, Rule, Term, VariableId};
+use crate::source::Span;
+use crate::syntax::ast::Comparator;
+use rustc_hash::FxHashSet;
+
+/// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
+/// is determined if it belongs to the group, if it is X, or if an equation over such variables
+/// gives its value.
+pub fn check(rule: &Rule, diagnostics: &mut Vec<Diagnostic>) {
+    for term in &rule.head.terms {
+        if let HeadTerm::Aggregate(aggregate) = term
+            && aggregate.function.behavior() == Behavior::Arithmetic
+            && aggregate.keys.is_empty()
+            && let Some((dropped, atom)) = first_undetermined_term(rule, aggregate.variable)
+        {
+            diagnostics.push(warning(rule, aggregate, dropped, atom));
+        }
+    }
+}
+
+/// Finds a term in which rows with the same summand can differ, and the position of its atom.
+fn first_undetermined_term(rule: &Rule, summed: VariableId) -> Option<(Term, Span)> {
+    let determined = determined_variables(rule, summed);
+    rule.positive.iter().find_map(|atom| {
+        let term = atom.terms.iter().find(|term| match term {
+            Term::Anonymous => true,
+            Term::Variable(variable) => !determined.contains(variable),
+            Term::Constant(_) => false,
+        })?;
+        Some((*term, atom.span))
+    })
+}
+
+fn determined_variables(rule: &Rule, summed: VariableId) -> FxHashSet<VariableId> {
+    let mut determined = FxHashSet::from_iter([summed]);
+
+    // The group consists of the location, the destination, and the other columns of the head.
+    if let Some(Term::Variable(location)) = rule.location {
+        determined.insert(location);
+    }
+    if let Destination::At(Expr::Variable(address)) = rule.head.destination {
+        determined.insert(address);
+    }
+    for term in &rule.head.terms {
+        if let HeadTerm::Expr(Expr::Variable(variable)) = term {
+            determined.insert(*variable);
+        }
+    }
+
+    for condition in &rule.conditions {
+        let Condition::Compare { comparator: Comparator::Eq, left, right, .. } = condition else {
+            continue;
+        };
+        for (target, value) in [(left, right), (right, left)] {
+            if let Expr::Variable(variable) = target
+                && value.variables().all(|used| determined.contains(&used))
+            {
+                determined.insert(*variable);
+            }
+        }
+    }
+    determined
+}
+
+fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagnostic {
+    let function = aggregate.function.name();
+    let summed = &rule.variables[aggregate.variable.0 as usize];
+    let dropped_name = match dropped {
+        Term::Variable(variable) => Some(rule.variables[variable.0 as usize].as_str()),
+        _ => None,
+    };
+    let name = dropped_name.unwrap_or("_");
+    let key = dropped_name.unwrap_or("Key");
+
+    let message = format!("`{function}<{summed}>` counts equal values of `{summed}` once");
+    Diagnostic::at(codes::SUM_OF_DISTINCT_VALUES, rule.head.span, message, "reads distinct values")
+        .with(atom, format!("rows that differ only in `{name}` count once"))
+        .help(format!("`{function}<{summed}; {key}>` reads one value for each pair"))
+}

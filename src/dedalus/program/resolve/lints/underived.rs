@@ -1,0 +1,57 @@
+//! Warns about relations that rules read, but that have no facts, rules or declaration. Usually,
+//! the name is misspelled.
+
+use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::drafts::Drafts;
+use crate::program::resolve::observers::molly_crash;
+use crate::program::resolve::suggest::Suggestions;
+use crate::program::{Environment, Relation, Spelling};
+use crate::source::Span;
+
+pub fn check(
+    drafts: &Drafts<'_>,
+    relations: &[Relation],
+    environment: &Environment,
+    suggestions: &mut Suggestions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let fault_relations = [molly_crash(drafts), environment.crashed, environment.restarted];
+    for id in drafts.ids() {
+        let entry = drafts.entry(id);
+        let Some(span) = entry.first_read else { continue };
+        // A persistence rule alone derives nothing.
+        let is_derived = entry.first_head.is_some() && !relations[id.0 as usize].normalised;
+        let is_built_in = entry.builtin || fault_relations.contains(&Some(id));
+        if is_derived || is_built_in || entry.given_at().is_some() {
+            continue;
+        }
+
+        if entry.name == "node" && entry.arity <= 1 && drafts.spelling == Spelling::Hash {
+            diagnostics.push(located_node(span));
+        } else {
+            let warning = always_empty(entry.name, span, drafts.spelling);
+            diagnostics.push(suggestions.add_to(drafts, entry.name, warning));
+        }
+    }
+}
+
+fn located_node(span: Span) -> Diagnostic {
+    let message = "the built-in `node(P)` has no location";
+    Diagnostic::at(codes::LOCATED_NODE, span, message, "not the built-in")
+        .help("write `node(P)`: it is true for every node P, at every node")
+}
+
+fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
+    let message = format!("nothing derives `{name}` and it has no facts");
+    let help = format!(
+        "if its facts come from elsewhere, declare it: `input {name}(…);` or `event {name};`"
+    );
+    let warning = Diagnostic::at(codes::NEVER_DERIVED, span, message, "always empty").help(help);
+    match name {
+        "crash" if spelling == Spelling::Hash => warning
+            .help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`"),
+        "crashed" | "restarted" => warning
+            .help("the built-in `crashed(#N)` and `restarted()` have a location, but no column"),
+        _ => warning,
+    }
+}
