@@ -21,6 +21,7 @@ mod domains;
 use super::constants::Constants;
 use super::drafts::Drafts;
 use super::observers::RuleRole;
+use crate::program::rule::Behavior;
 use crate::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
     VariableId,
@@ -256,7 +257,11 @@ impl AddressSearch<'_> {
             }
             let derived = match term {
                 HeadTerm::Expr(expr) => widened_image(expr, domains, head.span, pass),
-                HeadTerm::Aggregate(aggregate) => domains.get(aggregate.variable).cloned(),
+                HeadTerm::Aggregate(aggregate) => match aggregate.function.behavior() {
+                    Behavior::Best(_) => domains.get(aggregate.variable).cloned(),
+                    // A count or a sum need not be among the values that it aggregates.
+                    Behavior::Count | Behavior::Arithmetic => None,
+                },
             };
             if join(domain, derived) {
                 changed = true;
